@@ -1,16 +1,16 @@
 /**
- * Names of actors and of their single events.
+ * Actors, which are the sources of events, and dots, which identify single events.
  *
- * A counter of an actor must never be used for two different events, since every clock here depends on that.
- * `identity.ts` ensures it across restarts, copied disks and restored backups.
+ * Every clock in this package assumes that an actor never uses the same counter for two different events. `identity.ts`
+ * ensures this across restarts, copied disks and restored backups.
  */
 
 import { type Codec, MalformedInput, struct, text, uint } from "@quorate/kernel";
 
-/** The name of a source of events. Not empty; ordered by code units. */
+/** The name of a source of events, such as a replica. Names are never empty, and are ordered by UTF-16 code units. */
 export type Actor = string;
 
-/** One event: the `counter`-th of `actor`, counted from 1. */
+/** A dot identifies one event: the `counter`-th event of `actor`, counted from 1. */
 export interface Dot {
   readonly actor: Actor;
   readonly counter: number;
@@ -24,7 +24,7 @@ export function compareActors(a: Actor, b: Actor): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** Derives the order from two inclusions: of left in right, and of right in left. */
+/** Derives the partial order of two clocks from whether each one includes all events of the other. */
 export function orderOf(leftInRight: boolean, rightInLeft: boolean): Order {
   if (leftInRight) return rightInLeft ? "equal" : "before";
   return rightInLeft ? "after" : "concurrent";

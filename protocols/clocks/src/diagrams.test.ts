@@ -31,7 +31,7 @@ function check(name: string, title: string, run: Recorder): void {
   });
 }
 
-/** `[2,1,0]`: the counters of a, b and c. */
+/** Formats a vector as the counters of the actors a, b and c, such as `[2,1,0]`. */
 function short(vector: VersionVector): string {
   return `[${["a", "b", "c"].map((actor) => vector.get(actor)).join(",")}]`;
 }

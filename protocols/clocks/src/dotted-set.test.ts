@@ -14,7 +14,7 @@ const RUNS = Number(process.env["QUORATE_SEEDS"] ?? 150);
 const SERVERS = ["r", "s", "t"];
 const setCodec = dottedSetCodec(uint);
 
-/** A server's state in the simple model: all known writes, each with those that its writer had read. */
+/** A server's state in the reference model. It maps each known write to the writes that its client had read. */
 type Known = ReadonlyMap<number, ReadonlySet<number>>;
 
 function maximal(known: Known): readonly number[] {
@@ -65,7 +65,7 @@ test("the siblings are the writes that no known write has read", () => {
   );
 });
 
-/** Sets after random writes and merges. */
+/** Generates the dotted sets that result from random writes and merges. */
 const sets = fc.array(action, { maxLength: 30 }).map((script) => {
   const held = SERVERS.map(() => new DottedSet<number>());
   const contexts = [0, 1, 2].map(() => VersionVector.empty);

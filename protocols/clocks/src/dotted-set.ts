@@ -1,12 +1,14 @@
 /**
- * Dotted version vector sets (Almeida et al., _Scalable and accurate causality tracking for eventually consistent
- * stores_, 2014, §5): all siblings of a key with a common clock.
+ * Dotted version vector sets, or DVVSets (Almeida et al., _Scalable and accurate causality tracking for eventually
+ * consistent stores_, 2014, §5). A set holds all siblings of a key, which are its concurrently written values, under
+ * one clock.
  *
- * An entry (actor, counter, values newest first) means that writes 1 … counter of that actor are known, and value i
- * is from write counter - i; older ones are overwritten. The size is one entry per server plus the siblings.
+ * An entry (actor, counter, values) says that the actor's writes 1 … counter are known. Its values are listed newest
+ * first, so value i comes from write counter - i, and all older writes have been overwritten. A set therefore needs
+ * only one entry per server, plus the siblings.
  *
- * An immutable value. Each entry contains the logical time of its last change, so that pruning can drop the entries
- * that have not changed for longest.
+ * Sets are immutable. Each entry also records the logical time of its last change, so that pruning can drop the entries
+ * that have been idle for longest.
  */
 
 import { type Codec, list, MalformedInput, struct, uint } from "@quorate/kernel";
@@ -18,7 +20,7 @@ import { VersionVector } from "./version-vector.ts";
 export interface DottedEntry<T> {
   readonly actor: Actor;
   readonly counter: number;
-  /** Newest first; value `i` is from write `counter - i` of the actor. */
+  /** The actor's surviving values, newest first. Value `i` comes from the actor's write `counter - i`. */
   readonly values: readonly T[];
   /** The set's logical time at the last change of the entry. */
   readonly changed: number;
@@ -34,10 +36,13 @@ export interface DottedEntry<T> {
  * cart.write(cart.context, "s1", "both").values; // ["both"]
  */
 export class DottedSet<T> {
-  /** Ascending by actor. */
+  /** One entry per actor, sorted by actor. */
   readonly entries: readonly DottedEntry<T>[];
 
-  /** @param entries - Ascending by actor, each with no more values than its counter. */
+  /**
+   * Creates a set from its entries.
+   * @param entries - Sorted by actor. No entry may have more values than its counter.
+   */
   constructor(entries: readonly DottedEntry<T>[] = []) {
     this.entries = entries;
   }
@@ -47,7 +52,9 @@ export class DottedSet<T> {
     return this.entries.flatMap(({ values }) => values);
   }
 
-  /** The causal context of a read. It must be sent with the following write. */
+  /**
+   * The causal context of a read. The client must send it back with its next write, to say which siblings it has seen.
+   */
   get context(): VersionVector {
     return VersionVector.ofSorted(
       this.entries.map(({ actor }) => actor),
@@ -56,8 +63,7 @@ export class DottedSet<T> {
   }
 
   /**
-   * The set after a write.
-   *
+   * Returns the set after a client's write of `value`.
    * @param context - The context that the writer has read: its siblings are overwritten, later ones are kept.
    * @param actor - The server that accepts the write. Its copy of the set must contain all its own writes; after the
    * loss of its disk, it needs a new name.
@@ -79,7 +85,10 @@ export class DottedSet<T> {
     );
   }
 
-  /** The set without the siblings in `context`. Counters are kept, so that the siblings do not return. */
+  /**
+   * Returns the set without the siblings that `context` covers. The counters are kept, so that a later merge does not
+   * bring those siblings back.
+   */
   discard(context: VersionVector): DottedSet<T> {
     const changed = this.time + 1;
     return new DottedSet(
@@ -87,7 +96,7 @@ export class DottedSet<T> {
     );
   }
 
-  /** Merges two sets: all values that neither side has overwritten. */
+  /** Merges two sets. The result keeps every value that neither side has overwritten. */
   sync(other: DottedSet<T>): DottedSet<T> {
     const theirs = new Map(other.entries.map((entry) => [entry.actor, entry]));
     const merged = this.entries.map((mine) => {
@@ -100,9 +109,11 @@ export class DottedSet<T> {
   }
 
   /**
-   * The context for a client's next write, after it has read `context` and written through `actor`, without another
-   * read. It includes the first write only if there is no sibling in between: a vector could not exclude that
-   * sibling, and the client would overwrite a value that it has never seen.
+   * Returns the context for a client's next write, so that the client need not read again. The client has read
+   * `context` and then written through `actor`.
+   *
+   * The result covers the client's own write only if no other write of that actor came in between. A vector cannot
+   * leave out such a sibling, so the client would overwrite a value that it has never seen.
    */
   acknowledge(context: VersionVector, actor: Actor): VersionVector {
     const { counter } = this.entries.find((entry) => entry.actor === actor) ?? { counter: 0 };
@@ -110,8 +121,7 @@ export class DottedSet<T> {
   }
 
   /**
-   * Replaces the siblings by one value, in a write with all of them in its context.
-   *
+   * Replaces the siblings by one value. This is a write whose context covers all of them.
    * @param choose - Must be the same on every replica and independent of the order of the siblings.
    */
   reconcile(actor: Actor, choose: (siblings: readonly T[]) => T): DottedSet<T> {
@@ -120,9 +130,8 @@ export class DottedSet<T> {
   }
 
   /**
-   * The greatest sibling. All replicas read the same value, without a write. The others are kept until a write
-   * overwrites them.
-   *
+   * Returns the greatest sibling, so that all replicas read the same value without having to write. The other siblings
+   * are kept until a write overwrites them.
    * @param compare - A total order of values, the same on every replica.
    */
   greatest(compare: (a: T, b: T) => number): T | undefined {
@@ -130,9 +139,11 @@ export class DottedSet<T> {
   }
 
   /**
-   * Removes empty entries beyond `limit`, those that have not changed for longest first. The risk (see clocks-C8): a
-   * write with a removed actor in its context, or a replica that still has the entry, makes old siblings look new.
-   * The order is logical time, since wall clocks could remove entries in use.
+   * Shrinks the set towards `limit` entries by removing entries without values, starting with those that have been idle
+   * for longest. Idleness is measured in logical time, because a wrong wall clock could remove entries that are in use.
+   *
+   * Pruning has a risk (clocks-C8): old siblings can look new if a write's context names a removed actor, or if another
+   * replica still has the entry.
    */
   prune(limit: number): DottedSet<T> {
     const spare = this.entries.length - limit;
@@ -155,7 +166,10 @@ export class DottedSet<T> {
     return Math.max(mine, context.get(actor));
   }
 
-  /** The entry of each actor in the set, in `context` and in `also`, in order. */
+  /**
+   * Calls `make` for each actor that occurs in the set, in `context` or in `also`, and returns the entries sorted by
+   * actor.
+   */
   private zip(
     context: VersionVector,
     make: (actor: Actor, mine: DottedEntry<T> | undefined, read: number) => DottedEntry<T>,
@@ -169,7 +183,7 @@ export class DottedSet<T> {
   }
 }
 
-/** An entry without the values among the first `read` writes. */
+/** Returns the entry without the values from the actor's first `read` writes. */
 function overwrite<T>(
   actor: Actor,
   entry: DottedEntry<T> | undefined,
@@ -184,7 +198,8 @@ function overwrite<T>(
 
 function syncEntries<T>(left: DottedEntry<T>, right: DottedEntry<T>): DottedEntry<T> {
   const [newer, older] = left.counter >= right.counter ? [left, right] : [right, left];
-  // The older side has overwritten all earlier writes. Of its values, the newer side decides which are kept.
+  // The older side knows that the first `overwritten` writes are overwritten. Keep only the newer side's values that
+  // come after them.
   const overwritten = older.counter - older.values.length;
   const values = newer.values.slice(0, Math.max(0, newer.counter - overwritten));
   return { ...newer, values, changed: Math.max(left.changed, right.changed) };

@@ -1,4 +1,4 @@
-/** The reasons for errors of clocks. */
+/** The reasons why an operation on a clock can fail. */
 export type ClockErrorCode =
   /** A counter would exceed 2^53 - 1, the highest exact integer. */
   | "overflow"
@@ -11,7 +11,7 @@ export type ClockErrorCode =
   /** The JSON is not a valid clock. */
   | "malformed";
 
-/** An error of a clock, which was not changed. The message contains the remedy. */
+/** Thrown when an operation on a clock fails. The clock is left unchanged, and the message says what to do. */
 export class ClockError extends Error {
   override readonly name = "ClockError";
   readonly code: ClockErrorCode;
@@ -22,7 +22,7 @@ export class ClockError extends Error {
   }
 }
 
-/** Returns the counter, or throws if it cannot be incremented. */
+/** Returns the counter unchanged, or throws `overflow` if it exceeds the highest exact integer. */
 export function countable(counter: number): number {
   if (counter <= Number.MAX_SAFE_INTEGER) return counter;
   throw new ClockError("overflow", "the counter would exceed 2^53 - 1; start a new actor");

@@ -50,7 +50,7 @@ const steps = fc.array(
   { maxLength: 40 },
 );
 
-/** Runs a history; every event has a stamp of every clock. */
+/** Runs a script of events, and stamps each event with every kind of clock. */
 function play(script: readonly Step[]): readonly Event[] {
   const processes = ["a", "b", "c", "d"].map((actor) => ({
     history: new Set<number>(),

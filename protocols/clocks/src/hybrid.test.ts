@@ -18,7 +18,7 @@ import {
 
 const OPTIONS = { maxAheadMs: 100, reserveMs: 50 };
 
-/** A disk that stores records. */
+/** A fake disk that keeps its records in memory. */
 class Memory {
   readonly records: CeilingRecord[] = [];
 

@@ -1,15 +1,16 @@
 /**
- * Hybrid logical clocks (Kulkarni et al., _Logical physical clocks_, 2014): stamps that increase along causal chains
- * like Lamport's, and stay close to physical time.
+ * Hybrid logical clocks (Kulkarni et al., _Logical physical clocks_, 2014). Like Lamport timestamps, their stamps
+ * increase along every causal chain, but they also stay close to physical time. A stamp's `ms` and `count` are the
+ * paper's _l_ and _c_, and `wallMs` is its _pt_.
  *
- * - If a happened before b, a's stamp is smaller. Two actors may create the same stamp, so ties are broken by the
- *   actor.
- * - `ms` is never behind the wall clock of the node that made the stamp, and never ahead of the furthest wall clock
- *   in the system. A stamp that is more than `maxAheadMs` ahead is rejected, since otherwise one wrong clock would
- *   affect all others.
- * - No stamp may be repeated after a restart with a wall clock that was set back. So the clock reserves time:
- *   before it creates a stamp, it persists a ceiling above it, and after a restart it begins at the ceiling. By the
- *   kernel's write-ahead rule (K4), later effects wait for this record.
+ * - If a happened before b, a's stamp is smaller. Two actors may reach the same time and count, so the actor's name
+ *   breaks ties.
+ * - `ms` is never behind the wall clock of the node that made the stamp, and never ahead of the fastest wall clock in
+ *   the system. A stamp that is more than `maxAheadMs` ahead is rejected, because otherwise one wrong clock would drag
+ *   all others with it.
+ * - A stamp must not repeat after a restart, even if the wall clock was set back. So the clock reserves time: before it
+ *   creates a stamp, it persists a ceiling above that stamp, and after a restart it begins at the ceiling. The kernel's
+ *   write-ahead rule (K4) holds back later effects until this record is durable.
  */
 
 import { type Codec, invariant, MalformedInput, struct, uint, union } from "@quorate/kernel";
@@ -18,40 +19,43 @@ import { type Actor, actorCodec, compareActors } from "./actor.ts";
 import { ClockError, countable } from "./errors.ts";
 
 export interface HybridStamp {
-  /** Milliseconds of the wall clock, or of the most advanced clock among received stamps. */
+  /** The highest physical time seen so far, in milliseconds: from the local wall clock or from a received stamp. */
   readonly ms: number;
-  /** Distinguishes stamps of the same millisecond. Below {@link COUNTS}. */
+  /** Orders the stamps within one millisecond. It is always below {@link COUNTS}. */
   readonly count: number;
   readonly actor: Actor;
 }
 
-/** Counts are below this value. The next stamp increments `ms` instead. */
+/** The exclusive limit of a stamp's `count`. When the count would reach it, the clock increments `ms` instead. */
 export const COUNTS = 0x1_0000;
 
-/** The record of a hybrid clock: all stamps before the restart are below `ms`. */
+/** The record that a hybrid clock persists. It promises that all stamps made before a restart are below `ms`. */
 export interface CeilingRecord {
   readonly type: "ceiling";
   readonly ms: number;
 }
 
-/** The destination of records: the kernel's `Context`, or an object that makes them durable before stamps are sent. */
+/**
+ * Where a clock persists its records: the kernel's `Context`, or any object that makes them durable before stamps are
+ * sent.
+ */
 export interface Disk<Record> {
   persist(record: Record): unknown;
 }
 
-/** For clocks with stamps that are not compared across a restart. */
+/** A disk that discards its records. Use it if stamps from before and after a restart are never compared. */
 export const noDisk: Disk<unknown> = Object.freeze({
   persist() {
-    // Stamps are not compared across a restart.
+    // Nothing to store, because the caller never compares stamps across a restart.
   },
 });
 
 export interface HybridOptions {
-  /** How far a remote stamp may be ahead of the wall clock. At least twice the skew of healthy clocks. */
+  /** How far a remote stamp may be ahead of the local wall clock. Choose at least twice the skew of healthy clocks. */
   readonly maxAheadMs: number;
   /**
-   * How far ahead a ceiling is set. One record is written per this time span, and up to this much time is skipped at
-   * a restart.
+   * How far ahead of the current stamp the clock sets its persisted ceiling. The clock writes one record per this
+   * interval, and a restart skips up to this much time.
    */
   readonly reserveMs: number;
 }
@@ -62,8 +66,7 @@ export const HYBRID_DEFAULTS: HybridOptions = Object.freeze({
 });
 
 /**
- * The clock of one actor. Mutable, plain data.
- *
+ * The hybrid logical clock of one actor. It is mutable, plain data.
  * @example
  * const clock = new HybridClock("n1");
  * clock.tick(5000, noDisk);
@@ -72,10 +75,10 @@ export const HYBRID_DEFAULTS: HybridOptions = Object.freeze({
 export class HybridClock {
   readonly actor: Actor;
   readonly options: HybridOptions;
-  /** The last created or received stamp. */
+  /** `ms` and `count` of the latest stamp that the clock has created or received. */
   ms = 0;
   count = 0;
-  /** All stamps with a lower `ms` are covered by a record. */
+  /** The persisted ceiling. The clock can create stamps with a lower `ms` without writing another record. */
   ceiling = 0;
 
   constructor(actor: Actor, options: HybridOptions = HYBRID_DEFAULTS) {
@@ -84,7 +87,7 @@ export class HybridClock {
     this.options = options;
   }
 
-  /** Continues after a restart: every new stamp is later than all earlier ones. */
+  /** Restores the clock from a record after a restart, so that every new stamp is later than all earlier ones. */
   recover(record: CeilingRecord): void {
     if (record.ms <= this.ms) return;
     this.ms = this.ceiling = record.ms;
@@ -92,8 +95,7 @@ export class HybridClock {
   }
 
   /**
-   * A local event, or the sending of a message.
-   *
+   * Returns the stamp for a local event or for sending a message.
    * @param wallMs - The wall clock, in milliseconds.
    * @throws ClockError `overflow`
    */
@@ -102,8 +104,7 @@ export class HybridClock {
   }
 
   /**
-   * The receipt of a message: an event later than the sending.
-   *
+   * Returns the stamp for receiving a message. It is later than the message's `stamp`.
    * @throws ClockError `ahead` or `overflow`, and the clock does not change
    */
   receive(stamp: HybridStamp, wallMs: number, disk: Disk<CeilingRecord>): HybridStamp {
@@ -121,7 +122,7 @@ export class HybridClock {
     );
   }
 
-  /** Creates the first stamp at `ms` or later that follows the last one and `remote`. */
+  /** Creates the first stamp, at `ms` or later, that follows both the clock's last stamp and `remote`. */
   private advance(
     ms: number,
     disk: Disk<CeilingRecord>,

@@ -1,19 +1,20 @@
 /**
- * Unique names for actors, also across restarts, copies of a disk and restored backups.
+ * Gives actors names that stay unique across restarts, copied disks and restored backups.
  *
- * A node's actor is its name with an _incarnation_: an epoch and a random nonce, which is persisted before the
- * actor's first event (by K4, later effects wait for the record). A new incarnation adds an entry to every vector, so
- * one is created only if the old one may be in use elsewhere or may have lost events:
+ * A node's actor is the node's name plus an _incarnation_, which consists of an epoch and a random nonce. The
+ * incarnation is persisted before the actor's first event (by the write-ahead rule K4, later effects wait for the
+ * record). Each new incarnation adds an entry to every version vector, so a node starts one only if the old one may be
+ * in use elsewhere or may have lost events:
  *
- * - there is no record: a first start, or a lost disk (the nonce distinguishes the two);
- * - the record has another _place_, so the disk is a copy. The place is a unique value from the driver: an id of
- *   the data directory that is not copied with it, an instance id of the machine, or a random number at each start,
- *   which makes every start a new incarnation;
- * - a peer has events of this actor that this node does not have: a backup was restored, or a copy is running. Then
- *   call {@link Incarnations.renew}.
+ * - There is no record. This is a first start or a lost disk, and the nonce keeps the two incarnations apart.
+ * - The record names another _place_, so the disk is a copy. The place is a unique value that the driver supplies: an
+ *   id of the data directory that is not copied with it, the machine's instance id, or a random number, which makes
+ *   every start a new incarnation.
+ * - A peer has events of this actor that this node lacks, because a backup was restored or a copy is running. In that
+ *   case, call {@link Incarnations.renew}.
  *
- * A backup that is restored in its old place is not detected if it has new events before it receives a message from a
- * node with its later ones. So give a restored backup a new place.
+ * A backup that is restored in its old place goes undetected if it creates events before it hears from a node that has
+ * its later ones. So give a restored backup a new place.
  */
 
 import { type Codec, invariant, text, uint, union } from "@quorate/kernel";
@@ -23,9 +24,9 @@ import { type Disk } from "./hybrid.ts";
 
 export interface IncarnationRecord {
   readonly type: "incarnation";
-  /** Number of the incarnation of this name on this disk. */
+  /** Counts the incarnations that this node has had on this disk. */
   readonly epoch: number;
-  /** Distinguishes incarnations without a common record. */
+  /** A random number that tells apart incarnations with the same epoch, as after a lost disk. */
   readonly nonce: number;
   readonly place: string;
 }
@@ -33,7 +34,10 @@ export interface IncarnationRecord {
 /** Separates the parts of an actor's name. Node names cannot contain it. */
 const SEPARATOR = "~";
 
-/** The incarnations of one node. Mutable, plain data; a process keeps one and recovers it. */
+/**
+ * Tracks the current incarnation of one node. It is mutable, plain data. A process keeps one instance and recovers it
+ * from its records.
+ */
 export class Incarnations {
   readonly name: string;
   current: IncarnationRecord | undefined = undefined;
@@ -49,8 +53,8 @@ export class Incarnations {
   }
 
   /**
-   * Returns the actor for this start: the recovered one if the place is the same, or else a new one.
-   *
+   * Returns the actor to use after a start. It is the recovered actor if `place` has not changed, and a new incarnation
+   * otherwise.
    * @param nonce - A random number from the caller, such as `ctx.choose(2 ** 32)`, large enough to make collisions
    * unlikely.
    */
@@ -59,13 +63,16 @@ export class Incarnations {
     return this.begin(disk, place, nonce);
   }
 
-  /** Starts a new incarnation, because another copy may use the current one. */
+  /** Starts a new incarnation. Call this when a copy of the node may be using the current one. */
   renew(disk: Disk<IncarnationRecord>, nonce: number): Actor {
     invariant(this.current !== undefined, "an incarnation is started before it is renewed");
     return this.begin(disk, this.current.place, nonce);
   }
 
-  /** Short, since it may occur in every vector: name, epoch and nonce. */
+  /**
+   * The current actor's name: node name, epoch and nonce. It is kept short because it may occur in every version
+   * vector.
+   */
   get actor(): Actor {
     invariant(this.current !== undefined, "an incarnation is started before its first event");
     const { epoch, nonce } = this.current;
@@ -80,7 +87,7 @@ export class Incarnations {
   }
 }
 
-/** The node of an actor that {@link Incarnations} created. */
+/** Returns the node's name from an actor name that {@link Incarnations} created. */
 export function nodeOf(actor: Actor): string {
   const end = actor.indexOf(SEPARATOR);
   return end < 0 ? actor : actor.slice(0, end);

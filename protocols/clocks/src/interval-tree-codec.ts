@@ -14,7 +14,7 @@ import {
   normalIdentity,
 } from "./interval-tree.ts";
 
-/** Deeper trees are rejected. Each fork increases the depth by one, and joins reduce it. */
+/** Maximum depth of a decoded tree. Each fork increases the depth by one, and joins reduce it. */
 export const MAX_DEPTH = 256;
 
 const NODE = 2;
@@ -41,7 +41,10 @@ function readIdentity(next: () => number, depth: number): Identity {
   return identity;
 }
 
-/** An even number is a leaf with half its value. An odd one is a node, with half of the value before it as its base. */
+/**
+ * Encodes an event tree. A leaf with value n is written as 2n. An inner node with base n is written as 2n + 1, followed
+ * by its two children.
+ */
 const eventsCodec: Codec<Events> = {
   write(writer, events) {
     if (typeof events === "number") return uint.write(writer, events * 2);

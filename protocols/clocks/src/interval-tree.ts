@@ -1,23 +1,23 @@
 /**
- * Interval tree clocks (Almeida, Baquero and Fonte, _Interval tree clocks_, 2008): causality without names. A stamp
- * is an identity, a part of the interval [0, 1), and a record of events, a function from that interval to integers.
- * `fork` divides the identity in two, `join` combines two, and an `event` increases the function somewhere in the
- * stamp's own part.
+ * Interval tree clocks (Almeida, Baquero and Fonte, _Interval tree clocks_, 2008) track causality among participants
+ * that have no names. A stamp has two components. Its identity (the paper's _id_) is a part of the interval [0, 1), and
+ * its event tree is a function from that interval to integers. `fork` splits the identity in two, `join` combines two
+ * stamps, and `event` raises the function somewhere within the stamp's own part.
  *
- * No central assignment of names is needed, and a participant that leaves returns its part by a join. In exchange, a
- * stamp must exist only once (clocks-C6). Copies, for example from a restored backup or a repeated message, own the
- * same part and corrupt the order without an error, unless both are joined.
+ * Nobody has to assign names, and a participant that leaves returns its part with a join. In exchange, a stamp must
+ * exist only once (clocks-C6). Two copies of a stamp, say from a restored backup or a duplicated message, own the same
+ * part and silently corrupt the order. The error shows only if the two are joined.
  *
- * Stamps are immutable values in normal form.
+ * Stamps are immutable and always in normal form.
  */
 
 import { type Order, orderOf } from "./actor.ts";
 import { ClockError, countable } from "./errors.ts";
 
-/** A part of [0, 1): empty (0), complete (1), or parts of its halves. */
+/** A part of the interval [0, 1): nothing (0), all of it (1), or a part of each of its two halves. */
 export type Identity = 0 | 1 | readonly [left: Identity, right: Identity];
 
-/** A function on [0, 1): constant, or `base` plus one function on each half. */
+/** An event tree, which is a function on [0, 1): either a constant, or `base` plus one function on each half. */
 export type Events = number | readonly [base: number, left: Events, right: Events];
 
 /**
@@ -36,7 +36,7 @@ export class IntervalStamp {
     this.events = events;
   }
 
-  /** The first stamp of a system, created once. All others are forked from it. */
+  /** The initial stamp, which owns the whole interval. A system uses it once, and forks all other stamps from it. */
   static readonly seed: IntervalStamp = new IntervalStamp(1, 0);
 
   /** Divides the identity in two. The original stamp must not be used afterwards. */
@@ -45,7 +45,7 @@ export class IntervalStamp {
     return [new IntervalStamp(left, this.events), new IntervalStamp(right, this.events)];
   }
 
-  /** A stamp for a message: the same events without an identity. */
+  /** Returns an anonymous stamp to send in a message. It has the same events but no identity. */
   peek(): IntervalStamp {
     return new IntervalStamp(0, this.events);
   }
@@ -63,8 +63,7 @@ export class IntervalStamp {
   }
 
   /**
-   * Combines identities and events: the end of a fork, or the receipt of a message.
-   *
+   * Combines the identities and events of two stamps. Use it to undo a fork or to receive a message.
    * @throws ClockError `overlap` for overlapping identities
    */
   join(other: IntervalStamp): IntervalStamp {
@@ -130,7 +129,7 @@ function sum(a: Identity, b: Identity): Identity {
   return normalIdentity(sum(a[0], b[0]), sum(a[1], b[1]));
 }
 
-/** The normal form of an identity with these halves. */
+/** Builds an identity from its two halves, in normal form. */
 export function normalIdentity(left: Identity, right: Identity): Identity {
   if (left === 0 && right === 0) return 0;
   if (left === 1 && right === 1) return 1;
@@ -152,7 +151,10 @@ function raise(events: Events, by: number): Events {
   return [events[0] + by, events[1], events[2]];
 }
 
-/** The normal form: in every node one half has base 0, and two equal constant halves are combined. */
+/**
+ * Builds an event tree in normal form: one child of every node has base 0, and two equal constant children collapse
+ * into a leaf.
+ */
 export function normalEvents(n: number, left: Events, right: Events): Events {
   if (typeof left === "number" && left === right) return n + left;
   const least = Math.min(base(left), base(right));
@@ -185,7 +187,10 @@ function leq(a: Events, x: number, b: Events, y: number): boolean {
   );
 }
 
-/** Raises the function within the identity if that simplifies it, without exceeding known events. */
+/**
+ * The paper's `fill`: raises the event tree within the owned interval where that simplifies the tree, but never above a
+ * value that is already known.
+ */
 function fill(identity: Identity, events: Events): Events {
   if (identity === 0 || typeof events === "number") return events;
   if (identity === 1) return highest(events);
@@ -201,12 +206,12 @@ function fill(identity: Identity, events: Events): Events {
   return normalEvents(n, fill(identity[0], left), fill(identity[1], right));
 }
 
-/** The cost of an additional node, which is higher than that of any depth. */
+/** The cost that `grow` assigns to adding a node. It is higher than the cost of any depth. */
 const NEW_NODE = 1_000;
 
 /**
- * Raises the function by 1 within the identity with minimal cost: without a new node if possible, and close to the
- * root.
+ * The paper's `grow`: raises the event tree by 1 at the cheapest point of the owned interval. It prefers a point that
+ * needs no new node, and then one close to the root.
  */
 function grow(
   identity: Identity,

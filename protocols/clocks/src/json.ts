@@ -1,6 +1,6 @@
 /**
- * Validating parsers for the JSON forms of clocks. For output, stamps are plain objects, and vectors and sets have
- * `toJSON`.
+ * Parsers that validate the JSON forms of clocks. Writing needs no counterpart, because stamps are plain objects, and
+ * vectors and sets have `toJSON`.
  */
 
 import { type Actor } from "./actor.ts";
@@ -12,6 +12,7 @@ import { type LamportStamp } from "./lamport.ts";
 type Fields = { readonly [name: string]: unknown };
 
 /**
+ * Parses the JSON form of a Lamport stamp.
  * @throws ClockError `malformed`
  * @example
  * lamportFromJSON({ time: 2, actor: "ada" }).time; // 2
@@ -22,6 +23,7 @@ export function lamportFromJSON(json: unknown): LamportStamp {
 }
 
 /**
+ * Parses the JSON form of a hybrid stamp.
  * @throws ClockError `malformed`
  * @example
  * hybridFromJSON({ ms: 5000, count: 0, actor: "n1" }).ms; // 5000
@@ -32,6 +34,7 @@ export function hybridFromJSON(json: unknown): HybridStamp {
 }
 
 /**
+ * Parses the JSON form of a dotted version vector set.
  * @param value - Parses a value; throws if it is invalid.
  * @throws ClockError `malformed`
  * @example

@@ -17,8 +17,7 @@ export interface LamportStamp {
 }
 
 /**
- * The clock of one actor. Mutable, plain data.
- *
+ * The Lamport clock of one actor. It is mutable, plain data.
  * @example
  * const sent = new LamportClock("ada").tick();
  * new LamportClock("bob").receive(sent).time; // 2
@@ -34,8 +33,7 @@ export class LamportClock {
   }
 
   /**
-   * A local event, or the sending of a message.
-   *
+   * Returns the stamp for a local event or for sending a message.
    * @throws ClockError `overflow`
    */
   tick(): LamportStamp {
@@ -44,8 +42,7 @@ export class LamportClock {
   }
 
   /**
-   * The receipt of a message: an event later than the sending.
-   *
+   * Returns the stamp for receiving a message. It is later than the message's `stamp`.
    * @throws ClockError `overflow`, and the clock does not change
    */
   receive(stamp: LamportStamp): LamportStamp {

@@ -1,17 +1,17 @@
 /**
- * Vector clocks (Fidge 1988, Mattern 1989): a version vector that counts the events of processes, receipts
- * included. Stamps are ordered exactly as happened-before orders events.
+ * Vector clocks (Fidge 1988, Mattern 1989). Each process counts its own events, including the receipt of messages, and
+ * merges the vector of every message that it receives. One stamp is before another exactly if its event happened before
+ * the other event.
  *
- * A vector has an entry for every process that ever took part. To compare versions of an object, use a version
- * vector, which counts only updates.
+ * A vector has an entry for every process that ever took part. To compare versions of an object, use a version vector
+ * instead, which counts only updates.
  */
 
 import { type Actor } from "./actor.ts";
 import { VersionVector } from "./version-vector.ts";
 
 /**
- * The clock of one process. Mutable, plain data; its stamps are immutable.
- *
+ * The vector clock of one process. The clock is mutable, plain data, and its stamps are immutable.
  * @example
  * const [ada, bob] = [new VectorClock("ada"), new VectorClock("bob")];
  * const sent = ada.tick();
@@ -28,12 +28,12 @@ export class VectorClock {
     this.stamp = stamp;
   }
 
-  /** A local event, or the sending of a message that carries the stamp. */
+  /** Returns the stamp for a local event or for sending a message. */
   tick(): VersionVector {
     return (this.stamp = this.stamp.increment(this.actor));
   }
 
-  /** The receipt of a message: a new event. */
+  /** Merges a received message's stamp, and counts the receipt as a new event. */
   receive(stamp: VersionVector): VersionVector {
     return (this.stamp = this.stamp.merge(stamp).increment(this.actor));
   }

@@ -24,7 +24,7 @@ import { ClockError, countable } from "./errors.ts";
 export class VersionVector {
   static readonly empty: VersionVector = new VersionVector([], []);
 
-  /** Ascending, without duplicates. */
+  /** The actors that have events, sorted and without duplicates. */
   readonly actors: readonly Actor[];
   /** `counters[i]` belongs to `actors[i]` and is at least 1. */
   readonly counters: readonly number[];
@@ -83,9 +83,9 @@ export class VersionVector {
     return this.with(actor, countable(this.get(actor) + 1));
   }
 
-  /** The union of both: the least upper bound. */
+  /** Returns the union of both vectors' events, which is their least upper bound. */
   merge(other: VersionVector): VersionVector {
-    // Usually both have the same actors, and then the result shares their list.
+    // Usually both vectors have the same actors, so the result can share their array of actors.
     if (areSame(this.actors, other.actors)) {
       const highest = this.counters.map((counter, i) => Math.max(counter, other.counters[i]!));
       return areSame(highest, this.counters) ? this : new VersionVector(this.actors, highest);
@@ -101,7 +101,7 @@ export class VersionVector {
     return new VersionVector(actors, counters);
   }
 
-  /** The intersection of both: the greatest lower bound. */
+  /** Returns the events that both vectors have, which is their greatest lower bound. */
   meet(other: VersionVector): VersionVector {
     const actors: Actor[] = [];
     const counters: number[] = [];
@@ -118,7 +118,7 @@ export class VersionVector {
     if (this === other) return true;
     if (other.size > this.size) return false;
     for (let i = 0, j = 0; j < other.actors.length; i++, j++) {
-      // Equality of strings is much faster than their order.
+      // Scan for the equal actor, because testing strings for equality is much faster than ordering them.
       while (i < this.actors.length && this.actors[i] !== other.actors[j]) i++;
       if (i === this.actors.length || this.counters[i]! < other.counters[j]!) return false;
     }
@@ -154,7 +154,7 @@ export class VersionVector {
     return VersionVector.of(Object.entries(json as { [actor: Actor]: number }));
   }
 
-  /** For the codec: the entries must be sorted. */
+  /** Creates a vector without checking or copying the arrays, as the codec needs. The actors must already be sorted. */
   static ofSorted(actors: readonly Actor[], counters: readonly number[]): VersionVector {
     return actors.length === 0 ? VersionVector.empty : new VersionVector(actors, counters);
   }
@@ -193,7 +193,10 @@ function walk(
   }
 }
 
-/** The number of entries, then the entries in strictly ascending order, so that each vector has one encoding. */
+/**
+ * Encodes a vector as the number of entries, followed by the entries. They must be in strictly ascending order, so that
+ * each vector has only one encoding.
+ */
 export const versionVectorCodec: Codec<VersionVector> = {
   write(writer, vector) {
     uint.write(writer, vector.size);

@@ -47,22 +47,25 @@ import { type AnyType } from "./types/type.ts";
 
 const VERSION = 1;
 
-/** Maximum depth of stores. JSON of {@link MAX_NESTING} levels takes four for each. */
+/**
+ * Maximum nesting depth of stores. It must fit JSON with {@link MAX_NESTING} levels, each of which takes four levels of
+ * stores.
+ */
 const MAX_DEPTH = 300;
 
 /** A decoded state or delta, not merged yet. */
 export interface Incoming {
   /** All observed dots. */
   readonly context: CausalContext;
-  /** Dots of the changes that it contains. */
+  /** The dots of the changes that this state or delta contains. */
   readonly taken: CausalContext;
   readonly store: Store;
   readonly written: Written;
-  /** The version that a replica needs to merge it. */
+  /** The version that a replica must have reached before it can merge this input. */
   readonly after: VersionVector;
 }
 
-/** Identifies the schema on the wire. */
+/** Returns the checksum of a type's name, which identifies the schema on the wire. */
 export function schemaOf(type: AnyType): number {
   return crc32c(utf8(type.name));
 }
@@ -117,9 +120,9 @@ function writeRanges(writer: Writer, context: CausalContext, index: number): voi
 
 class StoreWriter {
   private readonly writer: Writer;
-  /** Position in the header of each of the replica's actors. */
+  /** Maps the replica's index of an actor to that actor's position in the encoded header. */
   private readonly places: readonly number[];
-  /** Only these dots are written; all if it is omitted. */
+  /** For a delta, the dots to write. If undefined, all dots are written. */
   private readonly only: CausalContext | undefined;
 
   constructor(writer: Writer, places: readonly number[], only: CausalContext | undefined) {
@@ -164,7 +167,7 @@ class StoreWriter {
     const { writer } = this;
     const delta = this.only !== undefined;
     const keys = [...((delta ? touched?.children : node?.children)?.keys() ?? [])];
-    // Strings alone, the usual case, use the native sort: by code units, as everywhere here.
+    // Usually all keys are strings. The native sort then gives the same order as `compareKeys`: by code units.
     if (keys.every((key) => typeof key === "string")) keys.sort();
     else keys.sort(compareKeys);
     uint.write(writer, keys.length * 2 + (!delta || touched?.whole === true ? 1 : 0));
@@ -177,21 +180,21 @@ class StoreWriter {
   }
 }
 
-/** Numbers before strings, each ascending. */
+/** Orders keys with numbers before strings, each in ascending order. */
 function compareKeys(a: Key, b: Key): number {
   if (typeof a !== typeof b) return typeof a === "number" ? -1 : 1;
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
 /**
- * A number is written as 2n + 1. A string is written as twice the length of the prefix that it shares with the
- * previous key, and the rest.
+ * Writes a key. A number n is written as 2n + 1. A string is written as twice the length of the prefix that it shares
+ * with the previous key, followed by the remaining text.
  */
 function writeKey(writer: Writer, key: Key, before: string): void {
   if (typeof key === "number") return uint.write(writer, key * 2 + 1);
   let shared = 0;
   while (shared < before.length && before.charCodeAt(shared) === key.charCodeAt(shared)) shared++;
-  // Surrogate pairs are not split: half of one is not valid text.
+  // Do not end the shared prefix inside a surrogate pair, because half a pair is not valid text.
   if (shared > 0 && isHighSurrogate(key.charCodeAt(shared - 1))) shared--;
   uint.write(writer, shared * 2);
   text.write(writer, shared === 0 ? key : key.slice(shared));
@@ -269,10 +272,10 @@ function readRanges(reader: Reader, context: CausalContext, index: number): void
 
 class StoreReader {
   private readonly reader: Reader;
-  /** The replica's index of each actor in the header. */
+  /** Maps an actor's position in the encoded header to the replica's index of that actor. */
   private readonly indexes: readonly number[];
   private readonly context: CausalContext;
-  /** No write in the input is later. */
+  /** The latest write time according to the header. A write with a later time makes the input malformed. */
   private readonly latest: Written;
   private readonly seen = new Set<PackedDot>();
 

@@ -11,10 +11,10 @@ import { type Actor, type VersionVector } from "@quorate/clocks";
  * States and deltas are byte arrays. They can be sent, stored, repeated and reordered, and are never modified.
  */
 export interface Crdt<Value, Handle> {
-  /** The actor of all edits at this replica. No other replica, present or past, has the same one. */
+  /** The actor under which this replica makes its edits. No other replica, present or past, may have the same actor. */
   readonly actor: Actor;
 
-  /** The current value: plain data, a new copy at each access. */
+  /** The current value as plain data. Each access returns a new copy. */
   readonly value: Value;
 
   /**
@@ -24,14 +24,16 @@ export interface Crdt<Value, Handle> {
   readonly version: VersionVector;
 
   /**
-   * Edits the value. All calls on the handle together are one change.
-   *
-   * @param wallMs - The wall clock, for last-writer-wins types. Without it, later edits still override earlier ones; of
-   * concurrent edits the one wins that follows more changes.
+   * Edits the value. All calls on the handle together form one change.
+   * @param wallMs - The wall clock, for last-writer-wins types. Without it, a later edit still overrides an earlier
+   *   one, and among concurrent edits the one that follows more changes wins.
    */
   mutate(edit: (handle: Handle) => void, wallMs?: number): void;
 
-  /** The changes made here since the last call, to be sent to the other replicas; `undefined` if there are none. */
+  /**
+   * Returns the local changes since the last call as a delta to send to the other replicas, or `undefined` if there are
+   * none.
+   */
   delta(): Uint8Array | undefined;
 
   /**
@@ -47,10 +49,10 @@ export interface Crdt<Value, Handle> {
   encode(): Uint8Array;
 
   /**
-   * Collects garbage: removes metadata that only replicas behind `frontier` need. The value stays the same. The next
-   * delta removes it at the other replicas too, so one replica is enough to call this. Replicas that lack changes which
-   * this one had reject that delta (`gap`).
+   * Collects garbage by removing metadata that only replicas behind `frontier` would need. The value stays the same.
    *
+   * It is enough to call this at one replica, because the next delta removes the metadata at the others too. A replica
+   * rejects that delta with `gap` while it lacks changes that this replica had.
    * @param frontier - A version that every replica which will ever send again has merged. This replica must have merged
    * everything that those replicas had at that time.
    * @returns the number of removed entries.

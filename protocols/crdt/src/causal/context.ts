@@ -1,20 +1,25 @@
 /**
- * A causal context: the set of observed dots (Almeida, Shoker and Baquero, _Delta state replicated
- * data types_, 2018, §7). For each actor it has the counter up to which all dots were observed, and
- * ranges of later dots, the dot cloud. Adjacent ranges are joined, so a context without gaps is a
- * version vector, whatever the order of arrival.
+ * A causal context is the set of dots that a replica has observed (Almeida, Shoker and Baquero, _Delta state replicated
+ * data types_, 2018, §7). For each actor it stores the counter up to which all dots were observed, plus ranges of later
+ * dots, called the dot cloud. Adjacent ranges are merged, so a context without gaps is just a version vector, whatever
+ * order the dots arrived in.
  */
 
 import { counterOf, indexOf, type PackedDot } from "./dots.ts";
 
-/** Ranges as from, to, from, to …: inclusive, ascending, with a gap between any two. */
+/**
+ * Inclusive ranges of counters in one flat array: from, to, from, to … They are ascending, with a gap between any two.
+ */
 type Ranges = number[];
 
-/** Mutable, plain data. Actors are indexes of the replica. */
+/** A set of dots, as mutable plain data. It identifies each actor by the index that the replica has assigned to it. */
 export class CausalContext {
-  /** Dots 1 … `vector[index]` were observed. May be shorter than the number of actors. */
+  /**
+   * For each actor's index, the dots 1 … `vector[index]` were observed. The array may be shorter than the number of
+   * actors.
+   */
   readonly vector: number[] = [];
-  /** The dot cloud: ranges beyond the vector, for actors that have any. */
+  /** The dot cloud: for each actor that has any, the ranges of dots observed after a gap. */
   readonly cloud: Map<number, Ranges> = new Map();
 
   has(dot: PackedDot): boolean {
@@ -42,7 +47,7 @@ export class CausalContext {
     return this.upTo(index) > 0 ? 1 : (this.cloud.get(index)?.[0] ?? 0);
   }
 
-  /** Number of ranges beyond the vector. */
+  /** Number of ranges in the dot cloud. Each one follows a gap of unobserved dots. */
   get gaps(): number {
     let gaps = 0;
     for (const ranges of this.cloud.values()) gaps += ranges.length / 2;
@@ -110,7 +115,7 @@ export class CausalContext {
     return true;
   }
 
-  /** The actors with observed dots, ascending by index. */
+  /** Returns the indexes of the actors that have observed dots, in ascending order. */
   indexes(): readonly number[] {
     const indexes = [...this.cloud.keys()].filter((index) => this.upTo(index) === 0);
     for (let index = 0; index < this.vector.length; index++) {

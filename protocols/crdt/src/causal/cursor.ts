@@ -1,6 +1,6 @@
 /**
- * A position in a replica's state, given by its path. Stores are created and removed, the path
- * stays valid.
+ * Addresses a dot store in a replica's state by its path from the root. The cursor stays valid while stores on that
+ * path are created and removed.
  */
 
 import { type PackedDot } from "./dots.ts";
@@ -48,8 +48,8 @@ export class Cursor {
   }
 
   /**
-   * The store at this path, created on demand and marked as changed. The caller adds something to
-   * it.
+   * Returns the store at this path, and creates it and its ancestors if they are missing. The caller must add something
+   * to it.
    */
   private open(): Store {
     if (this.parent === undefined) return this.state.root;
@@ -87,8 +87,8 @@ export class Cursor {
   }
 
   /**
-   * Changes the item of a dot. Allowed if no other replica has the dot yet, or if the type joins
-   * items.
+   * Changes the item of an existing dot. This is allowed only if no other replica has the dot yet, or if the type can
+   * join differing items.
    */
   amend(at: number, item: unknown): void {
     this.touch();
@@ -120,7 +120,7 @@ export class Cursor {
     this.prune();
   }
 
-  /** Removes the store from its parent if it is empty, and then the parent likewise. */
+  /** Removes the store from its parent if it is empty, and continues upwards with the parent. */
   private prune(): void {
     const store = this.peek();
     if (this.parent === undefined || store === undefined || !isEmpty(store)) return;

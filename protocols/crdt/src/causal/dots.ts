@@ -1,12 +1,13 @@
 /**
- * Dots in memory. Each is packed into one number, so that sets of dots are arrays of numbers. An
- * actor gets a small index when it is first seen; indexes are local to the replica.
+ * The in-memory form of dots. Each dot is packed into one number, so that a set of dots is an array of numbers. For
+ * this, a replica assigns each actor a small index when it first sees the actor. These indexes are local to the
+ * replica.
  */
 
-/** `counter * INDEXES + index`. */
+/** A dot packed into one number: `counter * INDEXES + index`, where `index` stands for the actor. */
 export type PackedDot = number;
 
-/** Indexes are less than this. */
+/** The exclusive limit of actor indexes, and so the number of actors that a replica can know. */
 export const INDEXES = 0x1_0000;
 
 /** Highest counter: an actor can perform 2^37 operations. */

@@ -1,11 +1,11 @@
 /**
- * The state of one replica: a dot store, its causal context, and the changes since the last delta. Plain data, as the
- * kernel's contract requires (K2).
+ * The state of one replica: a dot store, its causal context, and the changes since the last delta. It is plain data, as
+ * the kernel's contract requires (K2).
  *
- * Every change has at least one dot, also if it only removes, so dots identify the changes that a replica has merged.
- * There are two contexts, because a delta can arrive before its predecessors and name dots that it removes, of
- * changes that are still missing. `context` has all _observed_ dots and decides joins. `taken` has the dots of
- * _merged_ changes and is the version: two replicas with the same one have the same state.
+ * Every change has at least one dot, even if it only removes, so dots identify the changes that a replica has merged. A
+ * delta can arrive before its predecessors, and can remove dots whose changes are still missing. That is why there are
+ * two contexts. `context` holds all _observed_ dots and decides joins. `taken` holds the dots of _merged_ changes and
+ * serves as the version: two replicas with equal `taken` have the same state.
  */
 
 import { type Actor, compareActors, COUNTS, VersionVector } from "@quorate/clocks";
@@ -21,16 +21,22 @@ export interface Written {
   readonly count: number;
 }
 
-/** Times have at most 48 bits, which leaves room for later ones. */
+/**
+ * The limit of timestamps in milliseconds. Keeping them to 48 bits leaves room for the clock to advance past any
+ * accepted time.
+ */
 export const MAX_MS: number = 2 ** 48;
 
-/** The paths that edits have changed: the content of the next delta. */
+/** A tree of the paths that edits have changed. It determines which stores go into the next delta. */
 export class Touched {
-  /** Whether all previous content was removed. */
+  /** Whether an edit removed all previous content at this path. */
   whole = false;
   children: Map<Key, Touched> | undefined = undefined;
 
-  /** The entry of a key, created on demand. If the whole was removed, so were its parts. */
+  /**
+   * Returns the child for `key`, and creates it if needed. A new child inherits `whole`, because clearing a store also
+   * cleared its children.
+   */
   touch(key: Key): Touched {
     this.children ??= new Map();
     let child = this.children.get(key);
@@ -42,7 +48,7 @@ export class Touched {
     return child;
   }
 
-  /** All content was removed. */
+  /** Records that all content at this path was removed. */
   clear(): void {
     this.whole = true;
     this.children = undefined;
@@ -50,7 +56,7 @@ export class Touched {
 }
 
 export class State {
-  /** Interned actors, by index. The first is this replica's own. */
+  /** The known actors, by index. Index 0 is this replica's own actor. */
   readonly actors: Actor[];
   readonly indexes: Map<Actor, number>;
   /** All observed dots. */
@@ -59,22 +65,27 @@ export class State {
   readonly taken: CausalContext = new CausalContext();
   readonly root: Store;
 
-  /** The latest time written or merged. The next write is later. */
+  /**
+   * The hybrid logical clock: the latest time that the replica has written or merged. The next write gets a later time.
+   */
   ms = 0;
   count = 0;
 
-  /** Dots added or removed since the last delta, those added, and their paths. */
+  /**
+   * The next delta in the making. `pending` has the dots added or removed since the last delta, `made` only the added
+   * ones, and `touched` their paths.
+   */
   pending: CausalContext = new CausalContext();
   made: CausalContext = new CausalContext();
   touched: Touched | undefined = undefined;
   /** The latest time written since the last delta. */
   pendingWritten: Written = { ms: 0, count: 0 };
   /**
-   * The stable version at the last garbage collection since the last delta. Replicas behind it cannot merge the delta
-   * yet.
+   * The stable version that garbage collection used, if it ran since the last delta. A replica that is behind this
+   * version cannot merge the next delta yet.
    */
   pendingAfter: VersionVector = VersionVector.empty;
-  /** Own dots up to this counter may have been sent, so their items are immutable. */
+  /** This replica's dots up to this counter may have been sent to others, so their items must not change any more. */
   published = 0;
 
   /** The wall clock of the current change; `undefined` between changes. */
@@ -99,7 +110,7 @@ export class State {
     return index;
   }
 
-  /** Removes the actors interned after the first `count`: the message that named them was rejected. */
+  /** Forgets all actors after the first `count`. This is used when the message that introduced them is rejected. */
   uninternAfter(count: number): void {
     for (const actor of this.actors.splice(count)) this.indexes.delete(actor);
   }
@@ -134,7 +145,7 @@ export class State {
     return dot;
   }
 
-  /** Records that a dot was removed from its place, or that its item has changed. */
+  /** Adds a dot to the next delta's context, because the dot was removed or its item has changed. */
   cover(dot: PackedDot): void {
     this.mustChange();
     this.pending.add(dot);
@@ -161,7 +172,7 @@ export class State {
     this.count = count;
   }
 
-  /** The root of the changed paths, created on demand. */
+  /** Marks the state as changed, and returns the root of the tree of changed paths. */
   touch(): Touched {
     this.mustChange();
     this.changed = true;

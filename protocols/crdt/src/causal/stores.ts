@@ -1,12 +1,12 @@
 /**
- * Dot stores (Almeida, Shoker and Baquero 2018, §7): the dots that are alive, with their data.
- * Every type of this package is stored as one of two, nested according to its schema, with one
- * causal context for the whole replica:
+ * Dot stores (Almeida, Shoker and Baquero, _Delta state replicated data types_, 2018, §7) hold a replica's live dots
+ * and their data. Every type in this package is built from two kinds of store, nested according to its schema. One
+ * causal context covers the whole replica.
  *
- * - a `Leaf` has dots, each with or without an item (DotFun, DotSet);
- * - a `Node` has stores by key (DotMap).
+ * - A `Leaf` holds dots, with an item each (the paper's DotFun) or without (DotSet).
+ * - A `Node` maps keys to stores (DotMap).
  *
- * A dot that is in the context but in no store was removed. Joins need no other tombstones.
+ * A dot that is in the context but in no store has been removed, so joins need no other tombstones.
  */
 
 import { type CausalContext } from "./context.ts";
@@ -16,9 +16,9 @@ export type Key = string | number;
 
 export type Store = Leaf | Node;
 
-/** Mutable, plain data. */
+/** A store of dots, each optionally with an item (the paper's DotFun or DotSet). It is mutable, plain data. */
 export class Leaf {
-  /** Ascending. */
+  /** The live dots, in ascending order. */
   dots: PackedDot[] = [];
   /** `items[i]` belongs to `dots[i]`. Empty in leaves without items. */
   items: unknown[] = [];
@@ -50,19 +50,22 @@ export class Leaf {
   }
 }
 
-/** Mutable, plain data. Between changes, a replica's state has no empty children. */
+/**
+ * A store that maps keys to stores (the paper's DotMap). It is mutable, plain data. Between changes, no node in a
+ * replica's state has an empty child.
+ */
 export class Node {
   readonly children: Map<Key, Store> = new Map();
   /**
-   * For decoded stores: whether absent keys are known to be empty. A delta only covers the keys
-   * that it names.
+   * For a decoded store, whether the keys that it lacks are known to be empty. This is false where a delta covers only
+   * the keys that it names.
    */
   whole = true;
   /** A cache that the type computes from the children. Not part of the state. */
   derived: Derived | undefined = undefined;
 }
 
-/** Each type adds its own fields; `outdated` is set when the children change. */
+/** The base of a node's cache. Each type adds its own fields, and `outdated` is set when the node's children change. */
 export interface Derived {
   outdated: boolean;
 }
@@ -107,7 +110,7 @@ export function join(
   if (mine instanceof Leaf) return joinLeaf(shape, mine, theirs as Leaf, seen, heard);
   let changed = false;
   const { children, whole } = theirs as Node;
-  // First, so that this does not visit the keys that are added below.
+  // Purge the keys that `theirs` lacks first, so that this loop does not visit the keys that are added below.
   if (whole) {
     for (const [key, child] of mine.children) {
       if (children.has(key) || !purge(child, heard)) continue;
@@ -133,12 +136,12 @@ export function join(
   return changed;
 }
 
-/** Whether a leaf has dots, and only such that were not observed. */
+/** Whether a leaf has at least one dot, and none of its dots is in `seen`. */
 function isNew({ dots }: Leaf, seen: CausalContext): boolean {
   return dots.length > 0 && !dots.some((dot) => seen.has(dot));
 }
 
-/** Merges both ascending lists in one pass. */
+/** Joins two leaves in one pass over their sorted dots. Returns whether `mine` changed. */
 function joinLeaf(
   shape: Shape,
   mine: Leaf,
@@ -183,7 +186,7 @@ function joinLeaf(
   return changed;
 }
 
-/** Removes every dot that is in the context. */
+/** Removes from the store every dot that is in `heard`. Returns whether any was removed. */
 function purge(store: Store, heard: CausalContext): boolean {
   if (store instanceof Leaf) {
     const before = store.dots.length;

@@ -20,7 +20,7 @@ import {
 import { type Model, type Subject } from "./index.ts";
 import { examine } from "./examine.long.test.ts";
 
-/** The suite's replica names as client ids. */
+/** The suite's replica names. A name's position in this list determines its Yjs client id. */
 const CLIENTS: readonly string[] = ["a", "b", "c", "observer", "victim"];
 
 function clientOf(actor: string): number {
@@ -64,7 +64,7 @@ function without(attributes: Attributes): Attributes {
   return Object.fromEntries(Object.entries(attributes).filter(([, value]) => value !== null));
 }
 
-/** A text as an array of characters with attributes. */
+/** The reference model of rich text: an array of characters with attributes. */
 class RichTextModel implements Model<TextEdit> {
   private readonly units: Unit[] = [];
 
@@ -174,7 +174,10 @@ interface Plain {
   readonly fields: { [key: string]: string | number[] };
 }
 
-/** The content of a key. Its first letter selects the kind: text, array or plain value. */
+/**
+ * The reference model of a document. In `fields`, a key's first letter selects the kind of content: text, array or
+ * plain value.
+ */
 class DocumentModel implements Model<DocumentEdit> {
   readonly value: Plain = { title: "", items: [], fields: {} };
 

@@ -107,7 +107,7 @@ test("a correct type violates no guarantee", () => {
 });
 
 /**
- * Keeps elements that another replica removed: merges elements of the other replica as new ones.
+ * Planted bug: keeps elements that another replica removed, because it merges the other replica's elements as new ones.
  */
 class NeverRemoves extends Right {
   override merge(bytes: Uint8Array): boolean {
@@ -120,7 +120,7 @@ class NeverRemoves extends Right {
   }
 }
 
-/** Sometimes loses a delta. */
+/** Planted bug: sometimes loses a delta. */
 class ForgetfulDelta extends Right {
   private count = 0;
 
@@ -130,7 +130,7 @@ class ForgetfulDelta extends Right {
   }
 }
 
-/** Does not include removals in the version. */
+/** Planted bug: does not include removals in the version. */
 class SilentRemovals extends Right {
   private shown: VersionVector = VersionVector.empty;
 
@@ -151,7 +151,7 @@ class SilentRemovals extends Right {
   }
 }
 
-/** Reports each merge as a change. */
+/** Planted bug: reports every merge as a change. */
 class AlwaysNews extends Right {
   override merge(bytes: Uint8Array): boolean {
     this.inner.merge(bytes);
@@ -159,7 +159,7 @@ class AlwaysNews extends Right {
   }
 }
 
-/** Adopts the other replica's state if it is longer, instead of joining. */
+/** Planted bug: adopts the other replica's state if it is larger, instead of joining the two. */
 class LongestWins extends Right {
   override merge(bytes: Uint8Array): boolean {
     const other = Replica.decode(set.string, "reader", bytes);
@@ -169,7 +169,7 @@ class LongestWins extends Right {
   }
 }
 
-/** Merges changes that another replica made under this replica's name. */
+/** Planted bug: merges changes that another replica made under this replica's name. */
 class TrustsItsName extends Right {
   override merge(bytes: Uint8Array): boolean {
     try {
@@ -181,7 +181,7 @@ class TrustsItsName extends Right {
   }
 }
 
-/** Leaves partial changes behind when it rejects a message. */
+/** Planted bug: leaves partial changes behind when it rejects a message. */
 class HalfDone extends Right {
   override merge(bytes: Uint8Array): boolean {
     try {
@@ -193,7 +193,7 @@ class HalfDone extends Right {
   }
 }
 
-/** Rejects messages with errors of any class. */
+/** Planted bug: rejects messages with an error that is not a `CrdtError`. */
 class UntypedRefusal extends Right {
   override merge(bytes: Uint8Array): boolean {
     try {
@@ -204,7 +204,7 @@ class UntypedRefusal extends Right {
   }
 }
 
-/** Collects garbage that is still needed. */
+/** Planted bug: garbage collection removes data that is still needed. */
 class EagerCollector extends Right {
   override stable(frontier: VersionVector): number {
     const [first] = this.value;
@@ -214,7 +214,7 @@ class EagerCollector extends Right {
   }
 }
 
-/** Loses removals when it is decoded. */
+/** Planted bug: loses removals when the replica is decoded. */
 class ForgetsRemovals extends Right {
   constructor(actor: string, bytes?: Uint8Array) {
     super(actor, bytes);

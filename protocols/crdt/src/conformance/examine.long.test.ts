@@ -1,4 +1,4 @@
-/** Runs the whole suite on one type, with some seeds. */
+/** Runs the whole conformance suite on one type, with a few seeds. */
 
 import { suite, test } from "node:test";
 

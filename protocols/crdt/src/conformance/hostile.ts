@@ -1,12 +1,12 @@
-/** Untrusted input: truncated, damaged and invented bytes. */
+/** Conformance cases for untrusted input: truncated, damaged and invented bytes (crdt-P8). */
 
 import { CrdtError } from "../errors.ts";
 import { type Case, ConformanceViolation, same } from "./subject.ts";
 import { ReplicaGroup } from "./replica-group.ts";
 
 /**
- * Merges into a copy. Fails if the input is rejected with another error than specified, or merged
- * in part.
+ * Merges `bytes` into a replica decoded from `base`. Fails if the replica rejects them with anything but a `CrdtError`,
+ * or changes although it rejected them.
  */
 function attempt<Value, Handle, Edit>(
   group: ReplicaGroup<Value, Handle, Edit>,

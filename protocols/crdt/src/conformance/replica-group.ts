@@ -1,4 +1,4 @@
-/** A few replicas, and the deltas that they sent. */
+/** The test bed of the conformance suite: three replicas, and all deltas that they have sent. */
 
 import { type VersionVector } from "@quorate/clocks";
 import { Random } from "@quorate/kernel";
@@ -12,10 +12,10 @@ export class ReplicaGroup<Value, Handle, Edit> {
   readonly subject: Subject<Value, Handle, Edit>;
   readonly random: Random;
   readonly replicas: Crdt<Value, Handle>[];
-  /** All deltas in the order of their creation, with the version of their author before each. */
+  /** All deltas in the order of their creation. For each delta, `after` has its author's version before it. */
   readonly sent: Uint8Array[] = [];
   private readonly after: VersionVector[] = [];
-  /** Number of each replica's own changes that are in deltas. */
+  /** For each actor, how many of its own dots have gone into deltas so far. */
   private readonly told: Map<string, number> = new Map();
 
   constructor(subject: Subject<Value, Handle, Edit>, seed: number) {
@@ -28,7 +28,10 @@ export class ReplicaGroup<Value, Handle, Edit> {
     return this.replicas[this.random.below(this.replicas.length)]!;
   }
 
-  /** Edits a replica. Wall clocks of different replicas often disagree. Returns the delta if anything changed. */
+  /**
+   * Makes `count` random edits at a replica, and returns the delta if anything changed. The wall clock is random, so
+   * replicas often disagree about the time.
+   */
   edit(replica: Crdt<Value, Handle> = this.one(), count: number = 1): Uint8Array | undefined {
     for (let i = 0; i < count; i++) {
       const edit = this.subject.draw(this.random);
@@ -46,7 +49,10 @@ export class ReplicaGroup<Value, Handle, Edit> {
     return delta;
   }
 
-  /** Edits a replica until something changes. In some types that may become impossible. */
+  /**
+   * Edits a replica until something changes. Gives up after 20 edits, because some types can reach a state that no edit
+   * changes.
+   */
   change(replica: Crdt<Value, Handle> = this.one()): Uint8Array | undefined {
     for (let i = 0; i < 20; i++) {
       const delta = this.edit(replica);
@@ -79,7 +85,7 @@ export class ReplicaGroup<Value, Handle, Edit> {
     }
   }
 
-  /** Collects garbage without sending the delta: the others receive the effect with a full state. */
+  /** Collects garbage and discards the resulting delta, so the other replicas learn of it only from a full state. */
   collect(replica: Crdt<Value, Handle>, frontier: VersionVector): void {
     replica.stable(frontier);
     replica.delta();
@@ -91,7 +97,7 @@ export class ReplicaGroup<Value, Handle, Edit> {
     to.merge(this.sent[at]!);
   }
 
-  /** Merges everything everywhere. */
+  /** Merges every replica's full state into every other replica, so that all converge. */
   settle(): void {
     for (let round = 0; round < 2; round++) {
       for (const replica of this.replicas) {

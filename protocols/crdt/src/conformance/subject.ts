@@ -8,7 +8,7 @@ import { sameBytes } from "../same-bytes.ts";
 /** A type under test. `Edit` is plain data that can be applied to any replica in any state. */
 export interface Subject<Value, Handle, Edit> {
   readonly name: string;
-  /** An empty replica. */
+  /** Creates an empty replica. */
   open(actor: string): Crdt<Value, Handle>;
   /** Decodes a replica. */
   decode(bytes: Uint8Array, actor: string): Crdt<Value, Handle>;
@@ -19,22 +19,25 @@ export interface Subject<Value, Handle, Edit> {
   apply(handle: Handle, edit: Edit, actor: string): void;
   /** A sequential reference implementation. */
   model(): Model<Edit>;
-  /** The part of a value that the model has; all of it if omitted. */
+  /** Extracts the part of a value that is compared with the model. If omitted, the whole value is compared. */
   look?(value: Value): unknown;
 }
 
 export interface Model<Edit> {
   apply(edit: Edit): void;
-  /** The model's value. Compared deeply, sets in any order. */
+  /** The model's value. It is compared deeply, ignoring the order of sets. */
   readonly value: unknown;
 }
 
-/** A test case: a guarantee of PROTOCOL.md and a search for a violation. */
+/** A test case, which searches for a violation of one guarantee in PROTOCOL.md. */
 export interface Case {
-  /** The number of the guarantee. */
+  /** The guarantee's id in PROTOCOL.md, such as `crdt-P1`. */
   readonly promise: string;
   readonly title: string;
-  /** @throws ConformanceViolation */
+  /**
+   * Runs the case with one seed.
+   * @throws ConformanceViolation
+   */
   run<Value, Handle, Edit>(subject: Subject<Value, Handle, Edit>, seed: number): void;
 }
 
@@ -62,7 +65,7 @@ export function agree<Handle>(
   same(a.encode(), b.encode(), `${claim}, bytes`);
 }
 
-/** A string for plain data. Equal data have equal strings. */
+/** Formats plain data as a canonical string, so that equal data give equal strings. */
 function show(value: unknown): string {
   if (value instanceof Set) return `{${Array.from(value, show).toSorted().join(", ")}}`;
   if (value instanceof Uint8Array) return `<${value.join(" ")}>`;

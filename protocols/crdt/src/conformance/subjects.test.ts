@@ -95,8 +95,8 @@ examineType("counter", counter, {
 examineType("boundedCounter", boundedCounter, {
   draw: (random) => ({ by: random.below(9) - 4, to: ["a", "b", "c"][random.below(3)]! }),
   apply(handle, { by, to }) {
-    // How much an actor may decrement depends on the distribution of rights, so each edit reports
-    // its effect alone.
+    // How much an actor may decrement depends on how the rights are distributed, which the model does not know. So a
+    // negative edit only transfers rights, which leaves the value unchanged.
     if (by >= 0) handle.increment(by);
     else if (handle.rights() >= -by) handle.transfer(to, -by);
   },
@@ -210,7 +210,7 @@ examineType("mapOf(map)", mapOf(todo), {
   }),
   apply(handle, edit) {
     const entry = handle.at(edit.key);
-    // Parts alone do not create an entry, so the entry is created first, as an application does.
+    // Editing an entry's fields does not create the entry, so create it first, as an application would.
     if (edit.type !== "remove") handle.create(edit.key);
     if (edit.type === "remove") handle.remove(edit.key);
     else if (edit.type === "title") entry.title.set(edit.text);
@@ -298,7 +298,7 @@ interface PlainNode {
   children: PlainNode[];
 }
 
-/** The tree without the generated node names. */
+/** Returns the tree's values and structure without the generated node names. */
 function shapeOf(nodes: readonly TreeNode<string | undefined>[]): unknown {
   return nodes.map(({ value, children }) => ({ value, children: shapeOf(children) }));
 }

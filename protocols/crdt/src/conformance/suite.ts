@@ -194,7 +194,7 @@ const collection: readonly Case[] = [
       const group = new ReplicaGroup(subject, seed);
       const plain = new ReplicaGroup(subject, seed);
       for (let phase = 0; phase < 4; phase++) {
-        // The same run twice, once with garbage collection at some replicas.
+        // Run the same history in both groups, but collect garbage only in `group`, at some of its replicas.
         for (const one of [group, plain]) one.run(STEPS / 2, true);
         const frontier = known(group);
         for (const [i, replica] of group.replicas.entries()) {
@@ -221,7 +221,7 @@ const collection: readonly Case[] = [
             "after convergence and garbage collection",
           );
         }
-        // Garbage collection is an edit too: all replicas receive it before the next phase.
+        // Garbage collection is an edit too, so let all replicas receive it before the next phase.
         for (const one of [group, plain]) one.settle();
       }
     },
@@ -257,7 +257,7 @@ const identity: readonly Case[] = [
   },
 ];
 
-/** All cases. Run each with many seeds. */
+/** All cases of the conformance suite. Run each one with many seeds. */
 export const conformance: readonly Case[] = [
   ...sequential,
   ...lattice,

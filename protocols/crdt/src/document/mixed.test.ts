@@ -7,7 +7,10 @@ import { type Edit, OurPeer, type Peer, YjsPeer } from "./peers.fixture.ts";
 import { randomEdit } from "./random-edit.fixture.ts";
 
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 15);
-/** Yjs may split surrogate pairs, this package does not. Texts without pairs are comparable. */
+/**
+ * Replaces the surrogate pairs in an edit. Yjs may split pairs and this package does not, so only texts without them
+ * are comparable.
+ */
 function withoutPairs(edit: Edit): Edit {
   if (!("text" in edit)) return edit;
   return { ...edit, text: edit.text.replace(/[\ud800-\udfff]+/g, "@") };
@@ -75,7 +78,8 @@ for (const [title, rich] of [
         assert.deepEqual(peer.state(), expected, `seed ${seed}: ${peer.name}`);
       }
       const bytes = Buffer.from(peers[1]!.encode());
-      // Yjs merges some adjacent items only when it loads a document: until then, encodings of its replicas can differ.
+      // Yjs merges some adjacent items only when it loads a document, so its replicas can encode differently until
+      // then. Skip such runs.
       if (!bytes.equals(peers[3]!.encode()) || !bytes.equals(loadedByYjs(bytes))) continue;
       comparable++;
       for (const peer of peers) {

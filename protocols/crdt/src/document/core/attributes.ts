@@ -1,11 +1,14 @@
-/** Attributes of formatted text: what the marks before a position set. */
+/**
+ * Computes the attributes of formatted text. Formatting is stored as format marks, which are invisible items in the
+ * text's list. The attributes at a position are whatever the marks before it have set.
+ */
 
 import { sameValue, type Value } from "../wire/any.ts";
 import type { Mark, Items } from "./items.ts";
 
 export const NO_ATTRIBUTES: AttributeMap = new Map();
 
-/** Sets or, with null, removes an attribute. */
+/** Applies a format mark to `attributes`: sets the attribute, or removes it if the mark's value is null. */
 export function assign(attributes: Map<string, Value>, { key, value }: Mark): void {
   if (value === null) attributes.delete(key);
   else attributes.set(key, value);
@@ -15,7 +18,7 @@ export function isLiveMark(store: Items, item: number): boolean {
   return store.isMark(item) && !store.isDeleted(item);
 }
 
-/** Applies the marks from `start` up to `end` to `attributes`. */
+/** Applies the undeleted format marks from item `start` up to, but not including, item `end` to `attributes`. */
 export function applied(
   store: Items,
   attributes: Map<string, Value>,

@@ -1,12 +1,14 @@
 /**
- * Converts between positions and items without a scan of the list, and finds the attributes of formatted text.
+ * An index over a long list of items. It converts between positions and items, and finds the attributes of formatted
+ * text, without scanning the whole list. Short lists have no index.
  *
- * The list is divided into blocks of at most {@link BLOCK_ITEMS} items. Each block has the number
- * of its visible units; an array has the blocks in document order. The last block found is cached
- * with its start, so that edits near each other scan only one block. Short lists have no index.
+ * The list is divided into blocks of at most {@link BLOCK_ITEMS} items, and each block knows how many visible units
+ * (characters or elements) it contains. A block has a fixed _number_, which indexes the arrays of this class, and a
+ * _place_, which is its current position in document order. The last block found is cached with its start position, so
+ * edits near each other scan only one block.
  *
- * Of formatted text, a block also has the attributes at its start, as far as they are known. Formatting a range
- * changes them for the blocks in the range only: the following ones are found unchanged, and not computed again.
+ * For formatted text, each block also caches the attributes at its start. Formatting a range changes them only for the
+ * blocks in that range. Once a later block turns out to be unchanged, the blocks after it are not computed again.
  */
 
 import { applied, NO_ATTRIBUTES, sameAttributes, type AttributeMap } from "./attributes.ts";
@@ -14,35 +16,47 @@ import { NONE, DELETED, type Mark, UNCOUNTED, type Items } from "./items.ts";
 import { type Value } from "../wire/any.ts";
 
 const BLOCK_ITEMS = 128;
-/** Lists of this length get an index. */
+/** A list gets an index once it has more items than this. */
 export const INDEXED_FROM = 96;
 
 export class BlockIndex {
-  /** Block numbers in document order. */
+  /** The block numbers in document order. An index into this array is called a place. */
   private readonly order: number[] = [];
+  /**
+   * By block number: the block's first item, its number of items (`count`) and its number of visible units (`visible`).
+   */
   private readonly first: number[] = [];
   private readonly count: number[] = [];
   private readonly visible: number[] = [];
-  /** The last transaction that changed the block. */
+  /** By block number: the number of the last transaction that changed the block. */
   private readonly stamp: number[] = [];
-  /** The last mark of each key in the block, as a change of attributes. Null if it has to be computed. */
+  /**
+   * By block number: how the block changes the attributes, which is its last format mark for each key. Null if this
+   * must be computed again.
+   */
   private readonly effects: (AttributeMap | null)[] = [];
-  /** The attributes at the start of the block. */
+  /** By block number: the cached attributes at the start of the block. See `settled` for which entries are valid. */
   private readonly before: AttributeMap[] = [];
-  /** For this number of blocks in `order`, `before` is correct. */
+  /** The cached attributes in `before` are known to be correct for this many blocks at the start of `order`. */
   private settled = 1;
   /**
-   * If not {@link NONE}, the last place with changed marks. The blocks after it, up to the place `reach`, are correct if
-   * the first of them is.
+   * The last place whose format marks have changed, or {@link NONE}. The blocks after it, up to the place `reach`, were
+   * correct before the change. So if the first of them is still correct, all of them are.
    */
   private disturbed: number = NONE;
   private reach = 0;
   private readonly unused: number[] = [];
-  /** Position in `order` of the last block found, and the number of units before it. */
+  /**
+   * A cache of the last search: the place of the block that it found, and the number of visible units before that block
+   * (`start`).
+   */
   private place = 0;
   private start = 0;
 
-  /** The list may have changed in the transaction `stamp`. */
+  /**
+   * Builds the index of an existing list. All blocks count as changed in the transaction `stamp`, because the list may
+   * have changed in it.
+   */
   constructor(store: Items, sequence: { readonly first: number }, stamp: number) {
     let block = NONE;
     let filled = BLOCK_ITEMS;
@@ -58,7 +72,7 @@ export class BlockIndex {
     }
   }
 
-  /** A new, empty block that starts with `item`. */
+  /** Creates an empty block that will start with `item`, inserts it at `place`, and returns its number. */
   private open(item: number, place: number, stamp: number): number {
     const block = this.unused.pop() ?? this.first.length;
     this.first[block] = item;
@@ -72,13 +86,13 @@ export class BlockIndex {
     return block;
   }
 
-  /** The order of blocks has changed from `place` on. */
+  /** Invalidates the cached attributes from `place` on, because a block was added or removed there. */
   private unsettle(place: number): void {
     this.settled = Math.min(this.settled, Math.max(place, 1));
     this.disturbed = NONE;
   }
 
-  /** A mark of this block was inserted or deleted. */
+  /** Invalidates the cached attributes after a block, because a format mark in it was inserted or deleted. */
   private disturb(block: number): void {
     this.effects[block] = null;
     const place = this.placeOf(block);
@@ -91,7 +105,9 @@ export class BlockIndex {
     return this.order[this.place] === block ? this.place : this.order.indexOf(block);
   }
 
-  /** An item was linked behind `left`, or at the front. */
+  /**
+   * Updates the index after `item` was linked into the list after `left`, or at the front if `left` is {@link NONE}.
+   */
   insert(store: Items, item: number, left: number, stamp: number): void {
     const neighbour = left === NONE ? store.next[item]! : left;
     const block = store.block[neighbour]!;
@@ -103,14 +119,14 @@ export class BlockIndex {
     if (++this.count[block]! > BLOCK_ITEMS) this.divide(store, block);
   }
 
-  /** The right part of a split item was linked: the number of visible units stays the same. */
+  /** Updates the index after an item was split into `left` and `item`. The number of visible units stays the same. */
   insertPart(store: Items, item: number, left: number): void {
     const block = store.block[left]!;
     store.block[item] = block;
     if (++this.count[block]! > BLOCK_ITEMS) this.divide(store, block);
   }
 
-  /** The visible units of `item` have changed by `delta`. */
+  /** Updates the index after the number of visible units in `item` has changed by `delta`. */
   resize(store: Items, item: number, delta: number, stamp: number): void {
     const block = store.block[item]!;
     this.stamp[block] = stamp;
@@ -129,7 +145,10 @@ export class BlockIndex {
     this.start = 0;
   }
 
-  /** `item` is about to be unlinked; its left neighbour has taken over its `units`. */
+  /**
+   * Updates the index before `item` is unlinked because it is joined to its left neighbour, which takes over its
+   * `units`.
+   */
   absorb(store: Items, item: number, units: number): void {
     const block = store.block[item]!;
     const left = store.block[store.prev[item]!]!;
@@ -171,8 +190,8 @@ export class BlockIndex {
   }
 
   /**
-   * Finds the item that holds the unit before `position` (which is at least 1), and leaves in
-   * `store.offset` how many of its units lie before the position.
+   * Returns the item that holds the unit before `position`, which must be at least 1. Sets `store.offset` to the number
+   * of that item's units before the position.
    */
   seek(store: Items, position: number): number {
     let { place, start } = this;
@@ -212,7 +231,7 @@ export class BlockIndex {
     return position;
   }
 
-  /** The number of blocks. They are numbered by their places in document order. */
+  /** The number of blocks. Their places run from 0 to this number minus 1, in document order. */
   get blocks(): number {
     return this.order.length;
   }
@@ -223,8 +242,8 @@ export class BlockIndex {
   }
 
   /**
-   * The number of visible units of the block at `place` if it did not change in the transaction `stamp`, otherwise
-   * {@link NONE}.
+   * Returns the number of visible units in the block at `place`, or {@link NONE} if the transaction `stamp` changed
+   * that block.
    */
   unchangedUnits(place: number, stamp: number): number {
     const block = this.order[place]!;
@@ -258,7 +277,7 @@ export class BlockIndex {
     return place === 0 ? NO_ATTRIBUTES : before[order[place]!]!;
   }
 
-  /** The attributes at the end of a block, from those at its start. */
+  /** Computes the attributes at the end of a block from the attributes at its start. */
   private after(store: Items, place: number): AttributeMap {
     const block = this.order[place]!;
     const start = place === 0 ? NO_ATTRIBUTES : this.before[block]!;

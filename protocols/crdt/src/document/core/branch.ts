@@ -1,6 +1,6 @@
 /**
- * Shared types in the core: a branch of the document has a sequence of children and a map of keys.
- * Text, arrays, maps and XML are views of branches; the core does not distinguish them.
+ * The core's representation of shared types. A _branch_ (Yjs's `AbstractType`) has a list of children and a map of
+ * keys. Text, arrays, maps and XML are all views of a branch, and the core treats them alike.
  */
 
 import { type BlockIndex } from "./block-index.ts";
@@ -8,7 +8,9 @@ import { NONE, type Items } from "./items.ts";
 import type { Value } from "../wire/any.ts";
 import { applied } from "./attributes.ts";
 
-/** Numbers of shared types on the wire; a root has no number until it is opened. */
+/**
+ * The kinds of shared type, numbered as on the wire. A root is `UNOPENED` until the application opens it as some kind.
+ */
 export const UNOPENED = -1;
 export const ARRAY = 0;
 export const MAP = 1;
@@ -22,20 +24,22 @@ export const XML_TEXT = 6;
  * A doubly linked list of items: the children of a branch, or all values that a key has ever had.
  */
 export class Sequence {
-  /** Its number in the store. */
+  /** This list's index in `Store.sequences`. Items refer to their list by this number. */
   readonly id: number;
   readonly branch: Branch;
-  /** Null for the children. For a key, the last item has its current value. */
+  /**
+   * The map key whose values this list holds, or null for a branch's children. A key's current value is the last item.
+   */
   readonly key: string | null;
   first: number = NONE;
   last: number = NONE;
-  /** Number of visible units. */
+  /** Number of visible units in the list, which is the length that the user sees. */
   length: number = 0;
   /** Number of items, tombstones included. */
   items: number = 0;
-  /** Number of format marks ever inserted. While it is 0, text needs no attributes. */
+  /** Number of format marks ever inserted into the list. While it is 0, edits can skip all work on attributes. */
   marks: number = 0;
-  /** The last transaction that changed it. */
+  /** The number of the last transaction that changed this list. */
   stamp: number = 0;
   index: BlockIndex | null = null;
 
@@ -47,18 +51,20 @@ export class Sequence {
 }
 
 export class Branch {
-  /** {@link UNOPENED} or the number of the shared type. */
+  /** The kind of shared type, such as {@link TEXT}, or {@link UNOPENED}. */
   kind: number;
-  /** The name of a root, an element or a hook; otherwise empty. */
+  /** The name of a root, an XML element or an XML hook. It is empty for other branches. */
   readonly name: string;
-  /** The item that contains it; {@link NONE} for a root or a branch that is not integrated yet. */
+  /**
+   * The item whose content is this branch. It is {@link NONE} for a root, and for a branch that is not integrated yet.
+   */
   item: number = NONE;
   isRoot: boolean = false;
-  /** Its content was garbage-collected. */
+  /** Whether the branch was deleted and its content has been garbage-collected. */
   isCollected: boolean = false;
   children: Sequence | null = null;
   keys: Map<string, Sequence> | null = null;
-  /** The typed view, created once. */
+  /** The typed view of this branch, such as a `SharedText`. It is created on first use. */
   view: object | null = null;
 
   constructor(kind: number, name: string) {
@@ -67,7 +73,10 @@ export class Branch {
   }
 }
 
-/** The attributes right after `item`, which may be a mark; those at the start for {@link NONE}. */
+/**
+ * Returns the attributes that apply right after `item`, which may itself be a format mark. For {@link NONE}, the start
+ * of the text, there are none.
+ */
 export function attributesAfter(store: Items, list: Sequence, item: number): Map<string, Value> {
   if (item === NONE || list.marks === 0) return new Map();
   if (list.index !== null) return list.index.attributesAfter(store, item);

@@ -1,9 +1,10 @@
 /**
- * The changes of the current transaction. Memory is proportional to them, not to the document or its clients: logs
- * with their clocks before, deleted ranges, changed lists, and split items.
+ * Records what the current transaction has changed: the client logs that grew, the deleted ranges, the changed lists
+ * and the split items. The record's size depends only on these changes, not on the size of the document or its number
+ * of clients.
  *
- * Logs and lists have the number of the last transaction that changed them, so whether an item is new or a list has
- * changed is one comparison.
+ * Each log and list is stamped with the number of the last transaction that changed it. So one comparison tells whether
+ * an item is new or a list has changed.
  */
 
 import { type Sequence } from "./branch.ts";
@@ -11,17 +12,20 @@ import type { ClientLog } from "./client-log.ts";
 import { type Value } from "../wire/any.ts";
 import type { AttributeMap } from "./attributes.ts";
 
-/** Ranges of clocks by client: clock, length, … */
+/** Ranges of clocks for each client, as a flat array of pairs: clock, length, clock, length … */
 export type Ranges = Map<ClientLog, number[]>;
 
-/** Successive units of one client, by the client's index. */
+/** A run of units with consecutive clocks from one client. `client` is the client's index in the store, not its id. */
 export interface Span {
   readonly client: number;
   readonly clock: number;
   readonly length: number;
 }
 
-/** A local edit that formatted a range: the new values, and the former ones of each run, in document order. */
+/**
+ * A local edit that formatted a range. It has the new attribute values, and the former attributes of each run of text
+ * in the range, in document order.
+ */
 export interface Formatting {
   readonly attributes: { readonly [key: string]: Value };
   readonly runs: { readonly span: Span; readonly former: AttributeMap }[];
@@ -39,23 +43,37 @@ export class Changes {
   /** Whether this replica has inserted or deleted anything in the transaction. Applied updates do not count. */
   hasInserted: boolean = false;
   private hasDeleted = false;
-  /** Whether updates were applied in the transaction. */
+  /** Whether the transaction has applied any remote update. */
   hasApplied: boolean = false;
   isApplying: boolean = false;
-  /** The changes by updates that were applied within a larger transaction. */
+  /**
+   * What remote updates inserted and deleted, if they were applied inside a larger transaction. This separates them
+   * from the local changes.
+   */
   private applied: { readonly inserted: Ranges; readonly deleted: Ranges } | null = null;
+  /** The client logs to which the transaction has added units. */
   readonly written: ClientLog[] = [];
+  /** The client logs in which the transaction has deleted units. The ranges are in each log's `deletes`. */
   readonly deleted: ClientLog[] = [];
+  /** The lists that the transaction has changed. */
   readonly sequences: Sequence[] = [];
-  /** Ids at which items were split, as client index and clock. These neighbours may be joined again. */
+  /**
+   * The ids at which items were split, as pairs of client index and clock. The end of the transaction tries to join the
+   * parts again.
+   */
   readonly splits: number[] = [];
-  /** Deleted units with content that is not kept any longer: client index, clock and length. */
+  /** Deleted units whose content no longer has to be kept for undo, as triples of client index, clock and length. */
   readonly released: number[] = [];
-  /** Types that applied updates have deleted: item numbers. */
+  /** The item numbers of the shared types that remote updates have deleted. */
   readonly erasedTypes: number[] = [];
-  /** Kept content that a received delete set has again. */
+  /**
+   * Deleted content that is still kept for undo, and that a received delete set has listed again. See `retention.ts`.
+   */
   readonly erasedAgain: Span[] = [];
-  /** Whether the following two are recorded, for undo managers: ids alone do not determine attributes. */
+  /**
+   * Whether `formattings` and `deletedTexts` are recorded. Undo managers need them, because ids alone do not tell which
+   * attributes a text had.
+   */
   isRecording: boolean = false;
   readonly formattings: Formatting[] = [];
   readonly deletedTexts: DeletedText[] = [];
@@ -86,8 +104,8 @@ export class Changes {
   }
 
   /**
-   * The following changes are those of an update. If other changes of this transaction have to be told apart from them
-   * (`isPart`), they are recorded.
+   * Marks the following changes as those of a remote update. Pass `isPart` if the transaction may have other changes
+   * that must be told apart from them, and they are then recorded separately.
    */
   beginApplying(isPart: boolean): void {
     this.isApplying = true;
@@ -103,7 +121,7 @@ export class Changes {
     return this.hasInserted || this.hasDeleted;
   }
 
-  /** The ids that this replica inserted. */
+  /** Returns the id ranges that this replica inserted in the transaction, leaving out those from remote updates. */
   ownInserted(): Ranges {
     const own: Ranges = new Map();
     for (const log of this.written) {
@@ -113,7 +131,10 @@ export class Changes {
     return own;
   }
 
-  /** The ids that this replica deleted. The ranges must be sorted: see {@link settle}. */
+  /**
+   * Returns the id ranges that this replica deleted in the transaction. Call {@link settle} first, because the ranges
+   * must be sorted.
+   */
   ownDeleted(): Ranges {
     const own: Ranges = new Map();
     for (const log of this.deleted) {
@@ -123,7 +144,7 @@ export class Changes {
     return own;
   }
 
-  /** Must be called before the log's next clock increases by `units`. */
+  /** Records that `units` are being added to a client's log. Call this before `log.next` increases. */
   wrote(log: ClientLog, units: number): void {
     if (!this.isApplying) this.hasInserted = true;
     else if (this.applied !== null) addRange(this.applied.inserted, log, log.next, units);
@@ -158,7 +179,7 @@ export class Changes {
     this.sequences.push(sequence);
   }
 
-  /** The first clock of `log` in this transaction. */
+  /** Returns the clock at which `log` stood when this transaction began. Units from that clock on are new. */
   firstNew(log: ClientLog): number {
     return log.stamp === this.stamp ? log.before : log.next;
   }
@@ -174,7 +195,10 @@ export class Changes {
   }
 }
 
-/** Adds a range. Successive ranges are joined; the others have to be sorted before they are searched. */
+/**
+ * Adds a range, and merges it with the last one if it follows directly. The ranges may end up unsorted, so sort them
+ * before searching.
+ */
 export function addRange(ranges: Ranges, log: ClientLog, clock: number, length: number): void {
   const known = ranges.get(log);
   if (known === undefined) {
@@ -218,7 +242,10 @@ export function contains(ranges: readonly number[], clock: number, length: numbe
   return ranges[2 * low]! + ranges[2 * low + 1]! >= clock + length;
 }
 
-/** Clocks have 31 bits and indexes of ranges 22, so both fit into one number. */
+/**
+ * The most ranges that `reorder` can sort. It packs a 31-bit clock and a 22-bit range index into the 53 bits of one
+ * number.
+ */
 const MAX_RANGES = 2 ** 22;
 
 /** Sorts ranges (clock, length, …) in place and joins those that touch or overlap. */
@@ -246,7 +273,10 @@ export function sortRanges(ranges: number[]): void {
   ranges.length = filled;
 }
 
-/** Packs each start with the index of its length into one number: typed arrays sort numbers without a callback. */
+/**
+ * Sorts ranges by their start. It packs each start and the range's index into one number, because a typed array sorts
+ * numbers without a callback.
+ */
 function reorder(ranges: number[], count: number): void {
   const keys = new Float64Array(count);
   const lengths = new Int32Array(count);

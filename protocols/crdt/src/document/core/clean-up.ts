@@ -1,9 +1,9 @@
 /**
  * Deletes redundant format marks.
  *
- * Concurrent formatting leaves marks that later marks override. They are deleted after deletions of
- * text and after merges of such changes, by the rules of Yjs 13. These deletions are edits that
- * replicate. A text without redundant marks causes none, so the exchange between replicas ends.
+ * Concurrent formatting leaves marks that later marks override. Following the rules of Yjs 13, these marks are deleted
+ * after text is deleted and after such changes are merged. The deletions are ordinary edits, which are sent to other
+ * replicas. A text without redundant marks causes no further deletions, so the exchange between replicas ends.
  */
 
 import { sameValue, type Value } from "../wire/any.ts";
@@ -17,9 +17,9 @@ import type { ClientLog } from "./client-log.ts";
 
 /** The texts that a remote transaction may have left with redundant marks. */
 export interface UntidyTexts {
-  /** Texts with changed marks. */
+  /** The texts in which format marks were inserted or deleted. */
   readonly whole: ReadonlySet<Sequence>;
-  /** Units deleted from formatted texts: client index and clock, in pairs. */
+  /** Where units were deleted from formatted texts, as pairs of client index and clock. */
   readonly around: readonly number[];
 }
 
@@ -66,8 +66,9 @@ export function cleanUp(store: Store, { whole, around }: UntidyTexts): void {
 }
 
 /**
- * Deletes the marks between visible units that later marks override or that have no effect. `now`
- * has the attributes at `current` and is updated.
+ * Cleans one gap, which is a run of items without visible units that begins at `start`. Deletes each format mark that a
+ * later mark overrides or that has no effect. `before` holds the attributes before the gap. `now` holds those at the
+ * item `current`, and is updated.
  */
 export function cleanGap(
   store: Store,
@@ -99,8 +100,9 @@ export function cleanGap(
 }
 
 /**
- * Deletes redundant marks at the start of a text. Yjs 13 examines the whole text, but finds marks only before the first
- * visible unit, since it starts each further gap at a visible one; deleting more would cost a pass over the text.
+ * Deletes redundant format marks at the start of a text. Yjs 13 walks the whole text, but in effect finds marks only
+ * before the first visible unit, because it starts each further gap at a visible unit. Deleting more would cost a pass
+ * over the text.
  */
 function cleanText(store: Store, sequence: Sequence): void {
   let item = sequence.first;
@@ -119,7 +121,9 @@ export function cleanBeside(store: Store, sequence: Sequence, item: number): voi
   cleanGap(store, first, NONE, before, new Map(before));
 }
 
-/** Deletes marks next to a deleted item that later marks of the same gap override. */
+/**
+ * Deletes the format marks around a deleted item that are overridden by a later mark, with no visible text in between.
+ */
 function cleanAround(store: Store, deleted: number): void {
   let item = deleted;
   for (let right = store.next[item]!; right !== NONE && store.visible(right) === 0;) {

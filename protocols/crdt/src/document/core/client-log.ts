@@ -1,6 +1,9 @@
 /** Finds the items of a document by client and clock. */
 
-/** All items of one client, in clock order. */
+/**
+ * The numbers of all items that one client has created, sorted by clock. `id` is the client's Yjs id, and `index` is
+ * the small number that stands for it in the store's columns.
+ */
 export class ClientLog {
   readonly id: number;
   readonly index: number;
@@ -8,14 +11,22 @@ export class ClientLog {
   isOwn: boolean = false;
   items: Int32Array = new Int32Array(2);
   count: number = 0;
-  /** The next clock. */
+  /**
+   * The clock of the client's next unit. All lower clocks are known, so this is the client's entry in the state vector.
+   */
   next: number = 0;
-  /** The result of the last search. */
+  /** The index in `items` that the last search found. The next search tries it first. */
   hint: number = 0;
-  /** The last transaction that added items, and the next clock before it. */
+  /**
+   * The number of the last transaction that added items to this log, and the value of `next` before that transaction
+   * (`before`).
+   */
   stamp: number = 0;
   before: number = 0;
-  /** The last transaction that deleted items, and the ranges: clock and length, in pairs. */
+  /**
+   * The number of the last transaction that deleted items of this client, and the deleted ranges as pairs of clock and
+   * length (`deletes`).
+   */
   deleteStamp: number = 0;
   deletes: number[] = [];
 

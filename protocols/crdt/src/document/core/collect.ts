@@ -1,7 +1,7 @@
 /**
- * The end of a transaction: deleted content is freed, and adjacent items that have become compatible are joined. The
- * transaction has the list of what it changed, so joining here keeps the columns as small as the encoding and makes
- * encoding a linear copy.
+ * Garbage collection at the end of a transaction: frees deleted content, and joins adjacent items that can now be one
+ * item. The transaction knows what it has changed, so only those ranges are examined. Joining at this point keeps the
+ * columns as small as the encoded document, and makes encoding a linear copy.
  */
 
 import type { Branch } from "./branch.ts";
@@ -11,13 +11,16 @@ import { listsOf } from "./integrate.ts";
 import type { Store } from "./store.ts";
 import type { ClientLog } from "./client-log.ts";
 
-/** Ranges in which items may have become joinable: client index, first clock and end. */
+/**
+ * Scratch space for the ranges in which items may have become joinable, as triples of client index, first clock and
+ * end.
+ */
 const ranges: number[] = [];
 
 /** Frees deleted content (if `frees`), then joins items that the transaction made joinable. */
 export function tidy(store: Store, frees: boolean): void {
   const { written, deleted, splits, released } = store.changes;
-  // Frees everything before any join: freeing a type changes the logs of other clients.
+  // Free everything before joining anything, because freeing a shared type also changes items in other clients' logs.
   if (frees && deleted.length > 0) freeDeleted(store, deleted);
   if (frees && released.length > 0) freeReleased(store, released);
   ranges.length = 0;
@@ -41,13 +44,13 @@ export function tidy(store: Store, frees: boolean): void {
       ranges.push(index, deletes[i]!, deletes[i]! + deletes[i + 1]!);
     }
   }
-  // From the end, so that joins only move entries that were processed already.
+  // Go backwards, so that a join only shifts log entries that were already processed.
   for (let i = ranges.length - 3; i >= 0; i -= 3) {
     joinRange(store, store.logs[ranges[i]!]!, ranges[i + 1]!, ranges[i + 2]!);
   }
 }
 
-/** Frees all deleted content: nothing can restore that of a document which has just been loaded. */
+/** Frees all deleted content. This is for a document that has just been loaded, where no undo step can restore it. */
 export function freeAll(store: Store): void {
   const { changes, logs } = store;
   changes.begin();
@@ -64,7 +67,7 @@ export function freeAll(store: Store): void {
 
 const NONE_WHOLE: ReadonlySet<ClientLog> = new Set();
 
-/** Logs with many changes, for which one pass over the whole log is cheaper than many small ones. */
+/** Returns the logs with so many changes that one pass over the whole log is cheaper than many small passes. */
 function wholeLogs(store: Store): ReadonlySet<ClientLog> {
   const { written, deleted, splits, released } = store.changes;
   let changes = (splits.length >> 1) + released.length / 3;
@@ -101,7 +104,10 @@ function freeRange(store: Store, log: ClientLog, clock: number, end: number): vo
   }
 }
 
-/** Frees a deleted item's content. Items below a deleted type keep only their length. */
+/**
+ * Frees a deleted item's content, which leaves a tombstone. The items inside a deleted shared type become GC structs,
+ * which keep only their id and length.
+ */
 function free(store: Store, item: number): void {
   const kind = store.kind(item);
   if (kind === GC || kind === TOMBSTONE) return;
@@ -135,7 +141,7 @@ function collectBranch(store: Store, branch: Branch): void {
   }
 }
 
-/** Joins adjacent items of `log` in the clocks [clock, end) and with one unit on either side. */
+/** Joins adjacent items of `log` within the clocks [clock, end), including the neighbouring item on either side. */
 function joinRange(store: Store, log: ClientLog, clock: number, end: number): void {
   if (log.count < 2) return;
   const { items } = log;

@@ -1,6 +1,6 @@
 /**
- * The content of items. One column has the content of all kinds. The kind in the item's flags determines its type,
- * which makes the casts in this package sound.
+ * The content of items, and its wire format. One column of the store holds content of all kinds. The kind in an item's
+ * flags determines the content's TypeScript type, which is why the casts in this package are safe.
  */
 
 import { type Reader, type Writer } from "@quorate/kernel";
@@ -22,7 +22,10 @@ import {
 } from "../wire/wire.ts";
 import { DELETED, UNCOUNTED, type Mark } from "./items.ts";
 
-/** Kinds of structs, by their number on the wire. */
+/**
+ * The kinds of struct, numbered as on the wire. A struct is Yjs's name for an entry of an update: an item, a
+ * garbage-collected range (`GC`) or a gap (`SKIP`).
+ */
 export const GC = 0;
 export const TOMBSTONE = 1;
 export const JSONS = 2;
@@ -41,7 +44,7 @@ export const SKIP = 10;
  */
 export class Subdocument {
   readonly guid: string;
-  /** As in Yjs: `autoLoad`, `meta` and `gc` (only if false). */
+  /** The subdocument's options, as in Yjs: `autoLoad`, `meta`, and `gc` (present only if false). */
   readonly options: Value;
 
   /** @throws DocumentError `unsupported-value`. */
@@ -73,7 +76,7 @@ export function lengthOf(kind: number, content: Content): number {
     : 1;
 }
 
-/** The part of a divisible content from `offset` on. {@link severed} splits surrogate pairs. */
+/** Returns the content from unit `offset` on. For text that may be cut inside a surrogate pair, use {@link severed}. */
 export function tailOf(kind: number, content: Content, offset: number): Content {
   if (content === null) return null;
   return kind === STRING || kind === ANY || kind === JSONS
@@ -81,7 +84,7 @@ export function tailOf(kind: number, content: Content, offset: number): Content 
     : content;
 }
 
-/** The part of a divisible content before `offset`. */
+/** Returns the content before unit `offset`. */
 export function headOf(kind: number, content: Content, offset: number): Content {
   if (content === null) return null;
   return kind === STRING || kind === ANY || kind === JSONS
@@ -193,19 +196,19 @@ export function takeContent(reader: Reader, kind: number): Content {
   }
 }
 
-/** Reads a length that is not part of a content: that of a tombstone, a collected struct or a gap. */
+/** Reads the length of a struct that has no content: a tombstone, a garbage-collected struct or a gap. */
 export function takeLength(reader: Reader): number {
   return takeSmall(reader);
 }
 
-/** A copy that a redo step can insert. */
+/** Returns a copy of the content that undo or redo can insert as a new item. A shared type is copied empty. */
 export function copyOf(kind: number, content: Content): Content {
   if (kind === ANY || kind === JSONS) return (content as Value[]).slice();
   if (kind === TYPE) return new Branch((content as Branch).kind, (content as Branch).name);
   return content;
 }
 
-/** The visible value of each unit: characters, values, shared types. */
+/** Returns the value that the user sees for the unit at `offset`: a character, a plain value or a shared type. */
 export function valueAt(
   kind: number,
   content: Content,
@@ -228,7 +231,10 @@ export function valueAt(
   }
 }
 
-/** Embeds and marks are JSON: they were checked by {@link jsonValue} or decoded from it. */
+/**
+ * Serializes an embed or a format mark's value. Both are valid JSON, because they were checked by {@link jsonValue} or
+ * decoded from JSON.
+ */
 function toJson(value: Value): string {
   return JSON.stringify(value);
 }

@@ -1,9 +1,11 @@
 /**
- * A replicated document: named shared types, changed in transactions, merged from updates.
+ * A replicated document that is compatible with Yjs. It holds named shared types, which are changed in transactions and
+ * by merging updates from other replicas. The ordering algorithm, YATA, is in `integrate.ts`, and
+ * docs/internals/tours/text-crdt.md follows an edit through the files.
  *
- * At the end of a transaction, undo managers receive its changes, events are computed, garbage is freed, items are
- * joined, and the update is encoded. Callbacks are called only after that, so they may change the document or apply
- * updates.
+ * When a transaction ends, undo managers receive its changes, events are computed, deleted content is freed, items are
+ * joined, and the update is encoded. The application's callbacks run only after all that, so they may change the
+ * document or apply updates.
  */
 
 import { type Branch, UNOPENED } from "./branch.ts";
@@ -24,16 +26,20 @@ import { wellFormed } from "../wire/wire.ts";
 
 export interface DocOptions {
   /**
-   * The client id: identifies this replica among all that ever write to the document. Less than 2^53, never used by
-   * two replicas at a time, and not used again after a crash unless all its changes were stored. A random 32-bit
-   * number is sufficient.
+   * The client id, which identifies this replica among all that ever write to the document. It must be below 2^53, and
+   * two replicas must never use it at the same time. After a crash, reuse it only if all its changes were stored. A
+   * random 32-bit number is sufficient.
    */
   readonly client: number;
-  /** Frees deleted content, as Yjs does. History (see `history.ts`) requires false. Default: true. */
+  /**
+   * Whether deleted content is freed, as in Yjs. Set it to false to read earlier versions (see `history/snapshot.ts`).
+   * Default: true.
+   */
   readonly collects?: boolean;
   /**
-   * Deletes redundant format marks after each remote change, as Yjs does. These deletions are changes of this replica
-   * and are sent to others; with false, applying an update never changes anything else. Default: true.
+   * Whether redundant format marks are deleted after each remote change, as in Yjs. These deletions count as this
+   * replica's changes and are sent to others. With false, applying an update never causes further changes. Default:
+   * true.
    */
   readonly cleansUp?: boolean;
   /** Maximum size of updates that wait for missing ones, in bytes. Default: 64 MiB. */
@@ -46,10 +52,16 @@ export interface ViewClass<V extends object> {
   readonly kind: number;
 }
 
-/** Called at the end of each transaction, before deleted content is freed. For undo and for views. */
+/**
+ * An internal observer, used by undo managers and views. It is called at the end of each transaction, before deleted
+ * content is freed.
+ */
 export interface Tracker {
   onTransaction(origin: unknown, isLocal: boolean): void;
-  /** An update without any effect has deleted kept content again: see `retention.ts`. */
+  /**
+   * Called when an update changed nothing, but its delete set listed content that is still kept for undo. See
+   * `retention.ts`.
+   */
   onErasedAgain?(spans: readonly Span[]): void;
 }
 
@@ -59,7 +71,7 @@ export interface Tracker {
  */
 export type UpdateListener = (update: Uint8Array, origin: unknown, isLocal: boolean) => void;
 
-/** A stored document of which only the text was decoded. */
+/** A saved document that is decoded lazily. Its text can be read before its structure is decoded. */
 export interface StoredDoc {
   /** The text of a root, if it is available without decoding the structure. */
   text(name: string): string | undefined;
@@ -73,8 +85,7 @@ export const CLEAN_UP = "clean-up";
 const DEFAULT_PENDING_BYTES = 64 * 1024 * 1024;
 
 /**
- * One copy of a document: named texts, arrays, maps and XML. Its updates are those of Yjs.
- *
+ * One replica of a document, with named texts, arrays, maps and XML. Its updates have the format of Yjs.
  * @example
  * const doc = new Doc({ client: 1 });
  * const text = doc.root("body", SharedText);
@@ -86,7 +97,7 @@ const DEFAULT_PENDING_BYTES = 64 * 1024 * 1024;
 export class Doc {
   private readonly columns = new Store();
   private stored: StoredDoc | null;
-  /** The error of a stored document with a damaged structure. Every use throws it. */
+  /** The error from decoding a damaged saved document. Every later use of the document throws it again. */
   private damage: Error | null = null;
   private readonly pending: Pending;
   private own: ClientLog;
@@ -112,13 +123,16 @@ export class Doc {
     this.own.isOwn = true;
   }
 
-  /** The columns. Internal to this package. */
+  /** The store with the document's items. The first access decodes a saved document. Internal to this package. */
   get store(): Store {
     if (this.stored !== null) this.open(this.stored);
     return this.columns;
   }
 
-  /** A document that cannot be opened must not pass for an empty one: it would be saved over the good one. */
+  /**
+   * Decodes the saved document. A failure is remembered, because a document that looked empty instead could be saved
+   * over the good one.
+   */
   private open(stored: StoredDoc): void {
     if (this.damage !== null) throw this.damage;
     try {
@@ -145,7 +159,7 @@ export class Doc {
     return this.own.id;
   }
 
-  /** Continues with another client id: the remedy for `duplicate-client`. */
+  /** Switches to another client id. Call this after a `duplicate-client` error. */
   become(client: number): void {
     this.own = this.store.logFor(checkedClient(client));
     this.own.isOwn = true;
@@ -154,16 +168,15 @@ export class Doc {
   }
 
   /**
-   * Declares that the document has all changes of this client id. From now on `apply` rejects unknown ones, also
-   * before the first local change.
+   * Declares that the document already has all changes made under its client id. From now on, `apply` rejects unknown
+   * changes with that id, even before the first local change.
    */
   claim(): void {
     this.hasWritten = true;
   }
 
   /**
-   * The shared type with this name. It exists in the document from its first change on.
-   *
+   * Returns the top-level shared type with this name. It becomes part of the document with its first change.
    * @throws DocumentError `wrong-type` if it was opened as another kind before.
    */
   root<V extends object>(name: string, View: ViewClass<V>): V {
@@ -219,7 +232,10 @@ export class Doc {
     if (this.callbacks.length > 0) this.call();
   }
 
-  /** Redundant marks of concurrent formatting are deleted in a transaction of its own, which is sent to others. */
+  /**
+   * Deletes the redundant format marks that concurrent formatting has left. This is a separate transaction, whose
+   * update is sent to other replicas.
+   */
   private cleanUp(): void {
     const untidy = this.untidy!;
     this.untidy = null;
@@ -246,7 +262,10 @@ export class Doc {
     this.later(this.listeners.calls(encodeChanges(store), origin, isLocal));
   }
 
-  /** An error of a tracker must not prevent the update from being sent. It is thrown like those of observers. */
+  /**
+   * Calls a tracker. If it throws, the error is rethrown later with the observers' errors, so that the update is still
+   * sent.
+   */
   private inform(tracker: Tracker, origin: unknown, isLocal: boolean): void {
     try {
       tracker.onTransaction(origin, isLocal);
@@ -259,22 +278,31 @@ export class Doc {
     }
   }
 
-  /** Whether no observer needs individual items, so that deletions can be joined at once. */
+  /**
+   * Whether deleted content is freed and no tracker needs to see it first. A deletion can then be joined to a tombstone
+   * at once.
+   */
   get isPlain(): boolean {
     return this.collects && this.trackers.size === 0;
   }
 
-  /** Whether no transaction runs and there are no observers. */
+  /**
+   * Whether no transaction is running and nobody observes the document. Typing can then skip the transaction (see
+   * `typeOn`).
+   */
   get isQuiet(): boolean {
     return this.depth === 0 && this.listeners.size === 0 && this.trackers.size === 0;
   }
 
-  /** Makes these calls after the current transaction. Internal to this package. */
+  /** Queues callbacks to run after the current transaction. Internal to this package. */
   later(calls: readonly (() => void)[]): void {
     this.callbacks.push(...calls);
   }
 
-  /** Makes all calls, also those that they add, and then throws the errors of those that failed. */
+  /**
+   * Runs all queued callbacks, including those that they queue in turn. Afterwards, throws the errors of any that
+   * failed.
+   */
   private call(): void {
     if (this.isCalling) return;
     this.isCalling = true;
@@ -307,10 +335,10 @@ export class Doc {
   }
 
   /**
-   * Calls `listener` with the update of every transaction. Returns a function that removes it.
+   * Calls `listener` with the update of every transaction. Returns a function that removes the listener.
    *
-   * All listeners and observers are called, even if one of them throws. Then the change throws its error; the change
-   * itself remains.
+   * All listeners and observers are called even if one of them throws. The call that made the change then throws that
+   * error, but the change stays in the document.
    */
   onUpdate(listener: UpdateListener): () => void {
     return this.listeners.add(listener);
@@ -372,8 +400,8 @@ export class Doc {
   }
 
   /**
-   * Everything that a replica with this state vector lacks, as one update; without one, the whole document.
-   *
+   * Returns one update with everything that a replica with this state vector lacks. Without a state vector, it returns
+   * the whole document.
    * @throws DocumentError `malformed` for an invalid state vector.
    */
   encode(stateVector?: Bytes): Uint8Array {
@@ -382,28 +410,31 @@ export class Doc {
     return this.pending.isEmpty ? state : mergeUpdates([state, ...this.waiting()]);
   }
 
-  /** The state vector of this replica, for {@link encode} at another. */
+  /** Returns this replica's state vector. Another replica passes it to {@link encode} to find what this one lacks. */
   stateVector(): Uint8Array {
     return written((writer) => {
       writeClocks(writer, clocksOf(this.store));
     });
   }
 
-  /** Updates that wait for missing ones, to be stored with the document. */
+  /** Returns the pending updates, which wait for missing ones. Store them together with the document. */
   waiting(): readonly Uint8Array[] {
     if (this.pending.isEmpty) return [];
     return [...this.pending.updates(), this.pending.deletesUpdate()];
   }
 
-  /** The first missing clock of a client for which structs wait; Infinity if there is none. */
+  /**
+   * Returns the lowest clock of `client` that pending structs are waiting for, or Infinity if none waits for that
+   * client.
+   */
   awaited(client: number): number {
     const log = this.store.knownLog(client);
     return log === undefined ? Infinity : this.pending.awaited(log);
   }
 
   /**
-   * Frees the content of deleted structs that wait for missing updates, which {@link apply} keeps. It is lost for
-   * history.
+   * Frees the content of pending structs that are already deleted, which {@link apply} would keep. Earlier versions can
+   * no longer show that content.
    */
   freeWaiting(): void {
     this.begin(null);
@@ -422,7 +453,9 @@ export class Doc {
   }
 }
 
-/** Whether the transaction only extended the last item of this replica: then there is nothing to free or to join. */
+/**
+ * Whether the transaction only extended a client's last item, as typing does. There is then nothing to free or to join.
+ */
 function isTyping({ changes, clock }: Store): boolean {
   const log = changes.written[0];
   if (log === undefined || changes.written.length > 1) return false;

@@ -1,13 +1,13 @@
-/** Recognizes two replicas that have used the same client id, where received structs contradict known ones. */
+/** Detects that two replicas have used the same client id, by finding received structs that contradict known ones. */
 
 import { GC, STRING, TOMBSTONE } from "./content.ts";
 import type { Store } from "./store.ts";
 import type { ClientLog } from "./client-log.ts";
 
 /**
- * Whether the items from `first` up to `end`, which are not integrated, differ from the known ones with the same ids.
- * Compares kinds and text, as far as neither replica has freed them: no replica changes these, so any difference proves
- * that there were two writers.
+ * Whether the received items `first` up to `end`, which are not integrated yet, differ from the known items with the
+ * same ids. It compares kinds and text, unless a replica has freed them. No replica ever changes these, so any
+ * difference proves that there were two writers.
  */
 export function contradicts(store: Store, log: ClientLog, first: number, end: number): boolean {
   for (let item = first; item < end; item++) {
@@ -34,7 +34,8 @@ function differ(store: Store, a: number, fromA: number, b: number, fromB: number
   for (let i = 0; i < count; i++) {
     const unit = left.charCodeAt(fromA + i);
     const known = right.charCodeAt(fromB + i);
-    // The halves of a pair that a remote operation has split are U+FFFD on the replicas that know the operation.
+    // Ignore surrogate halves: if a remote operation split a pair, replicas that know the operation have U+FFFD
+    // instead.
     if (unit !== known && !isHalf(unit) && !isHalf(known)) return true;
   }
   return false;

@@ -36,7 +36,8 @@ export class DocumentError extends Error {
 }
 
 /**
- * Converts the two errors that readers of untrusted bytes can throw into one. All others are bugs and are rethrown.
+ * Converts a reader's `MalformedInput` into a `DocumentError`, so that callers see only one error class for bad bytes.
+ * Any other error is returned unchanged.
  */
 export function refusal(error: unknown): unknown {
   if (error instanceof MalformedInput) return new DocumentError("malformed", error.message);

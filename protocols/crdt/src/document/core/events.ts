@@ -38,7 +38,7 @@ export interface KeyChange {
 export interface ChangeEvent {
   /** The shared type that changed. */
   readonly target: Nested;
-  /** The path from the observed type to it: keys and positions. */
+  /** The keys and positions that lead from the observed type to `target`. */
   readonly path: readonly (string | number)[];
   readonly delta: Delta;
   readonly keys: ReadonlyMap<string, KeyChange>;
@@ -47,7 +47,10 @@ export interface ChangeEvent {
   readonly isLocal: boolean;
 }
 
-/** Callbacks of a branch: for its own changes, and for those below it. */
+/**
+ * The observers of a branch. `own` hears of changes to the branch itself, and `deep` also of changes to types nested in
+ * it.
+ */
 export interface Watchers {
   readonly own: Listeners<[event: ChangeEvent]>;
   readonly deep: Listeners<[events: readonly ChangeEvent[]]>;
@@ -56,8 +59,8 @@ export interface Watchers {
 const watchersOf = new WeakMap<Branch, Watchers>();
 
 /**
- * Subscribes to events of `branch`, which are computed as long as there are observers. Returns a function that ends the
- * subscription.
+ * Subscribes to the events of `branch`, and returns a function that ends the subscription. A document computes events
+ * only while it has subscribers.
  */
 export function watch(
   doc: Doc,
@@ -143,7 +146,7 @@ class Announcer implements Tracker {
   }
 }
 
-/** Whether the content existed before the transaction and still exists. Only such content can have observers. */
+/** Whether the branch existed before the transaction and still exists. Only such a branch gets an event. */
 function isOld(store: Store, branch: Branch): boolean {
   const { item } = branch;
   if (item === NONE) return true;
@@ -205,7 +208,10 @@ class DeltaMaker {
   private erased = 0;
   private text = "";
   private items: DeltaItem[] = [];
-  /** Attributes before and after the transaction, at the current position. */
+  /**
+   * The attributes at the current position, as they were before the transaction (`former`) and as they are after it
+   * (`now`).
+   */
   private former = new Map<string, Value>();
   private now = new Map<string, Value>();
 
@@ -224,7 +230,10 @@ class DeltaMaker {
     return this.steps;
   }
 
-  /** Skips blocks without changes, unless formatting that began before them has changed their attributes. */
+  /**
+   * Walks a list by its index. It skips unchanged blocks, unless a formatting change that began earlier still affects
+   * them.
+   */
   private passBlocks(list: Sequence, index: BlockIndex): void {
     const { store } = this.doc;
     let hasSkipped = false;
@@ -236,7 +245,8 @@ class DeltaMaker {
         continue;
       }
       if (hasSkipped && list.marks > 0) {
-        // Both have the same attributes here, since no change lies before this block.
+        // Reload the attributes after skipped blocks. Blocks are skipped only while the old and new attributes are
+        // equal, so both get the same values.
         this.now = new Map(index.attributesAt(store, place));
         this.former = new Map(this.now);
       }
@@ -320,7 +330,7 @@ class DeltaMaker {
     if (this.items.length > 0) this.items = [];
   }
 
-  /** Adds a step. Steps with the same effect are joined. */
+  /** Adds a retain or delete step, and merges it into the previous step if that has the same effect. */
   private join(
     step:
       | { readonly retain: number; readonly attributes?: Attributes }
@@ -351,7 +361,9 @@ class DeltaMaker {
     this.steps.push(attributes === undefined ? step : { ...step, attributes });
   }
 
-  /** The change of attributes at this position: null for attributes that were removed. */
+  /**
+   * Returns how the transaction changed the attributes at the current position. A removed attribute has the value null.
+   */
   private difference(): Attributes | undefined {
     if (this.now.size === 0 && this.former.size === 0) return undefined;
     const changed = new Map<string, Value>();

@@ -1,10 +1,16 @@
 /**
- * YATA (Nicolaescu, Jahns, Derntl, Klamma: "Near Real-Time Peer-to-Peer Shared Editing on Extensible Data Types",
- * GROUP 2016), in the variant of Yjs 13: determines the position of a new item among concurrent ones.
+ * YATA (Nicolaescu, Jahns, Derntl, Klamma: "Near Real-Time Peer-to-Peer Shared Editing on Extensible Data Types", GROUP
+ * 2016), in the variant of Yjs 13. It decides where a new item goes in its list.
  *
- * All replicas that have integrated the same items have them in the same order, whatever the order of arrival.
- * Deletion is also here, because an item can be deleted on arrival: below a deleted parent, or if another value of
- * its key wins.
+ * Every item remembers the units that were its neighbours when its author inserted it: its _origin_ on the left, and
+ * its _right origin_, which Yjs added to the paper's algorithm. To _integrate_ an item is to link it in between the
+ * two. If other items have been inserted there concurrently, they are the paper's _conflicting insertions_, and `scan`
+ * orders the new item among them. Items with the same origin are ordered by client id, the lower id first, and the
+ * lines from items to their origins must never cross. So all replicas that have integrated the same items have them in
+ * the same order, whatever order they arrived in.
+ *
+ * Deletion only flags an item, because other items may name it as their origin. It is in this file because an item can
+ * be deleted on arrival: if its parent is deleted, or if another value for its map key wins.
  */
 
 import type { Branch, Sequence } from "./branch.ts";
@@ -14,21 +20,26 @@ import { DocumentError } from "./errors.ts";
 import type { Store } from "./store.ts";
 import type { ClientLog } from "./client-log.ts";
 
-/** In the list column of an item that is not integrated yet: its list is that of its neighbours. */
+/**
+ * A placeholder in the `list` column of a decoded item that is not integrated yet. It means that the item belongs to
+ * the same list as its origins.
+ */
 export const OF_NEIGHBOURS = -2;
 /**
- * In the list column of an item that is not integrated yet: `next` and `prev` have its parent's id, `block` its key.
+ * A placeholder in the `list` column of a decoded item that is not integrated yet. It means that the item names its
+ * parent. Until integration, the `next` and `prev` columns hold the parent's client index and clock, and `block` holds
+ * the index of the map key.
  */
 export const OF_PARENT = -3;
 
-/** What searches among concurrent items remember. */
+/** State that the scans among concurrent items share while one update is integrated. */
 class Search {
-  /** Of the items that the current search has passed. */
+  /** The items that the current scan has passed, each with its position in the scan. */
   readonly ordinals: Map<number, number> = new Map();
   /**
-   * The item for which the last search was made. Since then, nothing was inserted into its list before it. An item of
-   * the same client with the same origin and this item on its right belongs right before it: a search would pass the
-   * same items as the last one.
+   * The item for which the last scan was made, provided that nothing has been inserted before it in its list since. A
+   * new item with the same client and origin, and with this item as its right origin, belongs directly before it. That
+   * saves a scan, which would pass the same items again.
    */
   last: number = NONE;
 }
@@ -36,7 +47,10 @@ class Search {
 /** Integrates the items of updates, one after the other. */
 export class Placement {
   private readonly store: Store;
-  /** Keys in the structs of this update. Their parents may follow in the same update. */
+  /**
+   * The map keys that this update's structs name. They cannot be resolved to lists while decoding, because their
+   * parents may come later in the same update.
+   */
   private keys: readonly string[] = [];
   private readonly search = new Search();
 
@@ -44,15 +58,15 @@ export class Placement {
     this.store = store;
   }
 
-  /** Must be called before the items of an update: the numbers of earlier ones may have changed. */
+  /** Starts a new update. It forgets the last scan, because item numbers may have been reused since. */
   begin(keys: readonly string[]): void {
     this.keys = keys;
     this.search.last = NONE;
   }
 
   /**
-   * Integrates an item. Its dependencies are present, and its first `known` units were integrated before. The
-   * number of the item is free again if its units were joined to the previous item.
+   * Integrates a decoded item whose dependencies are all present. Its first `known` units were integrated earlier and
+   * are cut off. If the item merely extends its client's last item, its item number is released.
    */
   place(item: number, known: number): void {
     const { store } = this;
@@ -75,7 +89,7 @@ export class Placement {
     integrate(store, sequence, item, left, right, this.search);
   }
 
-  /** The list of an item; null if its parent was garbage-collected. */
+  /** Finds the list that a decoded item belongs to. Returns null if its parent was garbage-collected. */
   private listOf(item: number, left: number, right: number): Sequence | null {
     const { store } = this;
     const { list } = store;
@@ -90,13 +104,13 @@ export class Placement {
     return key === NONE ? store.children(branch) : store.keyed(branch, this.keys[key]!);
   }
 
-  /** An item below a collected struct only keeps its length. */
+  /** Stores an item whose parent was garbage-collected. Only its id and length are kept. */
   private collect(item: number): void {
     appendCollected(this.store, item);
   }
 }
 
-/** Adds an item without a list to a log. */
+/** Turns an item into a GC struct, which has no content and is in no list, and appends it to its client's log. */
 function appendCollected(store: Store, item: number): void {
   store.flags[item] = flagsOf(GC);
   store.content[item] = null;
@@ -106,12 +120,12 @@ function appendCollected(store: Store, item: number): void {
   store.append(item);
 }
 
-/** Adds a struct without content that takes one clock. */
+/** Advances a client's clock by one, by appending a GC struct without content. */
 export function tick(store: Store, log: ClientLog): void {
   appendCollected(store, compose(store, log, GC, null, 1, NONE, NONE));
 }
 
-/** Removes the first `known` units of an item that was partly known. */
+/** Cuts off the first `known` units of a received item, because the store has them already. */
 function cutKnown(store: Store, item: number, known: number): void {
   const kind = store.kind(item);
   const content = store.content[item] ?? null;
@@ -127,7 +141,10 @@ function cutKnown(store: Store, item: number, known: number): void {
   store.list[item] = OF_NEIGHBOURS;
 }
 
-/** Continues typing at the end of this client's last item: no new item, no search. */
+/**
+ * The fast path for remote typing. If the item directly continues its client's last item, this appends the content
+ * there and returns true, which needs neither a new item nor a scan.
+ */
 function extendLast(store: Store, log: ClientLog, item: number, kind: number): boolean {
   if (log.count === 0 || (kind !== STRING && kind !== ANY)) return false;
   const { client, clock, originClient, originClock, rightClient, rightClock, next } = store;
@@ -161,10 +178,11 @@ export function appendTo(
 }
 
 /**
- * Inserts an item into its list between its origins `left` and `right`, orders it among concurrent items, and applies
- * the consequences.
- *
- * @param search - Of the update with the item. Local changes have none: nearly all have their neighbours as origins.
+ * Links an item into its list between its origins `left` and `right`, in the right order among concurrent items. Then
+ * deletes what the insertion makes obsolete: the losing value of a map key, or the item itself if its parent is
+ * deleted.
+ * @param search - The scan state of the update that contains the item. Local edits pass none, because their origins are
+ *   nearly always adjacent.
  */
 export function integrate(
   store: Store,
@@ -188,7 +206,7 @@ export function integrate(
   if (isBeaten || (parent !== NONE && store.isDeleted(parent))) erase(store, item);
 }
 
-/** The item after which `item` is inserted. */
+/** Returns the item after which `item` must be linked, or {@link NONE} for the front of the list. */
 function placeOf(
   store: Store,
   sequence: Sequence,
@@ -222,9 +240,12 @@ function areSiblings(store: Store, item: number, other: number): boolean {
 }
 
 /**
- * Finds the item after which `item` is inserted, among those that were concurrently inserted between its origins:
- * ***{origin} b b {here} c {right}***. An item with an ordinal was passed; with an ordinal of at least `cleared` it
- * still conflicts.
+ * YATA's conflict resolution. Walks the items that were inserted concurrently between `item`'s origin and its right
+ * origin, and returns the one after which `item` belongs.
+ *
+ * In the picture `{origin} b b {here} c {right}`, the items b are known to come before the new item, and c is still in
+ * conflict with it. Every item passed gets an ordinal (Yjs's `itemsBeforeOrigin`), and those with an ordinal of at
+ * least `cleared` are still in conflict (Yjs's `conflictingItems`).
  */
 function scan(
   store: Store,
@@ -247,6 +268,8 @@ function scan(
     const sameOrigin =
       originClient[other] === fromClient &&
       (fromClient === NONE || originClock[other] === fromClock);
+    // With the same origin, the lower client id goes first. An item with another origin stays with that origin: it goes
+    // first if its origin does, and ends the scan if its origin lies before ours.
     if (sameOrigin) {
       if (logs[client[other]!]!.id < id) {
         left = other;
@@ -274,11 +297,14 @@ function tooManyPasses(): DocumentError {
   return new DocumentError("too-large", "too many concurrent insertions at one place");
 }
 
-/** Deletes an item and everything below it. Its content is kept until the transaction ends. */
+/**
+ * Deletes an item and, if it is a shared type, everything nested in it. The content stays in memory until the
+ * transaction ends.
+ */
 export function erase(store: Store, item: number): void {
   if (store.isDeleted(item)) return;
   if (store.kind(item) !== TYPE) return eraseOne(store, item);
-  // An explicit stack, since remote replicas determine how deep types are nested.
+  // Use an explicit stack instead of recursion, because a remote replica can nest types arbitrarily deep.
   const stack = [item];
   while (stack.length > 0) {
     const top = stack.pop()!;
@@ -290,7 +316,8 @@ export function erase(store: Store, item: number): void {
       for (let child = list.first; child !== NONE; child = store.next[child]!) {
         if (!store.isDeleted(child)) stack.push(child);
         else {
-          // Its last unit, so that it can be joined on both sides.
+          // The child was deleted earlier. Record its last unit as a split, so that the end of the transaction tries to
+          // join it with both neighbours.
           const last = store.clock[child]! + store.length[child]! - 1;
           store.changes.splits.push(store.client[child]!, last);
         }
@@ -313,7 +340,10 @@ export function listsOf(branch: Branch): Sequence[] {
   return lists;
 }
 
-/** Deletes the known part of a range. The caller handles the rest. */
+/**
+ * Deletes a client's clocks [clock, end), as far as the store has them. The caller must remember the part that has not
+ * arrived yet.
+ */
 export function eraseRange(store: Store, log: ClientLog, clock: number, end: number): void {
   if (clock >= Math.min(end, log.next)) return;
   let at = store.at(log, clock);
@@ -343,7 +373,7 @@ function noteErased(store: Store, item: number, clock: number, end: number): voi
   store.changes.erasedAgain.push({ client: span.client, clock: from, length });
 }
 
-/** Creates an item of this replica that is not integrated yet. Its neighbours become its origins. */
+/** Creates an item for a local edit, with `left` and `right` as its origins. The caller still has to integrate it. */
 export function compose(
   store: Store,
   log: ClientLog,

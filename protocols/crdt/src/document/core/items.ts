@@ -1,24 +1,36 @@
-/** Items as indexes and attributes read them: flags, links and lengths. `store.ts` has the other columns. */
+/**
+ * The flags of items, and the part of the store that the block index and the attribute code read: flags, links and
+ * lengths. `store.ts` explains all columns.
+ */
 
 import type { Value } from "../wire/any.ts";
 
 export const NONE = -1;
 
-/** The flags of an item: its kind and its state. */
+/** The mask for an item's kind within its flags. The higher bits hold the item's state. */
 export const KIND = 0x0f;
 
 export const DELETED = 0x10;
 
-/** Has no visible units: format marks, and tombstones without content. */
+/** Flag of items that do not count towards a list's length: format marks, and tombstones without content. */
 export const UNCOUNTED = 0x20;
 
-/** An undo step may restore it, or something below it: its content must be kept. */
+/**
+ * Flag of items whose content must not be freed, because a local undo step may restore the item or something nested in
+ * it.
+ */
 export const KEPT = 0x40;
 
-/** Deleted by a replica that had not received it, and may restore it: see `retention.ts`. */
+/**
+ * Flag of items whose parent was deleted by a replica that had not received them. Their content is kept because that
+ * replica may undo the deletion. See `retention.ts`.
+ */
 export const UNSEEN = 0x80;
 
-/** One end of a range of formatted text: from here on, `key` has `value`; null ends it. */
+/**
+ * A format mark, which starts or ends a range of formatted text. From here on the attribute `key` has `value`, and null
+ * removes the attribute.
+ */
 export interface Mark {
   readonly key: string;
   readonly value: Value;

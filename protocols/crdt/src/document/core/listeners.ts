@@ -1,4 +1,6 @@
-/** Callbacks of one kind of event. Each subscription is independent, also of others with the same function. */
+/**
+ * The listeners for one kind of event. Subscriptions are independent of each other, even if they use the same function.
+ */
 export class Listeners<Arguments extends readonly unknown[]> {
   private readonly subscriptions = new Set<Subscription<Arguments>>();
 
@@ -6,7 +8,7 @@ export class Listeners<Arguments extends readonly unknown[]> {
     return this.subscriptions.size;
   }
 
-  /** Returns a function that ends the subscription. */
+  /** Adds a listener, and returns a function that removes it. */
   add(listener: (...details: Arguments) => void): () => void {
     const subscription = { listener };
     this.subscriptions.add(subscription);
@@ -16,8 +18,8 @@ export class Listeners<Arguments extends readonly unknown[]> {
   }
 
   /**
-   * One call for each present subscription, to be made later. Subscriptions that have ended by then are not called, and
-   * neither are new ones: they began after the event.
+   * Returns one deferred call for each current subscription. A call does nothing if its subscription has ended by then.
+   * Later subscriptions get no call, because they began after the event.
    */
   calls(...details: Arguments): (() => void)[] {
     return Array.from(this.subscriptions, (subscription) => () => {

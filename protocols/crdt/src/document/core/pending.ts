@@ -1,9 +1,10 @@
 /**
- * Applies decoded updates, and keeps structs that arrived before their dependencies.
+ * Applies decoded updates, and buffers the structs that arrived before their dependencies. A struct depends on its
+ * client's previous clock, its two origins and its parent.
  *
- * Such structs are kept as small updates of one client each, with the one id that they wait for. When that id arrives
- * they are decoded again. Deletions of unknown structs wait likewise. All of them are part of the encoded document,
- * and their size is bounded.
+ * Buffered structs are encoded again as small updates, one per client, each with the single id that it waits for. When
+ * that id arrives, the update is decoded and tried again. Deletions of unknown structs are buffered too. Everything
+ * buffered is included when the document is encoded, and its size is bounded.
  */
 
 import { NONE, UNSEEN } from "./items.ts";
@@ -21,25 +22,28 @@ import { writeUint } from "../wire/wire.ts";
 
 interface Waiting {
   readonly bytes: Uint8Array;
-  /** The clock that this client must reach. */
+  /** The clock of the missing unit. The update is retried once the awaited client's log contains it. */
   readonly clock: number;
 }
 
-/** Waiting updates are merged when they have twice the size of the last merged ones, and this in addition. */
+/** The buffered updates are merged once they exceed twice their size after the last merge, plus this many bytes. */
 const UNMERGED_BYTES = 256;
 
 export class Pending {
   private readonly store: Store;
   private readonly placement: Placement;
-  /** By the index of the client with the missing struct, the highest clock first. */
+  /**
+   * The buffered updates, keyed by the index of the client whose struct is missing. Each queue has the highest awaited
+   * clock first.
+   */
   private readonly waiting = new Map<number, Waiting[]>();
   private bytes = 0;
-  /** The part of them that was merged: see {@link merge}. */
+  /** The size of the buffered updates after the last {@link merge}. */
   private mergedBytes = 0;
   private readonly limit: number;
-  /** Whether content is kept that the replica that deletes it has not received: see `retention.ts`. */
+  /** Whether to keep the content of a deleted type that the deleting replica had not received. See `retention.ts`. */
   private readonly keepsUnseen: boolean;
-  /** Deletions of unknown structs: ranges by client index. */
+  /** Deletions of structs that have not arrived yet, as pairs of clock and length for each client index. */
   private readonly deletes = new Map<number, number[]>();
 
   constructor(store: Store, limit: number, keepsUnseen: boolean) {
@@ -54,8 +58,9 @@ export class Pending {
   }
 
   /**
-   * @throws DocumentError `pending-full` if there is no room for an update of this size to wait, and none of its
-   * structs could be integrated.
+   * Checks that an update may be applied without overfilling the buffer.
+   * @throws DocumentError `pending-full` if the buffer has no room for an update of this size and none of its structs
+   *   can be integrated.
    */
   admit(size: number, { sections }: Staged): void {
     if (this.bytes + size <= this.limit || this.bytes === 0 || sections.length === 0) return;
@@ -69,7 +74,10 @@ export class Pending {
     );
   }
 
-  /** Integrates all structs of `staged` with present dependencies, and everything that waited for them. */
+  /**
+   * Integrates every struct of `staged` whose dependencies are present, and buffers the rest. Then retries the buffered
+   * structs and deletions that were waiting for the new ones.
+   */
   apply(staged: Staged): void {
     this.run(staged);
     while (this.retry());
@@ -137,7 +145,7 @@ export class Pending {
     queue.splice(low, 0, waiting);
   }
 
-  /** Decodes updates again after their missing struct has arrived. Returns whether there were any. */
+  /** Applies the buffered updates whose missing struct has arrived. Returns whether there were any. */
   private retry(): boolean {
     if (this.waiting.size === 0) return false;
     let isAny = false;
@@ -156,8 +164,8 @@ export class Pending {
   }
 
   /**
-   * Merges all waiting structs, which removes duplicates: a replica sends the same ones with each connection until the
-   * missing ones have arrived.
+   * Merges all buffered updates to remove duplicates. They build up because a replica sends the same structs on every
+   * connection until the missing ones arrive.
    */
   private merge(): void {
     this.replace(stage(this.store, mergeUpdates(this.updates())));
@@ -170,7 +178,10 @@ export class Pending {
     this.mergedBytes = this.bytes;
   }
 
-  /** Frees the content of waiting structs that are deleted. Their ids stay, so that no old copy brings them back. */
+  /**
+   * Frees the content of buffered structs that are already deleted. Their ids stay as tombstones, so that an old copy
+   * of the update cannot bring the content back.
+   */
   freeDeleted(): void {
     if (this.waiting.size === 0) return;
     const { store } = this;
@@ -187,7 +198,7 @@ export class Pending {
     this.replace(staged);
   }
 
-  /** The first missing clock of a client for which structs wait; Infinity if there is none. */
+  /** Returns the lowest clock of this client that buffered structs are waiting for, or Infinity if there is none. */
   awaited({ index }: ClientLog): number {
     return this.waiting.get(index)?.at(-1)?.clock ?? Infinity;
   }
@@ -227,8 +238,8 @@ interface Rest {
 }
 
 /**
- * Integrates items in an order that respects their dependencies, clients with high ids first, so that scans among
- * concurrent items end early. Returns the rest, with the ids that it waits for.
+ * Integrates the items of an update in an order that respects their dependencies. Clients with high ids go first, so
+ * that scans among concurrent items end early. Returns the sections that are stuck, each with the id that it waits for.
  */
 function place(store: Store, placement: Placement, sections: Section[]): readonly Rest[] {
   if (sections.length === 0) return NOTHING;
@@ -245,11 +256,13 @@ function placeMany(store: Store, placement: Placement, sections: Section[]): rea
   const byClient = new Map<number, Section>();
   const rests: Rest[] = [];
   for (const section of sections) {
-    // A second section of a client is processed by the loop below.
+    // If a client has several sections, dependencies resolve to the first. The loop below still processes the others.
     if (!byClient.has(section.log.index)) byClient.set(section.log.index, section);
   }
   const stack: Section[] = [];
-  /** The client that the section at the same position of the stack waits for. */
+  /**
+   * For each section on the stack above the first, the client index and clock that the section below it is waiting for.
+   */
   const needs: number[] = [];
   const busy = new Set<Section>();
   for (const start of sections) {
@@ -275,7 +288,8 @@ function placeMany(store: Store, placement: Placement, sections: Section[]): rea
         needs.push(missing, store.offset);
         continue;
       }
-      // A missing dependency: the section stays marked, so that sections that depend on it also wait.
+      // The dependency is not in this update. The section stays in `busy`, so that sections that depend on it also
+      // wait.
       rests.push({ section: top, client: missing, clock: store.offset });
       stack.pop();
       needs.length = Math.max(0, depth - 2);
@@ -285,8 +299,9 @@ function placeMany(store: Store, placement: Placement, sections: Section[]): rea
 }
 
 /**
- * Integrates the items of `section` until it is empty, until client `until` has reached the clock `enough`, or until
- * an item has a missing dependency: then returns the client of that, with the clock in `store.offset`.
+ * Integrates the items of `section` in order. Returns {@link NONE} when the section is done, or when the log of client
+ * `until` contains the clock `enough`. If an item lacks a dependency, returns that dependency's client index and leaves
+ * its clock in `store.offset`.
  */
 function advance(
   store: Store,
@@ -318,7 +333,10 @@ function advance(
   return NONE;
 }
 
-/** The client of the first missing dependency of `item`, with the clock in `store.offset`. */
+/**
+ * Returns the client index of `item`'s first missing dependency and leaves its clock in `store.offset`. Returns {@link
+ * NONE} if nothing is missing.
+ */
 function dependency(store: Store, item: number): number {
   const { logs, originClient, originClock, rightClient, rightClock } = store;
   const origin = originClient[item]!;

@@ -1,15 +1,15 @@
 /**
- * The new ids of content that undo has inserted again. Undo steps and cursors refer to the old ones, and follow the
- * replacements: also through several undos, and if the new items have been split since.
+ * Maps the ids of deleted content to the ids of the copies that undo has inserted. Undo steps and cursors still hold
+ * the old ids, so they follow this map. That works across several undos, and also if the copies have been split since.
  */
 
 import { type Span } from "./changes.ts";
 
-/** Numbers per replacement: clock, length, new client, new clock. */
+/** Each replacement takes four numbers in a flat array: old clock, length, new client and new clock. */
 const FIELDS = 4;
 
 export class Replacements {
-  /** By client, in the order of their clocks. Each unit is replaced at most once. */
+  /** The replacements of each client's units, sorted by old clock. Each unit is replaced at most once. */
   private readonly byClient = new Map<number, number[]>();
 
   add({ client, clock, length }: Span, newClient: number, newClock: number): void {
@@ -18,7 +18,7 @@ export class Replacements {
     else entries.splice(firstAfter(entries, clock), 0, clock, length, newClient, newClock);
   }
 
-  /** The units that now stand for those of `span`, in the same order. */
+  /** Follows all replacements, and returns the spans that now stand for the units of `span`, in the same order. */
   current(span: Span): Span[] {
     const found: Span[] = [];
     const stack = [span];
@@ -30,7 +30,7 @@ export class Replacements {
     return found;
   }
 
-  /** The unit that has replaced another one. Null if there is none. */
+  /** Returns the direct replacement of a single unit, or null if it has none. */
   next(unit: Span): Span | null {
     return this.step(unit)?.[0] ?? null;
   }
@@ -40,13 +40,13 @@ export class Replacements {
     const parts = this.step(span);
     if (parts === null) return [span];
     const { client, clock, length } = span;
-    // A part that is not replaced keeps its id; a new id is never one of the old span.
+    // A part that was not replaced still has its old id, and a replacement's id never lies within the old span.
     return parts.filter(
       (part) => part.client === client && part.clock >= clock && part.clock < clock + length,
     );
   }
 
-  /** Follows one replacement of each unit. Null if there is none. */
+  /** Follows one level of replacement for each unit of the span. Returns null if no unit was replaced. */
   private step({ client, clock, length }: Span): Span[] | null {
     const entries = this.byClient.get(client);
     if (entries === undefined) return null;
@@ -54,7 +54,7 @@ export class Replacements {
     const parts: Span[] = [];
     let at = clock;
     let i = firstAfter(entries, clock);
-    // The replacement before may extend into the span.
+    // The previous replacement starts before the span but may extend into it.
     if (i > 0 && entries[i - FIELDS]! + entries[i - FIELDS + 1]! > clock) i -= FIELDS;
     if (i === entries.length || entries[i]! >= end) return null;
     for (; i < entries.length && entries[i]! < end; i += FIELDS) {

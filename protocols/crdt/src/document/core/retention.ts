@@ -1,8 +1,9 @@
 /**
- * Deleted content that is kept because an undo may restore it, here ({@link KEPT}) or at another replica
- * ({@link UNSEEN}). It is freed as soon as that is over.
+ * Keeps deleted content in memory as long as an undo may restore it, and frees it afterwards. The undo may happen at
+ * this replica (flag {@link KEPT}) or at another one (flag {@link UNSEEN}).
  *
- * A type is also kept if only something below it is needed: the deleted items in it determine where that belongs.
+ * A deleted shared type is also kept if only something nested in it is needed, because the type's deleted items
+ * determine where restored content belongs.
  */
 
 import type { Branch } from "./branch.ts";
@@ -13,8 +14,8 @@ import { listsOf } from "./integrate.ts";
 import { type Store } from "./store.ts";
 
 /**
- * Clears a flag of these units, except for items that are needed further. Content without either flag is freed at the end
- * of the transaction.
+ * Clears `flag` on the units in `spans`, except on items for which `isNeeded` is true. Deleted content with neither
+ * `KEPT` nor `UNSEEN` is freed at the end of the transaction.
  */
 export function release(
   store: Store,
@@ -22,7 +23,7 @@ export function release(
   flag: number,
   isNeeded: (item: number) => boolean,
 ): void {
-  /** Types that may not be needed any longer, the outer ones last. */
+  /** The shared types that may no longer be needed. Outer types come after the types nested in them. */
   const types = new Set<number>();
   for (const span of spans) {
     for (const item of store.itemsIn(span)) {
@@ -31,21 +32,21 @@ export function release(
       else if (!isNeeded(item)) drop(store, item, flag, types);
     }
   }
-  // The set grows while it is traversed.
+  // `drop` adds parent types to the set during this loop, and the loop visits them too.
   for (const type of types) {
     if (store.kind(type) === GC || isNeeded(type)) continue;
     const below = flagsBelow(store, type);
     if ((below & flag) !== 0) continue;
-    // What is below may be kept for the other reason.
+    // Nested items may still have the other flag, `KEPT` or `UNSEEN`. The type inherits it, so that it is not freed.
     store.flags[type]! |= below;
     drop(store, type, flag, types);
   }
 }
 
 /**
- * An update has deleted `types`. What its delete set does not list was not known to the replica that deleted them: if that
- * replica undoes the deletion, it needs the content. So this is kept, and part of the encoding, until a received delete set
- * lists it.
+ * Flags content as `UNSEEN` after a remote update has deleted the shared `types`. Items in them that the update's
+ * delete set does not list were unknown to the deleting replica, which will need them if it undoes the deletion. So
+ * their content is kept, and encoded with the document, until a received delete set lists them.
  */
 export function keepUnseen(store: Store, types: readonly number[], listed: Ranges): void {
   for (const type of types) {
@@ -81,12 +82,15 @@ function drop(store: Store, item: number, flag: number, types: Set<number>): voi
   if (store.kind(item) === TYPE) touchBelow(store, item);
   const parent = store.sequenceOf(item).branch.item;
   if (parent === NONE || (store.flags[parent]! & flag) === 0) return;
-  // It is examined again, after its last part.
+  // Move the parent to the end of the set, so that it is examined again after its children.
   types.delete(parent);
   types.add(parent);
 }
 
-/** What was deleted earlier is collected with its type, and can then be joined. */
+/**
+ * Records every item nested in a type as a split. Items that were deleted earlier are garbage-collected with the type,
+ * and this lets the end of the transaction join them.
+ */
 function touchBelow(store: Store, type: number): void {
   const stack = [type];
   while (stack.length > 0) {
@@ -100,7 +104,10 @@ function touchBelow(store: Store, type: number): void {
   }
 }
 
-/** The reasons for which something directly below a type is kept. Types that contain kept items are kept themselves. */
+/**
+ * Returns the `KEPT` and `UNSEEN` flags of a type's direct children. Deeper levels need no look, because a type that
+ * contains a kept item is flagged itself.
+ */
 function flagsBelow(store: Store, type: number): number {
   let flags = 0;
   for (const list of listsOf(store.content[type] as Branch)) {

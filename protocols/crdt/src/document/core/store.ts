@@ -1,11 +1,17 @@
 /**
- * The columns of a document: all items as typed arrays, indexed by item numbers.
+ * Stores all items of a document in columns. Where Yjs has one `Item` object with many fields, we have one typed array
+ * per field, and an item is just an index into these arrays: its _item number_.
  *
- * An item is a run of consecutive clocks of one client that are adjacent in one list and have the
- * same state. Origins refer to the last unit of an item, right origins to the first. Item numbers
- * are private to the store and are reused after an item was joined to its neighbour; ids (client,
- * clock) are permanent. Clients are interned: columns have their index, the wire format and
- * tie-breaks use the ids.
+ * A _unit_ is one UTF-16 code unit, array element or format mark, and has the permanent id (client, clock). An item is
+ * a run of units that have consecutive clocks from one client, are adjacent in one list, and are in the same state. An
+ * origin refers to the last unit of an item, and a right origin to the first.
+ *
+ * Item numbers are private to the store, and are reused after an item is joined to its neighbour. Undo and cursors therefore keep
+ * ids instead. Clients are interned: the columns hold a client's index in `logs`, while the wire format and
+ * tie-breaks use its id.
+ *
+ * Allocating an item can replace the typed arrays with larger ones, so do not hold a column in a local variable across
+ * a call that may add or split an item.
  */
 
 import { INDEXED_FROM, BlockIndex } from "./block-index.ts";
@@ -19,20 +25,41 @@ import { ClientLog } from "./client-log.ts";
 const START_CAPACITY = 8;
 
 export class Store {
+  /** The index in `logs` of the client that created the item. */
   client: Int32Array = new Int32Array(START_CAPACITY);
+  /** The clock of the item's first unit. Together with the client, it is the item's id. */
   clock: Int32Array = new Int32Array(START_CAPACITY);
+  /** The number of units in the item, which is also the number of clocks that it takes. */
   length: Int32Array = new Int32Array(START_CAPACITY);
+  /** The item's kind of content and its state, such as `DELETED`. The bits are defined in `items.ts`. */
   flags: Uint8Array = new Uint8Array(START_CAPACITY);
+  /**
+   * With `originClock`, the id of the item's origin: the unit on its left when it was inserted. {@link NONE} at the
+   * start of a list.
+   */
   originClient: Int32Array = new Int32Array(START_CAPACITY);
   originClock: Int32Array = new Int32Array(START_CAPACITY);
+  /**
+   * With `rightClock`, the id of the item's right origin: the unit on its right when it was inserted. {@link NONE} at
+   * the end of a list.
+   */
   rightClient: Int32Array = new Int32Array(START_CAPACITY);
   rightClock: Int32Array = new Int32Array(START_CAPACITY);
+  /**
+   * With `prev`, the item's current neighbours in its doubly linked list, as item numbers. Deleted items stay linked.
+   */
   next: Int32Array = new Int32Array(START_CAPACITY);
   prev: Int32Array = new Int32Array(START_CAPACITY);
+  /** The index in `sequences` of the list that contains the item. */
   list: Int32Array = new Int32Array(START_CAPACITY);
+  /** The number of the item's block, if its list has a `BlockIndex`. */
   block: Int32Array = new Int32Array(START_CAPACITY);
+  /** The item's text, values or nested type. It is null once deleted content has been freed. */
   readonly content: Content[] = [];
-  /** Item numbers below this are or were in use. Free ones are linked through `next`. */
+  /**
+   * Item numbers below this value are in use or have been. Released numbers form a free list, linked through the `next`
+   * column.
+   */
   used: number = 0;
   private free = NONE;
 
@@ -45,16 +72,20 @@ export class Store {
   readonly replacements: Replacements = new Replacements();
   readonly changes: Changes = new Changes();
   /**
-   * The item that local typing extends, and the position after it. Every other change resets it.
+   * The item that the local user last typed into, and the position right after it (`typingAt`). Typing on at that
+   * position needs no search. Any other change resets `typing` to {@link NONE}.
    */
   typing: number = NONE;
   typingAt: number = 0;
   /**
-   * Concurrent items that searches may still pass. With another value than the default, the document cannot be used any
-   * more after the error.
+   * How many more concurrent items YATA's scans may pass before they throw `too-large`. Set a limit only on a document
+   * that can be discarded, because the error leaves it unusable.
    */
   passes: number = Infinity;
-  /** Second result of searches: the number of units in the found item before the position. */
+  /**
+   * A second return value of searches. After `seek`, it is the number of units of the found item that lie before the
+   * position. Other functions that set it say what it means.
+   */
   offset: number = 0;
 
   // Items
@@ -91,7 +122,7 @@ export class Store {
     if (needed > this.capacity()) this.resize(needed + (needed >> 4));
   }
 
-  /** Releases reserved memory. Worthwhile after loading, since applications load many documents. */
+  /** Shrinks the columns to the items in use. This pays off after loading, because applications load many documents. */
   trim(): void {
     if (this.capacity() > this.used + (this.used >> 4)) this.resize(this.used);
     if (this.content.length > this.used) this.content.length = this.used;
@@ -101,11 +132,11 @@ export class Store {
   }
 
   /**
-   * A new item number above all others: the items of an update are adjacent until they are
-   * integrated.
+   * Returns a new item number above all others, ignoring the free list. Decoding uses this, so that the items of an
+   * update have consecutive numbers until they are integrated.
    */
   fresh(): number {
-    // By a sixteenth: servers have many documents in memory.
+    // Grow by only a sixteenth, because servers keep many documents in memory.
     if (this.used === this.capacity()) this.resize(this.used + (this.used >> 4) + START_CAPACITY);
     this.content[this.used] = null;
     return this.used++;
@@ -164,9 +195,7 @@ export class Store {
     return this.logOf.get(id);
   }
 
-  /**
-   * Removes the clients interned after the first `count`: the update that named them was rejected.
-   */
+  /** Forgets all clients after the first `count`. This is used when the update that introduced them is rejected. */
   forgetClients(count: number): void {
     while (this.logs.length > count) this.logOf.delete(this.logs.pop()!.id);
     this.recent = null;
@@ -185,7 +214,7 @@ export class Store {
     log.next += this.length[item]!;
   }
 
-  /** The index in the log of the item that contains `clock`, which is below `log.next`. */
+  /** Returns the index in `log.items` of the item that contains `clock`, which must be below `log.next`. */
   at(log: ClientLog, clock: number): number {
     const { items, count, hint } = log;
     const { clock: clocks, length } = this;
@@ -210,7 +239,7 @@ export class Store {
     return (log.hint = low);
   }
 
-  /** The item that contains a known id. */
+  /** Returns the item that contains the unit with this id. The store must have that unit. */
   find(client: number, clock: number): number {
     const log = this.logs[client]!;
     return log.items[this.at(log, clock)]!;
@@ -249,7 +278,7 @@ export class Store {
     return sequence;
   }
 
-  /** Removes a list after its last item. */
+  /** Removes a list whose items are all gone, and frees its number for reuse. */
   dropSequence(sequence: Sequence): void {
     this.sequences[sequence.id] = null;
     this.freeSequences.push(sequence.id);
@@ -257,7 +286,7 @@ export class Store {
     else sequence.branch.children = null;
   }
 
-  /** The list of an item. Collected structs have none and must not be passed. */
+  /** Returns the list that contains an item. Do not pass a garbage-collected struct, which is in no list. */
   sequenceOf(item: number): Sequence {
     return this.sequences[this.list[item]!]!;
   }
@@ -285,7 +314,7 @@ export class Store {
     this.changes.touched(sequence);
   }
 
-  /** The visible units of `item` have changed by `delta`. */
+  /** Updates the list's length and index after the number of visible units in `item` has changed by `delta`. */
   resized(item: number, delta: number): void {
     const sequence = this.sequences[this.list[item]!]!;
     this.typing = NONE;
@@ -295,8 +324,8 @@ export class Store {
   }
 
   /**
-   * Finds the item that contains the unit before `position` (at least 1, at most the length), and
-   * sets `offset` to the number of its units before the position.
+   * Returns the item that contains the unit before `position`, which must be between 1 and the list's length. Sets
+   * `offset` to the number of that item's units before the position.
    */
   seek(sequence: Sequence, position: number): number {
     if (sequence.index !== null) return sequence.index.seek(this, position);
@@ -321,7 +350,7 @@ export class Store {
     return position;
   }
 
-  /** Splits `item` before its unit `offset`; the tail is a new item right after it. */
+  /** Splits `item` before its unit `offset`, and returns the tail, which is a new item linked right after it. */
   split(item: number, offset: number): number {
     const log = this.logs[this.client[item]!]!;
     const at = this.at(log, this.clock[item]!);
@@ -363,7 +392,10 @@ export class Store {
     return { client: this.client[item]!, clock: this.clock[item]!, length: this.length[item]! };
   }
 
-  /** The items in a range of known clocks, split at its ends. Collected structs are left out. */
+  /**
+   * Returns the items that make up a range of known clocks, after splitting items at both ends of the range.
+   * Garbage-collected structs are left out.
+   */
   itemsIn({ client, clock, length }: Span): number[] {
     const log = this.logs[client]!;
     const found: number[] = [];
@@ -377,7 +409,10 @@ export class Store {
     return found;
   }
 
-  /** The item that ends with a known id, split if necessary. Collected structs are not split. */
+  /**
+   * Returns the item whose last unit has this id, splitting an item if necessary. Garbage-collected structs are not
+   * split.
+   */
   endingAt(client: number, clock: number): number {
     const item = this.find(client, clock);
     const offset = clock - this.clock[item]! + 1;
@@ -385,7 +420,7 @@ export class Store {
     return item;
   }
 
-  /** The item that starts with a known id, split if necessary. */
+  /** Returns the item whose first unit has this id, splitting an item if necessary. */
   startingAt(client: number, clock: number): number {
     const item = this.find(client, clock);
     const offset = clock - this.clock[item]!;

@@ -1,9 +1,9 @@
 /**
- * Local edits of a list of units: finds positions, extends items during typing, and deletes ranges.
- * Sufficient for text without formatting, arrays and XML children.
+ * Local edits of a list: finding a position, inserting, extending an item while the user types, and deleting a range.
+ * This is all that unformatted text, arrays and XML children need.
  *
- * Local edits never split a surrogate pair: positions inside a pair move behind it, ranges are
- * extended to both halves.
+ * A local edit never splits a surrogate pair. A position inside a pair moves to after it, and a range grows to cover
+ * both halves.
  */
 
 import type { Branch, Sequence } from "./branch.ts";
@@ -15,7 +15,7 @@ import { appendTo, compose, erase, integrate } from "./integrate.ts";
 import { type Store } from "./store.ts";
 import { halves } from "../wire/wire.ts";
 
-/** The list of a branch, created at its first change. */
+/** Returns the list of a branch's children, and creates it on the first change. */
 export function sequenceOf(doc: Doc, branch: Branch): Sequence {
   return branch.children ?? doc.store.children(branch);
 }
@@ -46,8 +46,8 @@ export function halvesPair(store: Store, item: number, offset: number): boolean 
 }
 
 /**
- * The item right before `position`, split there if necessary; {@link NONE} at the start. A position inside a surrogate
- * pair is moved behind it: `store.offset` has the number of units by which it was moved.
+ * Returns the item that ends right before `position`, splitting an item if necessary, or {@link NONE} for position 0. A
+ * position inside a surrogate pair moves to after the pair, and `store.offset` tells by how many units it moved.
  */
 export function leftOf(store: Store, sequence: Sequence, position: number): number {
   store.offset = 0;
@@ -60,14 +60,15 @@ export function leftOf(store: Store, sequence: Sequence, position: number): numb
   return item;
 }
 
-/** The item after `item`; the first one of the list for {@link NONE}. */
+/** Returns the item after `item`, or the list's first item if `item` is {@link NONE}. */
 export function after(store: Store, sequence: Sequence, item: number): number {
   return item === NONE ? sequence.first : store.next[item]!;
 }
 
 /**
- * Extends the last item that this replica typed, if there are no observers: the result is that of a
- * transaction without its cost. Returns false if a transaction is necessary.
+ * The fastest path for typing. If nobody observes the document and `position` is right after the item that was typed
+ * last, this appends the text to that item without the cost of a transaction. Otherwise it returns false and changes
+ * nothing.
  */
 export function typeOn(doc: Doc, branch: Branch, position: number, text: string): boolean {
   const { children } = branch;
@@ -88,8 +89,8 @@ export function typeOn(doc: Doc, branch: Branch, position: number, text: string)
 }
 
 /**
- * Extends the last item that this replica typed, if the position is right after it. The text gets the attributes of that
- * item. Returns false if the position is another one.
+ * Appends the text to the item that this replica typed last, within a transaction, so the text gets that item's
+ * attributes. Returns false and changes nothing unless `position` is right after that item.
  */
 export function continueText(
   doc: Doc,
@@ -107,20 +108,23 @@ export function continueText(
   return true;
 }
 
-/** Notes that this replica has typed `item`, up to `position`: see {@link continueText}. */
+/**
+ * Remembers that this replica has just typed `item`, which ends at `position`, so that {@link continueText} can extend
+ * it.
+ */
 export function typedTo({ store, log }: Doc, item: number, position: number): void {
   if (log.items[log.count - 1] !== item) return;
   store.typing = item;
   store.typingAt = position;
 }
 
-/** Inserts text into a list without marks. */
+/** Inserts text into a list that has no format marks. */
 export function typeText(doc: Doc, sequence: Sequence, position: number, text: string): void {
   const { store } = doc;
   let left = leftOf(store, sequence, position);
   const start = position + store.offset;
   let right = after(store, sequence, left);
-  // Insert after the tombstones that follow: this gives longer items and smaller files.
+  // Insert after any tombstones that follow the position, because that gives longer items and smaller files.
   while (right !== NONE && store.isDeleted(right)) {
     left = right;
     right = store.next[right]!;
@@ -130,8 +134,8 @@ export function typeText(doc: Doc, sequence: Sequence, position: number, text: s
 }
 
 /**
- * Inserts text between two neighbours, or appends it to the left one if that is this replica's last
- * item.
+ * Inserts text between two adjacent items, and returns the item that holds it. If `left` is this replica's last item
+ * and has the same right origin, the text is appended to it.
  */
 export function typeBetween(
   doc: Doc,
@@ -189,8 +193,8 @@ export function deleteRange(doc: Doc, sequence: Sequence, position: number, coun
 }
 
 /**
- * Splits an item where the parts will not be joined again: at an insertion, or at an end of a
- * deletion.
+ * Splits an item at an insertion or at an end of a deletion. The parts cannot be joined again, so the split is not
+ * recorded for the end of the transaction.
  */
 function cutForGood(store: Store, item: number, offset: number): number {
   const tail = store.split(item, offset);
@@ -199,8 +203,8 @@ function cutForGood(store: Store, item: number, offset: number): number {
 }
 
 /**
- * Deletes the last `count` units of an item into the tombstone after it: an optimization of split,
- * delete and join for repeated backspaces.
+ * The fast path for repeated backspaces. It moves an item's last `count` units into the tombstone that follows it,
+ * instead of splitting, deleting and joining. Returns false if no matching tombstone follows.
  */
 function backspace(store: Store, item: number, count: number): boolean {
   const tombstone = store.next[item]!;

@@ -1,9 +1,12 @@
 /** Aligns two lists, as `diff` does with lines (Hunt and Szymanski, Communications of the ACM 20(5), 1977). */
 
-/** An index into each of two lists. */
+/** A pair of equal elements, given by their indexes in the first and the second list. */
 export type Match = readonly [first: number, second: number];
 
-/** The n-th occurrence of a value is matched only with occurrences this close to the n-th. That bounds the time. */
+/**
+ * The n-th occurrence of a value in one list is matched only with occurrences this close to the n-th in the other list.
+ * This bounds the running time.
+ */
 const REACH = 16;
 
 interface Chain {
@@ -11,7 +14,10 @@ interface Chain {
   readonly before: Chain | undefined;
 }
 
-/** Places of equal values, ascending in both lists. No alignment has more, unless a value is frequent. */
+/**
+ * Returns a common subsequence of two lists, as pairs of indexes that ascend in both. It is a longest one, unless some
+ * value occurs more than {@link REACH} times.
+ */
 export function commonSubsequence(first: readonly number[], second: readonly number[]): Match[] {
   const occurrences = new Map<number, { readonly places: number[]; seen: number }>();
   for (const [place, value] of second.entries()) {

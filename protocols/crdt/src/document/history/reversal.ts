@@ -1,9 +1,10 @@
 /**
- * Reverts one undo step with new edits.
+ * Reverts one undo step by making new edits.
  *
- * Deleted content is inserted again, with new ids, next to what is left of the old items; inserted content is deleted;
- * formatted text gets its former attributes. Only what is still as the step has left it is changed: the values and the
- * formatting that others have set since stay, and so do types in which they have written.
+ * Content that the step deleted is inserted again, with new ids, next to the tombstones of the old items. Content that
+ * it inserted is deleted, and text that it formatted gets its former attributes back. Only what is still as the step
+ * left it is changed. Values and formatting that other replicas have set since then stay, and so do shared types into
+ * which they have written.
  */
 
 import { sameValue, type Value } from "../wire/any.ts";
@@ -24,15 +25,24 @@ export class Reversal {
   private readonly store: Store;
   private readonly step: Step;
   private readonly covers: (branch: Branch) => boolean;
-  /** Copies of content of other replicas, by their new ids: undo has inserted them, but did not write them. */
+  /**
+   * The new ids of other replicas' content that undo has inserted again. These items carry our client id, but still
+   * count as the others' work.
+   */
   private readonly borrowed: Ranges;
-  /** Whether the step has text that has arrived in a replaced type: its attributes are unknown. */
+  /**
+   * Whether the step restores late text, which arrived in a shared type after undo had replaced that type by a copy.
+   * The attributes of such text are unknown.
+   */
   private readonly isLate: boolean;
   /** The items to be inserted again. */
   private readonly wanted = new Set<number>();
   /** Attributes of deleted text, by item. */
   private readonly attributes = new Map<number, AttributeMap>();
-  /** The ids that now stand for what the step has inserted. */
+  /**
+   * The current ids of what the step inserted. They differ from the original ids where undo has replaced content by
+   * copies.
+   */
   private readonly inserted: Ranges = new Map();
   /** Items in formatted text next to which marks may have become redundant. */
   private readonly untidy: number[] = [];
@@ -58,7 +68,7 @@ export class Reversal {
   /** Returns whether anything has changed. */
   run(): boolean {
     this.collect();
-    /** Values that keys had before the step, by the list of the key; {@link NONE} if there was none. */
+    /** For each map key's list, the item that was its value before the step, or {@link NONE} if it had none. */
     const keys = new Map<Sequence, number>();
     for (const item of this.wanted) {
       const list = this.store.sequenceOf(item);
@@ -74,7 +84,8 @@ export class Reversal {
       if (list.key !== null && !keys.has(list)) keys.set(list, NONE);
     }
     for (const [list, former] of keys) this.revertKey(list, former);
-    // Children before parents, so that a type in which others have written is left without what is undone.
+    // Remove children before their parents. A type into which others have written then stays, but loses the undone
+    // content.
     for (const item of inserted.toReversed()) this.remove(item);
     for (const formatting of this.step.formattings.toReversed()) this.revertFormatting(formatting);
     this.tidyMarks();
@@ -83,7 +94,7 @@ export class Reversal {
 
   private collect(): void {
     const { store, step } = this;
-    // Items are split at the ends of all ranges first, so that each has one set of attributes.
+    // First split items at the ends of all deleted ranges, so that each item has a single set of attributes.
     for (const { span } of step.deletedTexts) store.itemsIn(span);
     for (const span of restorable(step)) {
       for (const rest of store.replacements.remaining(span)) {
@@ -124,7 +135,9 @@ export class Reversal {
 
   // Lists
 
-  /** The branch that now stands for `branch`; null if it was deleted. */
+  /**
+   * Returns `branch`, or the copy that undo has replaced it with. Returns null if it is deleted and has no live copy.
+   */
   private present(branch: Branch): Branch | null {
     const { store } = this;
     const { item } = branch;
@@ -142,7 +155,8 @@ export class Reversal {
   private restore(list: Sequence, item: number, branch: Branch): void {
     const { store } = this;
     const isText = branch.kind === TEXT || branch.kind === XML_TEXT;
-    // Formatting is reverted as such: others may rely on the marks that took the place of this one.
+    // Do not restore format marks, because other replicas may rely on the marks that replaced this one. Formatting is
+    // reverted by attribute values instead.
     if (isText && store.isMark(item)) return;
     const target = store.children(branch);
     const left = target === list ? store.prev[item]! : this.anchor(item, target);
@@ -152,8 +166,8 @@ export class Reversal {
   }
 
   /**
-   * The item in `target` after which a deleted item is restored: the replacement of the nearest preceding item that has
-   * one in `target`.
+   * Finds where a deleted item belongs in `target`, the copy of its old list. Returns the copy of the nearest preceding
+   * item that has one in `target`.
    */
   private anchor(item: number, target: Sequence): number {
     const { store } = this;
@@ -163,7 +177,7 @@ export class Reversal {
       const { client, clock, length } = store.spanOf(at);
       const last = { client, clock: clock + length - 1, length: 1 };
       const next = replacements.next(last);
-      // An item that was replaced within the list tells nothing: its replacement may have been moved by later edits.
+      // Skip an item that was replaced within the old list, because later edits may have moved its replacement.
       if (next === null || this.listOf(next) === list) continue;
       const now = replacements.current(last)[0]!;
       if (this.listOf(now) === target) return store.endingAt(now.client, now.clock);
@@ -177,8 +191,8 @@ export class Reversal {
   }
 
   /**
-   * Inserts a copy with exactly the attributes that the text had when it was deleted. Late text gets those of the text before
-   * it.
+   * Inserts a copy of deleted text with exactly the attributes that it had when it was deleted. Late text (see
+   * `isLate`) takes the attributes of the text before it.
    */
   private insertText(list: Sequence, item: number, left: number, right: number): void {
     const { store } = this;
@@ -198,7 +212,7 @@ export class Reversal {
       at = this.insert(list, FORMAT, { key, value }, 1, at, right);
   }
 
-  /** Inserts a copy of a deleted item, with everything in it that is wanted, too. */
+  /** Inserts a copy of a deleted item. For a shared type, it also copies the nested items that are in `wanted`. */
   private insertCopy(list: Sequence, item: number, left: number, right: number): number {
     const { store } = this;
     const copy = this.copy(list, item, left, right);
@@ -209,7 +223,7 @@ export class Reversal {
       const branch = store.content[to] as Branch;
       for (const part of listsOf(store.content[from] as Branch)) {
         const items = this.wantedOf(part);
-        // Only the last value of a key is its value.
+        // For a map key, copy only the last item, which is the key's value.
         for (const child of part.key === null ? items : items.slice(-1)) {
           const target = part.key === null ? store.children(branch) : store.keyed(branch, part.key);
           stack.push(child, this.copy(target, child, target.last, NONE));
@@ -258,10 +272,10 @@ export class Reversal {
     return item;
   }
 
-  /** Deletes what the step has inserted. */
+  /** Deletes an item that the step inserted, unless another replica has written into it. */
   private remove(item: number): void {
     const { store } = this;
-    // Marks are redundant without the text, and are then deleted below.
+    // Skip format marks. They become redundant once their text is gone, and `tidyMarks` deletes them then.
     if (store.isDeleted(item) || store.isMark(item)) return;
     const list = store.sequenceOf(item);
     if (list.key !== null || this.hasForeign(item)) return;
@@ -274,7 +288,7 @@ export class Reversal {
     this.hasChanged = true;
   }
 
-  /** Whether another replica has written something that exists below `item`. */
+  /** Whether `item` is a shared type that still contains something written by another replica. */
   private hasForeign(item: number): boolean {
     const { store } = this;
     if (store.kind(item) !== TYPE) return false;
@@ -318,7 +332,7 @@ export class Reversal {
     }
   }
 
-  /** Whether a key without a value has none because of this step. */
+  /** Whether a map key that has no value now was emptied by this step, and not by another replica. */
   private isStillAbsent(list: Sequence, former: number): boolean {
     const { store, step } = this;
     const source = store.sequenceOf(former);
@@ -326,7 +340,7 @@ export class Reversal {
       const { client, clock } = store.spanOf(item);
       const log = store.logs[client]!;
       if (!log.isOwn) return false;
-      // The step has set a value, and another replica has deleted it.
+      // The step set this value, but did not delete it, so another replica did.
       if (holds(step.inserted, log, clock) && !holds(step.deleted, log, clock)) return false;
     }
     if (source === list) return true;
@@ -338,7 +352,7 @@ export class Reversal {
 
   // Formatting
 
-  /** Gives formatted text its former attributes, where it still has those of the step. */
+  /** Restores the former attributes of formatted text, wherever the text still has the values that the step set. */
   private revertFormatting({ attributes, runs }: Formatting): void {
     const { store } = this;
     const places: FormattedRange[] = [];
@@ -366,8 +380,8 @@ export class Reversal {
   }
 
   /**
-   * Joins adjacent places. Text that others have inserted between two of them since has got the attributes of the text
-   * before it, and belongs to the first one.
+   * Joins adjacent ranges. Text that others have since inserted between two ranges took on the attributes of the text
+   * before it, so it is added to the first range.
    */
   private joined(places: readonly FormattedRange[]): readonly FormattedRange[] {
     const all: FormattedRange[] = [];
@@ -386,7 +400,7 @@ export class Reversal {
     return all;
   }
 
-  /** Whether there is nothing between two places but text of other replicas. */
+  /** Whether only other replicas' text lies between two ranges. */
   private isContinued({ list, end, last }: FormattedRange, after: FormattedRange): boolean {
     const { store } = this;
     if (list !== after.list || end > after.start) return false;
@@ -417,6 +431,6 @@ interface FormattedRange {
   readonly start: number;
   end: number;
   readonly former: AttributeMap;
-  /** Its last item. */
+  /** The last item in the range. */
   last: number;
 }

@@ -1,10 +1,10 @@
 /**
- * An earlier state of a document, stored as its difference to a later one (a reverse delta, as in RCS: W. F. Tichy,
- * Software: Practice and Experience 15(7), 1985).
+ * Stores an earlier state of a document as its difference from a later one. This is a reverse delta, as in RCS (W. F.
+ * Tichy, Software: Practice and Experience 15(7), 1985).
  *
- * A later state has all ids of an earlier one, and lacks only what was deleted since. So a delta is the earlier state
- * vector, and the structs that were deleted since, as they were before. Its size depends on the deletions, not on the
- * document. Updates that waited for missing ones are not part of it.
+ * A later state has all ids of an earlier one, and lacks only the content that was deleted since. So a reverse delta
+ * consists of the earlier state vector and the structs that were deleted since, as they were before. Its size depends
+ * on the deletions, not on the document. Pending updates, which waited for missing ones, are not part of it.
  */
 
 import { Reader } from "@quorate/kernel";
@@ -25,12 +25,11 @@ interface Delta {
   readonly update: Uint8Array;
 }
 
-/** The first byte of a delta. That of a stored form differs. */
+/** The first byte of a reverse delta. It tells a delta from the output of `save`, which starts with another byte. */
 const TAG = 0;
 
 /**
- * What leads from `present` back to `past`, an earlier copy of it.
- *
+ * Returns the reverse delta that leads from `present` back to `past`, an earlier state of the same document.
  * @example
  * const [past, present] = [new Doc({ client: 1 }), new Doc({ client: 1 })];
  * present.root("body", SharedText).insert(0, "draft");
@@ -60,8 +59,8 @@ export function joinDeltas(older: Uint8Array, newer: Uint8Array): Uint8Array {
 }
 
 /**
- * The earlier state to which a delta leads, as a new document. A result of `save` counts as a delta from any later state.
- *
+ * Rebuilds the earlier state from `present` and a reverse delta, as a new document. The output of `save` is also
+ * accepted as a delta, and leads back from any later state.
  * @example
  * const doc = new Doc({ client: 1 });
  * const copy = docBefore(doc, reverseDelta(doc, doc), { client: 2 });
@@ -72,7 +71,10 @@ export function docBefore(present: Doc, delta: Uint8Array, options: DocOptions):
   return past;
 }
 
-/** The structs of a delta, and those of a later update for its other ids. */
+/**
+ * Returns an update with the delta's own structs, plus the structs of `later` for all other ids in the delta's state
+ * vector.
+ */
 function overlay({ clocks, update }: Delta, later: Uint8Array): Uint8Array {
   const { structs } = idsIn([update]);
   const rest = new Map<number, number[]>();
@@ -81,7 +83,7 @@ function overlay({ clocks, update }: Delta, later: Uint8Array): Uint8Array {
   return mergeUpdates([update, partOf(later, rest)]);
 }
 
-/** The clocks of a client's structs that differ in the later state. */
+/** Returns the clock ranges of a client's structs that differ between `past` and `present`. */
 function changedRanges(past: Store, log: ClientLog, present: Store): number[] {
   const ranges: number[] = [];
   for (const item of log.items.slice(0, log.count)) {
@@ -91,7 +93,7 @@ function changedRanges(past: Store, log: ClientLog, present: Store): number[] {
     for (let clock = start; clock < end;) {
       const now = later.items[present.at(later, clock)]!;
       const next = Math.min(end, present.clock[now]! + present.length[now]!);
-      // Both halves of a pair that was split have become U+FFFD.
+      // If a surrogate pair has been split since, both halves have become U+FFFD and so count as changed.
       if (halvesPair(past, item, clock - start)) ranges.push(clock - 1, 2);
       const isSame =
         past.isDeleted(item) === present.isDeleted(now) &&
@@ -104,7 +106,10 @@ function changedRanges(past: Store, log: ClientLog, present: Store): number[] {
   return ranges;
 }
 
-/** Whether the type of an item is deleted. The item may then lose its place, which its neighbours refer to. */
+/**
+ * Whether the shared type that contains an item is deleted. The item may then be garbage-collected and lose its
+ * position, which its neighbours refer to.
+ */
 function isOrphan(store: Store, item: number): boolean {
   if (store.kind(item) === GC) return true;
   const parent = store.sequenceOf(item).branch.item;

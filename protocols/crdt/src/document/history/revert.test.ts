@@ -17,7 +17,7 @@ function docOf(update: Uint8Array): Doc {
   return doc;
 }
 
-/** The updates that lead from one state back to another: one, or none. */
+/** Returns the updates that revert `present` to `past`. There is one, or none if nothing differs. */
 function reverting(present: Uint8Array, past: Uint8Array): readonly Uint8Array[] {
   const doc = docOf(present);
   const updates: Uint8Array[] = [];

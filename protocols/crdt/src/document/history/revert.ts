@@ -1,10 +1,10 @@
 /**
- * Gives a document the content of an earlier state by editing only what differs. Everything else keeps its ids, so
- * concurrent edits and cursors in it keep their places.
+ * Reverts a document to the content of an earlier state by editing only what differs. Everything else keeps its ids, so
+ * concurrent edits and cursors stay in place.
  *
- * Each list is aligned with its earlier state in three passes, each within the gaps that the one before has left: by
- * ids, by content, and by shape. The last two find copies, which an undo or an earlier revert has inserted with new
- * ids. Format marks are aligned like other content.
+ * Each list is aligned with its earlier state in three passes: by ids, then by content, then by shape (the kind, name
+ * and attributes). Each pass works in the gaps that the previous one left unmatched. The last two find copies that an
+ * undo or an earlier revert has inserted under new ids. Format marks are aligned like any other content.
  */
 
 import { type Branch, type Sequence } from "../core/branch.ts";
@@ -35,8 +35,8 @@ import {
 } from "./runs.ts";
 
 /**
- * Edits `doc`, in one transaction, so that all roots have the content that they have in `past`, an earlier copy of it.
- *
+ * Edits `doc` in one transaction, so that every root has the content that it has in `past`, an earlier state of the
+ * same document.
  * @example
  * const doc = new Doc({ client: 1, collects: false });
  * const version = snapshotOf(doc);
@@ -49,7 +49,8 @@ export function revert(doc: Doc, past: Doc): void {
     const types: Pair[] = [...new Set([...doc.rootNames(), ...past.rootNames()])].map((name) => {
       return [doc.store.root(name), past.store.roots.get(name)];
     });
-    // The loop also visits the pairs that it appends. Remote replicas determine the depth, so it does not recurse.
+    // The loop also visits the nested types that it appends to `types`. This avoids recursion, because a remote replica
+    // can nest types arbitrarily deep.
     for (const [branch, former] of types) {
       const editor = (list: Sequence): ListEditor => new ListEditor(doc, past.store, list, types);
       if ((branch.children ?? former?.children ?? null) !== null) {
@@ -62,7 +63,7 @@ export function revert(doc: Doc, past: Doc): void {
   });
 }
 
-/** A shared type, and the one in the earlier state with the content that it must get. */
+/** A shared type, and its counterpart in the earlier state, whose content it must get. */
 type Pair = readonly [branch: Branch, former: Branch | undefined];
 
 const PASSES = [contentHash, shapeHash] as const;
@@ -73,7 +74,7 @@ class ListEditor {
   private readonly store: Store;
   private readonly past: Store;
   private readonly list: Sequence;
-  /** Receives the shared types that the list has afterwards. */
+  /** The work queue of `revert`. The editor appends each shared type that the list contains after the edit. */
   private readonly types: Pair[];
   /** The item after which content is inserted. */
   private left = NONE;
@@ -107,7 +108,7 @@ class ListEditor {
       for (const survivor of survivors) {
         const start = store.clock[survivor]! - past.clock[item]!;
         const end = start + store.length[survivor]!;
-        // A peer that splits a surrogate pair changes the text of both halves.
+        // Treat the item as lost if its text differs, which happens when a peer has split a surrogate pair.
         if (past.kind(item) === STRING && store.content[survivor] !== slice(start, end)) continue;
         if (start > done) addToRuns(missing, past, item, slice(done, start));
         const at = present.indexOf(survivor, next);
@@ -120,7 +121,7 @@ class ListEditor {
     this.align(runsOf(store, present.slice(next)), missing, 0);
   }
 
-  /** The items of the list that have ids of an earlier item, and are not deleted. */
+  /** Returns the undeleted items of the list that still carry the ids of `former`, an item of the earlier state. */
   private survivorsOf(former: number): readonly number[] {
     const { store, past, list } = this;
     const { client, clock, length } = past.spanOf(former);
@@ -130,7 +131,10 @@ class ListEditor {
     return items.filter((item) => !store.isDeleted(item) && store.list[item] === list.id);
   }
 
-  /** Turns the runs in a gap into the wanted ones. */
+  /**
+   * Edits the `present` runs of one gap into the `wanted` runs. It matches them by this pass's hash, and leaves the
+   * remaining gaps to the next pass.
+   */
   private align(present: readonly Run[], wanted: readonly Run[], pass: number): void {
     const hash = PASSES[pass];
     if (hash === undefined || present.length === 0 || wanted.length === 0) {
@@ -161,7 +165,10 @@ class ListEditor {
     if (wanted !== undefined) this.insert(wanted.kind, wanted.content);
   }
 
-  /** Replaces characters or values, except those that both runs have at their start and end. */
+  /**
+   * Turns one run of characters or values into another by replacing only what lies between their common prefix and
+   * suffix.
+   */
   private replaceMiddle(present: Run, wanted: Run): void {
     const { kind, content } = wanted;
     const [start, end] = commonEnds(present, wanted);
@@ -174,7 +181,7 @@ class ListEditor {
     this.left = rest[0] ?? this.left;
   }
 
-  /** Takes items with this many units from the top of a stack. */
+  /** Pops items from the stack until they add up to `units`, splitting the last one if necessary. */
   private take(stack: number[], units: number): readonly number[] {
     const { store } = this;
     const taken: number[] = [];

@@ -19,7 +19,7 @@ import { type Value } from "../wire/any.ts";
 import { written } from "../wire/encode.ts";
 import { halves } from "../wire/wire.ts";
 
-/** Adjacent characters, adjacent values, or one unit of another kind. */
+/** A run of content: adjacent characters, adjacent values, or a single unit of any other kind. */
 export interface Run {
   readonly kind: number;
   content: Content;
@@ -52,16 +52,19 @@ export function addToRuns(runs: Run[], store: Store, item: number, content: Cont
   if (last?.kind === kind && isDivisible(kind)) {
     last.content = joined(kind, last.content, content);
     last.items.push(item);
-    // A copy, since `joined` changes an array in place.
+    // `tailOf` makes a copy, which is needed because `joined` changes an array in place.
   } else runs.push({ kind, content: tailOf(kind, content, 0), items: [item] });
 }
 
-/** Whether two runs are equal. Of shared types, only the kinds and names are compared. */
+/** Whether two runs are equal. For shared types, it compares only their kinds and names. */
 export function sameRun(one: Run, other: Run): boolean {
   return one.kind === other.kind && sameContent(one.kind, one.content, other.content);
 }
 
-/** Numbers of equal units at the start and at the end of two divisible runs of one kind. No surrogate pair is split. */
+/**
+ * Returns the lengths of the common prefix and the common suffix of two runs of characters or values. Neither ends
+ * inside a surrogate pair.
+ */
 export function commonEnds(one: Run, other: Run): readonly [start: number, end: number] {
   const [a, b] = [one.content as string | Value[], other.content as string | Value[]];
   const isSame = (at: number): boolean =>
@@ -75,13 +78,16 @@ export function commonEnds(one: Run, other: Run): readonly [start: number, end: 
   return [start, end];
 }
 
-/** A hash of a run with everything in it. */
+/** Hashes a run, including everything nested in it. */
 export function contentHash(store: Store, run: Run, levels: number = HASHED_LEVELS): number {
   if (run.kind !== TYPE || levels === 0) return crc32c(encoded(run.kind, run.content));
   return listHash(store, (run.content as Branch).children, shapeHash(store, run, levels), levels);
 }
 
-/** A hash without characters, values and children: equal for two texts, or two elements with the same name and attributes. */
+/**
+ * Hashes a run's shape, ignoring its characters, values and children. Any two texts have the same shape, and so do two
+ * elements with the same name and attributes.
+ */
 export function shapeHash(store: Store, run: Run, levels: number = HASHED_LEVELS): number {
   if (isDivisible(run.kind)) return run.kind;
   let hash = crc32c(encoded(run.kind, run.content));

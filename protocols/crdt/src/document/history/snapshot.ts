@@ -1,6 +1,6 @@
 /**
- * Versions of a document: a snapshot has a few bytes, and the document at that time can be restored
- * from it.
+ * Snapshots, as in Yjs. A snapshot identifies a version of a document in a few bytes. If the document keeps its deleted
+ * content, that version can be rebuilt from it.
  */
 
 import { Reader } from "@quorate/kernel";
@@ -32,8 +32,7 @@ export interface Snapshot {
 }
 
 /**
- * The current version.
- *
+ * Returns a snapshot of the document's current version.
  * @example
  * const version = snapshotOf(new Doc({ client: 1, collects: false }));
  */
@@ -49,7 +48,10 @@ export function encodeSnapshot({ clocks, deletes }: Snapshot): Uint8Array {
   });
 }
 
-/** @throws DocumentError `malformed`, `too-large`. */
+/**
+ * Decodes the result of {@link encodeSnapshot}.
+ * @throws DocumentError `malformed`, `too-large`.
+ */
 export function decodeSnapshot(bytes: Bytes): Snapshot {
   const reader = new Reader(bytesOf(bytes));
   try {
@@ -107,7 +109,10 @@ export function docAt(doc: Doc, version: Snapshot, client: number): Doc {
   return past;
 }
 
-/** An item without content must have been deleted at the time of the version; otherwise its content is missing. */
+/**
+ * Throws `collected` if the version needs content that has been freed. An item may lack its content only if it was
+ * already deleted in that version.
+ */
 function checkContent(store: Store, log: ClientLog, { clocks, deletes }: Snapshot): void {
   const end = clocks.get(log.id)!;
   const ranges = [...(deletes.get(log.id) ?? [])];

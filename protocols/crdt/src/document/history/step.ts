@@ -1,4 +1,7 @@
-/** What an undo step records: ids, and the attributes that ids do not determine. */
+/**
+ * An undo step. It records the ids that were inserted and deleted, and also text attributes, because these cannot be
+ * derived from ids.
+ */
 
 import {
   type Changes,
@@ -14,14 +17,14 @@ import type { ClientLog } from "../core/client-log.ts";
 
 export interface Step {
   readonly inserted: Ranges;
-  /** Includes units that were inserted in the same step. */
+  /** The ids that the step deleted, including those that it had inserted itself. */
   readonly deleted: Ranges;
-  /** In the order of the edits. */
+  /** The step's formatting edits, in the order in which they were made. */
   readonly formattings: Formatting[];
   readonly deletedTexts: DeletedText[];
 }
 
-/** The changes of this replica in the current transaction. */
+/** Creates a step from this replica's changes in the current transaction. */
 export function stepOf(changes: Changes): Step {
   return {
     inserted: changes.ownInserted(),
@@ -48,7 +51,10 @@ function merge(into: Ranges, from: Ranges): void {
   }
 }
 
-/** The units that undoing the step inserts again: not those that it had inserted itself. */
+/**
+ * Returns the units that undoing the step inserts again: those that it deleted, except for those that it had inserted
+ * itself.
+ */
 export function restorable({ inserted, deleted }: Step): Span[] {
   return [...deleted].flatMap(([log, ranges]) =>
     spansOf(log, without(ranges, inserted.get(log)?.slice())),

@@ -27,7 +27,7 @@ class Replica {
     });
   }
 
-  /** Sends its updates. Returns whether there were any. */
+  /** Sends this replica's new updates to `to`. Returns whether there were any. */
   send(to: Replica): boolean {
     const updates = this.made.splice(0);
     for (const update of updates) to.doc.apply(update, "net");
@@ -40,7 +40,7 @@ class Session {
   private readonly mine: Replica;
   private readonly theirs = new Replica(2);
   private readonly undo: UndoManager;
-  /** What the other user has written: letters that are there once, and values of keys. */
+  /** What the other user has written: unique letters, and the values of map keys. */
   private readonly letters: string[] = [];
   private readonly values = new Map<string, string>();
 
@@ -54,7 +54,7 @@ class Session {
     while (this.mine.send(this.theirs) || this.theirs.send(this.mine));
   }
 
-  /** Only digits: what this user writes and deletes. */
+  /** Makes a random edit as the user who undoes. This user writes and deletes only digits. */
   private edit(): void {
     const { random, mine } = this;
     const { text, map, list } = mine;
@@ -80,7 +80,8 @@ class Session {
     const choice = random.below(3);
     if (choice === 0) text.insert(random.below(text.length + 1), letter);
     else {
-      // A deletion of a type also deletes what is concurrently written into it, whether it is an undo or not.
+      // Synchronize first, because deleting a shared type always deletes what is concurrently written into it, whether
+      // or not the deletion is an undo.
       this.exchange();
       if (choice === 1) {
         const key = `k${random.below(3)}`;

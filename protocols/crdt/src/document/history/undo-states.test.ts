@@ -1,4 +1,4 @@
-/** The undos of one user alone walk back through the states that were there, and the redos forward again. */
+/** With a single user, undo walks back through the document's earlier states, and redo walks forward again. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -41,16 +41,16 @@ function session(seed: number, kinds: readonly Edit["type"][]): void {
   const random = new Random(seed);
   const peer = new OurPeer(1);
   let now = 0;
-  // One session in two has steps of several edits.
+  // In half of the sessions, an undo step consists of several edits.
   const most = random.chance(1, 2) ? 4 : 1;
   const undo = new UndoManager(peer.doc, { now: () => now });
-  // The states before the present one, and those that were undone.
+  // `past` has the states before the present one, and `future` the states that were undone.
   const past: string[] = [];
   const future: string[] = [];
   let present = shown(peer);
-  /** Whether there is a step with a visible effect. */
+  /** Whether any of these states differs from the present one, so that an undo or redo would be visible. */
   const leads = (states: readonly string[]): boolean => states.some((state) => state !== present);
-  /** Goes one state back or forward. A change without a visible effect may be skipped, with the next one. */
+  /** Undoes or redoes one step. A step without a visible effect may be passed together with the next one. */
   const walk = (what: "undo" | "redo"): void => {
     const [from, to] = what === "undo" ? [past, future] : [future, past];
     const before = present;

@@ -69,7 +69,7 @@ interface Pair {
   readonly sync: () => void;
 }
 
-/** Two replicas with the same content, and an undo manager of the first one. */
+/** Creates two replicas with the same content, and an undo manager for the first. */
 function pairOf(start: (a: OurPeer) => void): Pair {
   const [a, b] = [new OurPeer(1), new OurPeer(2)];
   const sync = (): void => {
@@ -111,7 +111,7 @@ test("text that was deleted before others were formatted is restored without the
 });
 
 test("undoing a write that won against a concurrent one leaves a value", () => {
-  // The higher client id wins.
+  // Of two concurrent values for a key, the one from the higher client id wins.
   const { a, b, sync } = pairOf(({ map }) => {
     map.set("x", 1);
   });

@@ -1,9 +1,9 @@
 /**
- * Undo and redo of local changes; those of other replicas stay.
+ * Undo and redo of local changes. Other replicas' changes are left alone.
  *
- * The undos of one user alone walk back through the states that were there. Each step has the ids that it inserted and
- * deleted, and the attributes that it changed: see `reversal.ts`. Undoing it is a step of its own, for redo. Deleted content
- * that a step may restore is kept: see `core/retention.ts`.
+ * With a single user, undo walks back through the document's earlier states. Each undo step records the ids that it
+ * inserted and deleted and the attributes that it changed, and `reversal.ts` reverts it. That reversal is recorded as a
+ * step too, for redo. Deleted content is kept as long as a step may restore it (see `core/retention.ts`).
  */
 
 import type { Branch } from "../core/branch.ts";
@@ -18,22 +18,31 @@ import { Reversal } from "./reversal.ts";
 import { extendStep, holds, restorable, restores, spansOf, type Step, stepOf } from "./step.ts";
 
 export interface UndoOptions {
-  /** Only changes of these types, or below them, are undone. Default: all. */
+  /** Only changes to these shared types, or to types nested in them, are undone. Default: the whole document. */
   readonly scope?: readonly SharedType[];
-  /** Only local changes with these origins are undone. Default: those without one (null). */
+  /** Only local changes with one of these transaction origins are undone. Default: changes without an origin (null). */
   readonly origins?: readonly unknown[];
-  /** The current time in milliseconds: changes within `mergeMs` are one step. Without it, each change is a step. */
+  /**
+   * Returns the current time in milliseconds, so that changes within `mergeMs` can form one step. Without it, each
+   * change is its own step.
+   */
   readonly now?: () => number;
-  /** Default: 500. */
+  /**
+   * A change that follows the previous one within this many milliseconds joins its undo step. Requires `now`. Default:
+   * 500.
+   */
   readonly mergeMs?: number;
   /** Maximum number of steps that can be undone. Content that only older steps have deleted is freed. Default: no limit. */
   readonly maxSteps?: number;
 }
 
-/** The origin of insertions that move late changes of others from a deleted type to the one that replaces it. */
+/**
+ * The transaction origin used when other replicas' late changes are copied from a deleted type into the type that
+ * replaced it.
+ */
 const FORWARDED = "undo";
 
-/** The undo managers of each document: they may need the same content. */
+/** All undo managers of each document. Deleted content is freed only when none of them needs it. */
 const managers = new WeakMap<Doc, Set<UndoManager>>();
 
 /**
@@ -58,9 +67,12 @@ export class UndoManager implements Tracker {
   private redos: Step[] = [];
   private mode: "capture" | "undo" | "redo" = "capture";
   private lastAt = -Infinity;
-  /** Copies of content of other replicas that undo has inserted. */
+  /** The ids of the copies that undo has inserted of other replicas' content. */
   private readonly borrowed: Ranges = new Map();
-  /** Deleted types that undo has inserted again. Others may still write into the old ones. */
+  /**
+   * The ids of deleted shared types that undo has replaced by copies. Other replicas may still write into the old
+   * types.
+   */
   private replaced: Ranges = new Map();
   private readonly stop: () => void;
 
@@ -146,7 +158,7 @@ export class UndoManager implements Tracker {
     if (this.undos.length > this.maxSteps) this.release([this.undos.shift()!]);
   }
 
-  /** Keeps deleted content, unless the step has inserted it itself. */
+  /** Flags deleted content as `KEPT` so that undo can restore it, unless the same step had inserted it. */
   private keep(span: Span, step: Step): void {
     const { collects, store } = this.doc;
     if (!collects) return;
@@ -157,7 +169,11 @@ export class UndoManager implements Tracker {
     }
   }
 
-  /** What others write into a type that a step may restore is restored with it, except for what they delete themselves. */
+  /**
+   * Handles remote insertions into a shared type that this replica has deleted. If a step may restore the type, they
+   * are added to that step, except for what their authors delete again. If undo has already replaced the type, they are
+   * forwarded to the copy.
+   */
   private adopt(): void {
     const { store } = this.doc;
     const { written, erasedAgain } = store.changes;
@@ -188,7 +204,7 @@ export class UndoManager implements Tracker {
     return holds(this.replaced, this.doc.store.logs[client]!, clock);
   }
 
-  /** Inserts what has arrived in a replaced type into the one that replaces it. */
+  /** Copies content that arrived late in a replaced type into the type that replaced it. */
   private forward(late: readonly Span[]): void {
     const { doc } = this;
     const deleted: Ranges = new Map();
@@ -200,7 +216,7 @@ export class UndoManager implements Tracker {
     doc.transact(() => this.run(step, true), FORWARDED);
   }
 
-  /** The step that deleted the type with this item. */
+  /** Returns the step that deleted, and may restore, the shared type that contains this item. */
   private restoringParentOf(item: number): Step | undefined {
     const { store } = this.doc;
     const parent = store.sequenceOf(item).branch.item;
@@ -212,8 +228,9 @@ export class UndoManager implements Tracker {
   }
 
   /**
-   * A received delete set has these units. If it also has their type, they were deleted with it; otherwise, a replica has
-   * deleted them that did not know that the type was deleted.
+   * Called when a received delete set lists kept units. If it also lists their shared type, they were just deleted
+   * along with it. Otherwise a replica deleted them on purpose, unaware that the type was gone, so undo must no longer
+   * restore them.
    */
   onErasedAgain(spans: readonly Span[]): void {
     const { store } = this.doc;

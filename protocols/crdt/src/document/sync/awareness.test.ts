@@ -21,7 +21,7 @@ test("awareness messages are compatible with y-protocols in both directions", ()
     const update = awarenessProtocol.encodeAwarenessUpdate(theirs, [theirs.clientID]);
     assert.deepEqual(ours.apply(update, 5).added, [theirs.clientID]);
     assert.deepEqual(ours.states.get(theirs.clientID), { name: "y" });
-    // Another client reports this one as offline. This one sends its state again.
+    // When another client reports our client as offline, ours sends its state again.
     awarenessProtocol.removeAwarenessStates(theirs, [1], "gone");
     const gone = new Uint8Array([1, 1, 3, 4, ...Buffer.from("null")]);
     assert.deepEqual(ours.apply(gone, 6).updated, [1]);

@@ -1,8 +1,9 @@
 /**
- * Awareness: the clients that are online, with their cursors and names. Ephemeral state beside the
- * document, as in y-protocols. Each client has one state with a clock; null means offline.
+ * The awareness protocol of y-protocols, which tells which clients are online, with their cursors and names. This state
+ * is ephemeral and lives outside the document. Each client has one state and a clock that orders its updates. A null
+ * state means that the client is offline.
  *
- * The caller passes the time in milliseconds and calls {@link Awareness.tick} periodically.
+ * The caller passes the time in milliseconds, and calls {@link Awareness.tick} periodically.
  */
 
 import { Reader } from "@quorate/kernel";
@@ -22,15 +23,17 @@ export type AwarenessState = Readonly<Record<string, Value>>;
 
 export interface AwarenessChange {
   readonly added: readonly number[];
-  /** Clients with a received state; `changed` has those with a different one than before. */
+  /** The clients whose state was received again. `changed` lists those among them whose state differs from before. */
   readonly updated: readonly number[];
   readonly changed: readonly number[];
   readonly removed: readonly number[];
   /**
-   * Clients with a received state that was ignored, because a newer one is known. Usually the state is an old one that a
-   * third client repeats. But if the client itself has sent it, others have declared it offline or know it from before a
-   * page reload: it stays invisible until it renews its state. A server can end that by sending it
-   * `remove([client], now)` and `encode([client])`, which makes the client send its state with a higher clock.
+   * The clients whose received state was ignored, because its clock is not newer than the known one.
+   *
+   * Usually a third client has just repeated an old state. But if the client sent the state itself, then others have
+   * declared it offline or know it from before a page reload, and it stays invisible until it renews its state. A
+   * server can fix this by calling `remove([client], now)` and sending it `encode([client])`, which makes the client
+   * send its state with a higher clock.
    */
   readonly ignored: readonly number[];
 }
@@ -69,8 +72,7 @@ export class Awareness {
   }
 
   /**
-   * Sets the local state; null for offline. The caller sends {@link encode} of the result.
-   *
+   * Sets the local state, or null to go offline. The caller then sends {@link encode} of the clients in the result.
    * @throws DocumentError `unsupported-value` for a state that JSON cannot represent.
    */
   show(state: AwarenessState | null, now: number): AwarenessChange {
@@ -118,8 +120,8 @@ export class Awareness {
   }
 
   /**
-   * Another client has reported this one as offline, or has a state from before a page reload: the local state is sent
-   * again, with a higher clock.
+   * Handles a received entry about our own client. If another client reports us as offline, or has our state from
+   * before a page reload, we publish our state again with a higher clock.
    */
   private receiveOwn({ clock, state }: Entry, now: number, change: Collected): void {
     const { client } = this;
@@ -152,8 +154,8 @@ export class Awareness {
   }
 
   /**
-   * Marks other clients as offline, as a server does when their connection is closed. Their clocks stay the same: with a
-   * higher one, the next state that the client itself sends would be ignored.
+   * Marks other clients as offline, as a server does when their connection closes. Their clocks are not increased,
+   * because the next state that such a client sends would then be ignored.
    */
   remove(clients: readonly number[], now: number): AwarenessChange {
     const removed = clients.filter((client) => this.known.has(client));
@@ -177,7 +179,7 @@ export class Awareness {
     for (const [client, { at }] of this.metas) {
       if (client === this.client || now - at < EXPIRE_MS) continue;
       if (this.known.delete(client)) removed.push(client);
-      // A client that was offline for as long again is deleted, with its clock.
+      // After twice the expiry time, forget the client's clock as well.
       else if (now - at >= 2 * EXPIRE_MS) this.metas.delete(client);
     }
     return { ...NOTHING, updated: renewed, removed };
@@ -215,7 +217,7 @@ function stateOf(text: string): AwarenessState | null {
     const state: unknown = JSON.parse(text);
     if (typeof state === "object" && !Array.isArray(state)) return state as AwarenessState | null;
   } catch {
-    // Falls through to the error below: invalid JSON is not a state either.
+    // Invalid JSON gets the same error as any other invalid state, below.
   }
   throw new DocumentError("malformed", "an awareness state must be a JSON object or null");
 }

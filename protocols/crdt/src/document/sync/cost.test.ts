@@ -7,7 +7,7 @@ import { checkCost, Doc, SharedArray } from "../index.ts";
 
 const LINES = 2000;
 
-/** A document in which lines were inserted, each at the next of the positions. */
+/** Builds a document by inserting lines, each at the next of the given positions. */
 function written(client: number, positions: readonly number[]): Doc {
   const doc = new Doc({ client });
   const list = doc.root("lines", SharedArray);

@@ -1,6 +1,6 @@
 /**
- * Bounds the time that an update takes. An insertion passes all concurrent ones at its place, so that an update can be
- * made which takes quadratic time.
+ * Limits the time that merging an update may take. YATA compares an insertion with all concurrent insertions at the
+ * same position, so a crafted update can take quadratic time.
  */
 
 import { contains, sortRanges } from "../core/changes.ts";
@@ -10,14 +10,13 @@ import { load } from "../wire/load.ts";
 import { save } from "../wire/save.ts";
 import { idsIn } from "../wire/updates.ts";
 
-/** Of a struct that is inserted into a list, at least: its kind, an origin and its content. */
+/** Minimum encoded size of a struct that is inserted into a list: its kind, an origin and its content. */
 const STRUCT_BYTES = 4;
 
 /**
- * Checks that a document can merge an update, and what waits for it, with at most `passes` steps past concurrent
- * insertions. The document is unchanged: if the sizes do not tell, the update is merged into a copy.
- *
- * @throws DocumentError `too-large` if it takes more; or the error of {@link Doc.apply}.
+ * Checks that merging an update, and the pending updates that it unblocks, scans at most `passes` concurrent
+ * insertions. The document is not changed. If the sizes alone do not prove the bound, the update is tried on a copy.
+ * @throws DocumentError `too-large` if the merge takes more steps, or any error of {@link Doc.apply}.
  */
 export function checkCost(doc: Doc, update: Bytes, passes: number): void {
   const updates = releases(doc, update) ? [update, ...doc.waiting()] : [update];
@@ -34,7 +33,7 @@ export function checkCost(doc: Doc, update: Bytes, passes: number): void {
   copy.apply(update);
 }
 
-/** Whether an update has a struct for which others wait: these are merged with it. */
+/** Whether the update contains a struct that pending updates are waiting for, so that they would be merged with it. */
 function releases(doc: Doc, update: Bytes): boolean {
   if (!doc.isWaiting) return false;
   for (const [client, ranges] of idsIn([update]).structs) {

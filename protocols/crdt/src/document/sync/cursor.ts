@@ -30,7 +30,7 @@ interface Id {
   readonly clock: number;
 }
 
-/** A position next to a unit, or at an end of a shared type. */
+/** A position that is attached to a unit, such as a character, or to one end of a root or a nested shared type. */
 export type Cursor =
   | { readonly type: "unit"; readonly id: Id; readonly side: Side }
   | { readonly type: "root"; readonly name: string; readonly side: Side }
@@ -101,7 +101,10 @@ function endOf(doc: Doc, branch: Branch, side: Side): { target: Nested; index: n
   return { target: new Nested(doc, branch), index: side === "left" ? 0 : length };
 }
 
-/** The item with an id, or the one that replaces it after undo steps, with the unit in `store.offset`. */
+/**
+ * Returns the item that contains this id, or the copy that undo has replaced it with. Leaves the unit's offset within
+ * the item in `store.offset`.
+ */
 function follow(store: Store, id: Id): number {
   const log = store.knownLog(id.client);
   if (log === undefined || log.next <= id.clock) return NONE;
@@ -126,7 +129,10 @@ export function encodeCursor(cursor: Cursor): Uint8Array {
   });
 }
 
-/** @throws DocumentError `malformed`. */
+/**
+ * Decodes the result of {@link encodeCursor}.
+ * @throws DocumentError `malformed`.
+ */
 export function decodeCursor(bytes: Bytes): Cursor {
   const reader = new Reader(bytesOf(bytes));
   try {

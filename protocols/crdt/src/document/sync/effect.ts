@@ -1,6 +1,6 @@
 /**
- * What an update would change for users. Yjs deletes redundant format marks by itself after concurrent formatting, so a
- * copy that is only displayed sends updates, too.
+ * Classifies what an update would change for users. This is needed because even a client that only displays a document
+ * sends updates: Yjs deletes redundant format marks on its own after concurrent formatting.
  */
 
 import { assign, isLiveMark, sameAttributes } from "../core/attributes.ts";
@@ -12,7 +12,10 @@ import type { Value } from "../wire/any.ts";
 import type { Bytes } from "../wire/input.ts";
 import { idsIn } from "../wire/updates.ts";
 
-/** `none`: at most redundant marks are deleted. `formatting`: only marks are deleted. `content`: anything else. */
+/**
+ * What an update changes. `none`: it deletes nothing but redundant format marks, if anything. `formatting`: it only
+ * deletes format marks. `content`: anything else.
+ */
 export type Effect = "none" | "formatting" | "content";
 
 /** The effect that an update would have on a document, which stays unchanged. @throws DocumentError `malformed` or `too-large`. */
@@ -37,12 +40,12 @@ export function effectOf({ store }: Doc, update: Bytes): Effect {
   return [...texts].every((text) => areRedundant(store, text, marks)) ? "none" : "formatting";
 }
 
-/** Whether all visible units of a text have the same attributes without these marks. */
+/** Whether deleting these format marks would leave the attributes of all visible text unchanged. */
 function areRedundant(store: Store, text: Sequence, marks: ReadonlySet<number>): boolean {
   const [before, after] = [new Map<string, Value>(), new Map<string, Value>()];
   for (let item = text.first; item !== NONE; item = store.next[item]!) {
     if (isLiveMark(store, item)) {
-      // A mark has no other content.
+      // The cast is safe, because a format item's content is always a `Mark`.
       const mark = store.content[item] as Mark;
       assign(before, mark);
       if (!marks.has(item)) assign(after, mark);

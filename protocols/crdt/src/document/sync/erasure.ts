@@ -1,4 +1,4 @@
-/** Deletes a document for good, also from copies that are offline. */
+/** Deletes a document's content permanently, even from replicas that are offline at the time. */
 
 import { type Doc } from "../core/doc.ts";
 import { clocksOf, writeDeleteSet, written } from "../wire/encode.ts";
@@ -6,8 +6,8 @@ import { idsIn } from "../wire/updates.ts";
 import { writeUint } from "../wire/wire.ts";
 
 /**
- * An update that deletes everything in a document, and what waits for missing updates. The ids stay, so that a copy
- * that still has the content is emptied by the next exchange, instead of bringing it back.
+ * Returns an update that deletes everything in a document, including its pending structs. The ids remain as tombstones,
+ * so a replica that still has the content is emptied by its next sync instead of bringing the content back.
  */
 export function erasureOf(doc: Doc): Uint8Array {
   const clocks = clocksOf(doc.store);

@@ -61,7 +61,8 @@ test("merged updates equal those of Yjs, gaps included", () => {
     assert.deepEqual(diffUpdate(whole, known), Y.diffUpdate(whole, known), `seed ${seed}`);
     const [ours, yjs] = [new OurPeer(1), new YjsPeer(1)];
     for (const peer of [ours, yjs]) {
-      // Both delete marks that are redundant after the first part, so the result may differ from that of the whole.
+      // Both replicas delete the marks that are redundant after the first part, so the result may differ from applying
+      // the whole update at once.
       peer.apply(partly);
       peer.apply(diffUpdate(whole, known));
     }

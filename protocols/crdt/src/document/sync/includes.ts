@@ -1,4 +1,4 @@
-/** What a document has of a received update. */
+/** Tells how much of a received update a document already has. */
 
 import { without } from "../core/changes.ts";
 import { type Doc } from "../core/doc.ts";
@@ -7,9 +7,8 @@ import { type Bytes } from "../wire/input.ts";
 import { idsIn } from "../wire/updates.ts";
 
 /**
- * Whether a document has everything in an update. Parts that wait for missing updates count as present: a replica sends
- * them along when it is asked for its state.
- *
+ * Whether a document already has everything in an update. Pending parts, which wait for missing updates, count as
+ * present, because a replica includes them when it sends its state.
  * @throws DocumentError `malformed` or `too-large`.
  */
 export function includes(doc: Doc, update: Bytes): boolean {

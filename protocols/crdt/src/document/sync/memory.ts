@@ -1,6 +1,7 @@
 /**
- * Estimates the memory of an open document. It depends on the structure more than on the stored bytes: a text takes about as
- * many, and small maps forty times as many. The constants were measured with V8 on 64 bits, and err upwards.
+ * Estimates how much memory an open document takes. This depends more on its structure than on its stored size: a text
+ * takes about its stored size, while small maps take forty times as much. The constants were measured on 64-bit V8, and
+ * err on the high side.
  */
 
 import { type Doc } from "../core/doc.ts";
@@ -9,14 +10,17 @@ import { type Bytes } from "../wire/input.ts";
 import { idsIn } from "../wire/updates.ts";
 
 const ITEM_BYTES = 144;
-/** Each key of a map has a list. */
+/** Memory for one list. This matters for maps, where every key has its own list. */
 const LIST_BYTES = 320;
 /** Memory for one byte of content: decoded JSON takes the most. */
 const CONTENT_RATIO = 10;
-/** Of an encoded struct, at least. */
+/** Minimum size of an encoded struct. */
 const STRUCT_BYTES = 2;
 
-/** @param storedBytes - Length of the document's stored form, and of the updates since. */
+/**
+ * Returns the estimated memory of an open document in bytes.
+ * @param storedBytes - Length of the document's stored form, and of the updates since.
+ */
 export function memoryOf({ store }: Doc, storedBytes: number): number {
   return (
     store.used * ITEM_BYTES + store.sequences.length * LIST_BYTES + storedBytes * CONTENT_RATIO

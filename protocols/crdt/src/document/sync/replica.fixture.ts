@@ -1,9 +1,9 @@
 /**
- * The adapter by which the conformance suite tests documents: {@link Crdt} on a {@link Doc}.
+ * An adapter that implements {@link Crdt} on a {@link Doc}, so that the conformance suite can test documents.
  *
- * It differs from a plain document in two ways. A change that only deletes takes a clock of its author, because
- * deletions have none in the format of Yjs: so the version includes deletions. And a merge does not delete redundant
- * marks, so that it is a join.
+ * It differs from a plain document in two ways. First, a change that only deletes also advances its author's clock, so
+ * that the version reflects deletions, which have no clock in Yjs. Second, a merge does not delete redundant format
+ * marks, so that it is a true join.
  */
 
 import { type Actor, VersionVector } from "@quorate/clocks";
@@ -21,7 +21,7 @@ import { mergeUpdates } from "../wire/updates.ts";
 /** The roots of a document, by name. */
 export type Roots = Readonly<Record<string, Root<object, unknown>>>;
 
-/** The value: each root as plain data. */
+/** The replica's value, with each root as plain data. */
 export type RootValues<R extends Roots> = {
   readonly [Name in keyof R]: ReturnType<R[Name]["read"]>;
 };
@@ -44,7 +44,10 @@ const CODES: Readonly<Partial<Record<DocumentErrorCode, CrdtErrorCode>>> = Objec
 const NOTHING = new Uint8Array(0);
 
 export class DocumentReplica<R extends Roots> implements Crdt<RootValues<R>, RootViews<R>> {
-  /** For cursors, awareness, undo and observers. Changes made through it are in the next delta, too. */
+  /**
+   * The underlying document, for cursors, awareness, undo and observers. Changes made through it also go into the next
+   * delta.
+   */
   readonly doc: Doc;
   /** The views of the roots. */
   readonly root: RootViews<R>;
@@ -54,6 +57,7 @@ export class DocumentReplica<R extends Roots> implements Crdt<RootValues<R>, Roo
   private heard = 0;
 
   /**
+   * Creates a replica.
    * @param roots - The document's roots: `{ body: richTextRoot, tags: arrayRoot }`.
    * @param state - An encoded replica to continue with, or any update of Yjs.
    * @throws CrdtError `malformed`, `tooLarge`

@@ -36,7 +36,7 @@ export class Draft {
 /** Values that can be inserted into a document: plain values, bytes, a new shared type, or a subdocument. */
 export type Input = Value | Draft | Subdocument;
 
-/** An input that cannot be part of a run of values. */
+/** An input that needs an item of its own, because it cannot be part of a run of plain values. */
 export type SingleInput = Draft | Subdocument | Uint8Array;
 
 export function isSingle(input: Input): input is SingleInput {
@@ -44,15 +44,17 @@ export function isSingle(input: Input): input is SingleInput {
 }
 
 /**
- * A copy of an input, so that later changes of it do not affect the document.
- *
+ * Copies an input, so that the document is not affected if the caller changes the input later.
  * @throws DocumentError `unsupported-value`.
  */
 export function copyOfInput(input: Input): Input {
   return input instanceof Draft || input instanceof Subdocument ? input : copyValue(input);
 }
 
-/** Inserts an input that is an item of its own, and returns its item. Values must have been copied. */
+/**
+ * Inserts a draft, a subdocument or bytes as one item, and returns that item. The caller must already have copied the
+ * input.
+ */
 export function placeOne(
   doc: Doc,
   sequence: Sequence,
@@ -89,7 +91,9 @@ interface Part {
   readonly length: number;
 }
 
-/** Maximum nesting: remote replicas determine it, and the call stack is limited. */
+/**
+ * Maximum nesting depth to copy. A remote replica can nest types arbitrarily deep, which would overflow the call stack.
+ */
 const MAX_DEPTH = 500;
 
 /**
@@ -106,7 +110,7 @@ export function draftOf(store: Store, branch: Branch, depth = 0): Draft {
   const keys: (readonly [string, Part])[] = [];
   for (const [key, { last }] of branch.keys ?? []) {
     if (last === NONE || store.isDeleted(last)) continue;
-    // Only the last unit is the value of the key.
+    // A key's value is the last unit of its last item.
     keys.push([key, partOf(store, last, store.length[last]! - 1, depth)]);
   }
   const isNamed = branch.kind === XML_ELEMENT || branch.kind === XML_HOOK;

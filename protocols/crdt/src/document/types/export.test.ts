@@ -6,7 +6,7 @@ import * as Y from "yjs";
 
 import { contentOf, Doc, SharedArray, textOf } from "../index.ts";
 
-/** As a server has it: no root is opened. */
+/** Builds a document the way a server holds it: from updates, without opening any root. */
 function received(write: (source: Y.Doc) => void): Doc {
   const source = new Y.Doc();
   write(source);
@@ -66,7 +66,10 @@ test("XML is a document of ProseMirror, with one node for text with the same mar
   assert.equal(textOf(doc), "Title\nabcd\ne");
 });
 
-/** Written by @lexical/yjs 0.53.0: a paragraph with bold text, a link and a line break, and a list. Deflated. */
+/**
+ * A deflated update written by @lexical/yjs 0.53.0. It has a paragraph with bold text, a link and a line break, and a
+ * list.
+ */
 const LEXICAL = `eJxtkr1v2zAQxXn+kpJ2qdZqyMgtQ6BVYwCtSjahODAg6wihJYOmq2ZwpgD6t4uLVVtHaaPuyN97707wC0QEK9e2fiMFiA2i
 f98b6G72yqmtU/tXKseIv1u3Ux5Ogr4jxIN/twY6MbTrRpvmf3uNqGsHH3T+jujNX/84fv7tXHsaEJEAAVJAfFFfUZsqgXDM
 henBrtVmaMaI2nhVWziJT4hXT8bc9fCD0MkEnYzQXzc4OmHohKOTlX+tDz38pJmlV7StmzeqBK5Tjk6DcaWjcaUz40qDcQ1P

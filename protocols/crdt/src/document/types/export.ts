@@ -47,13 +47,14 @@ type TreeNode = {
 /** y-prosemirror appends a hash to the name of a mark that may overlap others of its type. */
 const MARK_HASH = /--[a-zA-Z0-9+/=]{8}$/;
 const BREAK = /^(hardBreak|hard_break|linebreak)$/;
-/** Elements of Lexical that can be the only children of a line. */
+/**
+ * Lexical's inline elements. A node that contains them is one line of text, even if it has no text children of its own.
+ */
 const INLINE = /^(link|autolink|mark)$/;
 
 /**
- * The roots with content, by name. A text is a string without its formatting, and XML is a document of ProseMirror. Bytes
- * are a string in Base64, and a bigint is one in decimal.
- *
+ * Returns every non-empty root as JSON, by name. A text becomes a string without its formatting, and XML becomes a
+ * ProseMirror document. Bytes become a Base64 string, and a bigint a decimal string.
  * @throws DocumentError `too-large` beyond 500 levels.
  */
 export function contentOf(doc: Doc): Readonly<Record<string, Json>> {
@@ -64,8 +65,8 @@ export function contentOf(doc: Doc): Readonly<Record<string, Json>> {
 }
 
 /**
- * The text of a root with text or XML, with a line for each block; "" for any other. Default: that of all roots, by name.
- *
+ * Returns the plain text of the root `name`, with one line for each XML block. A root that is neither text nor XML
+ * gives "". Without a name, it returns the text of all roots, sorted by name.
  * @throws DocumentError `too-large` beyond 500 levels.
  */
 export function textOf(doc: Doc, name?: string): string {
@@ -78,7 +79,10 @@ export function textOf(doc: Doc, name?: string): string {
   return texts.join("\n");
 }
 
-/** Sorted, since replicas create them in different orders. */
+/**
+ * Returns the non-empty roots with their kinds. They are sorted by name, because replicas create them in different
+ * orders.
+ */
 function rootsOf(store: Store): readonly (readonly [root: Branch, kind: number])[] {
   return [...store.roots.values()]
     .map((root) => [root, kindOf(store, root)] as const)
@@ -86,7 +90,7 @@ function rootsOf(store: Store): readonly (readonly [root: Branch, kind: number])
     .toSorted(([a], [b]) => (a.name < b.name ? -1 : 1));
 }
 
-/** {@link UNOPENED} for an empty root. */
+/** Infers a root's kind from its content. Returns {@link UNOPENED} for an empty root. */
 function kindOf(store: Store, root: Branch): number {
   let found = keysOf(store, root).length > 0 ? MAP : UNOPENED;
   for (const item of live(store, root)) {
@@ -109,7 +113,7 @@ function branchJson(store: Store, branch: Branch, kind: number, depth: number): 
   });
 }
 
-/** The keys with a value, sorted, and the item of each. */
+/** Returns the keys that have a value, in sorted order, each with the item that holds the value. */
 function keysOf(store: Store, { keys }: Branch): readonly (readonly [string, number])[] {
   return Array.from(keys ?? [], ([key, { last }]) => [key, last] as const)
     .filter(([, item]) => item !== NONE && !store.isDeleted(item))
@@ -143,7 +147,7 @@ function elementOf(store: Store, branch: Branch, depth: number): TreeNode {
   const attrs = keysJson(store, branch, depth);
   const content = childrenOf(store, branch, depth);
   const isDocument = branch.isRoot || branch.kind === XML_FRAGMENT;
-  // Lexical and Slate have the type among the attributes.
+  // Lexical and Slate store a node's type among its attributes.
   const names = [attrs["__type"], branch.name, attrs["type"]];
   const name = names.find((each): each is string => typeof each === "string" && each !== "");
   return {
@@ -187,7 +191,7 @@ function addType(nodes: TreeNode[], store: Store, child: Branch, depth: number):
     return;
   }
   const node = elementOf(store, child, depth);
-  // In Lexical, a map has the attributes of the text that follows it.
+  // Lexical stores the attributes of a text in a map that comes before the text.
   if (child.kind === MAP && !BREAK.test(node.type)) node.text = "";
   nodes.push(node);
 }
@@ -214,7 +218,7 @@ function checkDepth(depth: number): void {
   if (depth > MAX_DEPTH) throw new DocumentError("too-large", "shared types nested too deeply");
 }
 
-/** Browsers and Node have it; the types of this package know neither. */
+/** Browsers and Node both have `btoa`, but this package is compiled without the type definitions of either. */
 declare function btoa(binary: string): string;
 
 function base64(bytes: Uint8Array): string {

@@ -1,9 +1,10 @@
 /**
- * Rich text: marks between the units set the attributes of the text after them.
+ * Rich text. Formatting is stored as format marks, which are invisible items that set an attribute for the text after
+ * them.
  *
- * A mark sets a key to a value, or ends it with null. Formatting a range inserts a mark at its
- * start and one with the former value at its end, and deletes marks in between that become
- * redundant. The rules are those of Yjs 13, so the same edits create the same structs.
+ * A mark sets a key to a value, or removes it with null. Formatting a range inserts one mark at its start and one with
+ * the former value at its end, and deletes the marks in between that become redundant. The rules are those of Yjs 13,
+ * so the same edits create the same structs.
  */
 
 import { sameValue, setOwn, type Value } from "../wire/any.ts";
@@ -18,7 +19,7 @@ import { compose, erase, integrate } from "../core/integrate.ts";
 import { type Store } from "../core/store.ts";
 import { halvesPair, typeBetween } from "../core/typing.ts";
 
-/** Names and values of formatting; null removes a key. */
+/** Formatting attributes by name, such as `{ bold: true }`. A null value removes the attribute. */
 export type Attributes = Readonly<Record<string, Value>>;
 
 /** A position between two items of a text, with the attributes at that position. */
@@ -30,7 +31,10 @@ export class TextCursor {
   private right: number;
   /** Number of visible units before the cursor. */
   position: number = 0;
-  /** Whether the last position was inside a surrogate pair, and the cursor is behind it. */
+  /**
+   * Whether the requested position was inside a surrogate pair, so that the cursor stands one unit later, after the
+   * pair.
+   */
   private isInPair = false;
   attributes: Map<string, Value> = new Map();
 
@@ -41,7 +45,7 @@ export class TextCursor {
     this.right = sequence.first;
   }
 
-  /** Moves past the next item and applies its marks. */
+  /** Moves past the next item. If it is a format mark, applies it to `attributes`. */
   private forward(): void {
     const { store, right } = this;
     if (isLiveMark(store, right)) assign(this.attributes, store.content[right] as Mark);
@@ -55,8 +59,8 @@ export class TextCursor {
   }
 
   /**
-   * Moves past `count` visible units, and stops right after the last one. Instead of stopping inside a surrogate pair, it
-   * stops behind it.
+   * Moves past `count` visible units, and stops right after the last one. If that is inside a surrogate pair, it stops
+   * after the pair.
    */
   advance(count: number): void {
     if (count > 0) this.moveTo(this.position + count - (this.isInPair ? 1 : 0));
@@ -85,7 +89,10 @@ export class TextCursor {
     this.attributes = attributesAfter(store, sequence, item);
   }
 
-  /** A range that begins inside a surrogate pair is extended to both halves. Returns its number of units. */
+  /**
+   * If a range of `count` units would begin inside a surrogate pair, moves the cursor back to include the whole pair.
+   * Returns the range's adjusted length.
+   */
   private startRange(count: number): number {
     if (!this.isInPair) return count;
     this.moveTo(this.position - 2);
@@ -93,7 +100,8 @@ export class TextCursor {
   }
 
   /**
-   * Splits the next item so that at most `count` of its visible units remain; returns their number.
+   * Splits the next item after `count` visible units if it has more, keeping a surrogate pair whole. Returns the item's
+   * remaining length.
    */
   private cutTo(count: number): number {
     const { store, right } = this;
@@ -104,7 +112,7 @@ export class TextCursor {
     return whole;
   }
 
-  /** Moves past deleted items and marks that set what `attributes` have anyway. */
+  /** Moves past deleted items, and past format marks that set the same values as `attributes`. */
   private skipRedundant(attributes: Attributes): void {
     while (this.right !== NONE) {
       if (!this.store.isDeleted(this.right)) {
@@ -140,7 +148,7 @@ export class TextCursor {
     return former;
   }
 
-  /** Restores the former values, unless the following marks do so anyway. */
+  /** Inserts format marks that restore the `former` values, unless the marks that follow already do so. */
   private closeMarks(former: Map<string, Value>): void {
     while (this.right !== NONE) {
       if (!this.store.isDeleted(this.right)) {
@@ -155,8 +163,8 @@ export class TextCursor {
   }
 
   /**
-   * Inserts text, or runs `insert` for anything else, with exactly these attributes. Returns the item with the text; it may
-   * also have other text before.
+   * Inserts content with exactly these attributes. `content` is either text or a function that inserts an embed between
+   * two items. Returns the item that holds the content, which may be an existing item that the text was appended to.
    */
   insert(
     content: string | ((left: number, right: number) => number),
@@ -201,7 +209,7 @@ export class TextCursor {
     this.closeMarks(former);
   }
 
-  /** Notes this formatting for undo managers, if there are any. The caller adds the formatted runs. */
+  /** Records this formatting for undo managers, if there are any. The caller adds the formatted runs to the result. */
   private record(attributes: Attributes): Formatting | undefined {
     const { changes } = this.store;
     if (!changes.isRecording) return undefined;
@@ -210,7 +218,10 @@ export class TextCursor {
     return formatting;
   }
 
-  /** Handles a mark inside the formatted range. Returns false if the range ends before it. */
+  /**
+   * Handles a format mark that `format` meets. A mark for one of the attributes being set is deleted, and its value is
+   * remembered in `former`. Returns false if the range has ended and the mark must stay.
+   */
   private absorbMark(former: Map<string, Value>, attributes: Attributes, left: number): boolean {
     const { key, value } = this.markOf(this.right);
     const wanted = attributes[key];
@@ -246,8 +257,8 @@ export class TextCursor {
 }
 
 /**
- * Sets the attribute `key` of `count` units from `position` on, but only where it has the value `present`. Returns whether
- * it has it anywhere.
+ * Sets the attribute `key` to `value` on `count` units from `position`, but only where its current value is `present`.
+ * Returns whether there was such a place.
  */
 export function replaceAttribute(
   doc: Doc,

@@ -16,10 +16,16 @@ import { type Doc } from "../core/doc.ts";
 import { DocumentError } from "../core/errors.ts";
 import { type Store } from "../core/store.ts";
 
-/** Maximum nesting: remote replicas determine it, and the call stack is limited. */
+/**
+ * Maximum nesting depth to convert. A remote replica can nest types arbitrarily deep, which would overflow the call
+ * stack.
+ */
 export const MAX_DEPTH = 500;
 
-/** @throws DocumentError `too-large` beyond 500 levels. */
+/**
+ * Converts a shared type, and everything nested in it, to a plain value.
+ * @throws DocumentError `too-large` beyond 500 levels.
+ */
 export function jsonOf(doc: Doc, branch: Branch): Value {
   return branchJson(doc.store, branch, 0);
 }
@@ -135,8 +141,8 @@ function valueText(store: Store, item: number): Value {
 }
 
 /**
- * Each attribute of the text becomes an element around it, with the attribute's value as that
- * element's attributes.
+ * Wraps text in one XML element for each formatting attribute. The attribute's value supplies that element's
+ * attributes.
  */
 function wrapped(text: string, attributes: ReadonlyMap<string, Value>): string {
   const tags = [...attributes].toSorted(([a], [b]) => (a < b ? -1 : 1));

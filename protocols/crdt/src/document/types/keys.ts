@@ -11,7 +11,10 @@ import { wellFormed } from "../wire/wire.ts";
 import { copyOfInput, type Input, isSingle, placeOne } from "./draft.ts";
 import { change, type Output, type SharedType } from "./view.ts";
 
-/** Sets a key. This is a change even if the value stays the same: the last writer wins. */
+/**
+ * Sets a key. This counts as a change even if the value stays the same, because the write still competes with
+ * concurrent ones.
+ */
 export function setKey(view: SharedType, key: string, input: Input): void {
   const value = copyOfInput(input);
   change(view, () => {
@@ -51,7 +54,7 @@ export function getKey(view: SharedType, key: string): Output {
 }
 
 export function keysOf(view: SharedType): Record<string, Output> {
-  // Decodes the structure of a stored document.
+  // Reading `store` decodes a lazily loaded document.
   void view.doc.store;
   const record: Record<string, Output> = {};
   for (const key of view.branch.keys?.keys() ?? []) {

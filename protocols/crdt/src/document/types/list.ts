@@ -19,7 +19,10 @@ export abstract class SharedList<Item extends Input> extends SharedType {
     return this.branch.children?.length ?? 0;
   }
 
-  /** @throws DocumentError `out-of-range`, `detached`, `unsupported-value`. */
+  /**
+   * Inserts items at `index`.
+   * @throws DocumentError `out-of-range`, `detached`, `unsupported-value`.
+   */
   insert(index: number, items: readonly Item[]): void {
     this.insertAll(index, items);
   }
@@ -41,10 +44,10 @@ export abstract class SharedList<Item extends Input> extends SharedType {
   }
 
   /**
-   * Moves an item to the position `to`, counted without it: inserts a copy and deletes the original. The format has no
-   * other way, so edits that other replicas make in the original meanwhile are deleted with it, and an item that two
-   * replicas move at the same time is there twice.
+   * Moves the item at `from` to the index `to`, which is counted with the item removed.
    *
+   * The Yjs format has no move, so this inserts a copy and deletes the original. As a result, concurrent edits inside
+   * the original are lost, and an item that two replicas move at the same time appears twice.
    * @throws DocumentError `out-of-range`, `detached`.
    */
   move(from: number, to: number): void {

@@ -11,7 +11,10 @@ import { type Output, SharedType } from "./view.ts";
 
 /** The common part of maps and XML hooks. */
 export abstract class SharedKeys extends SharedType {
-  /** @throws DocumentError `detached`, `unsupported-value`. */
+  /**
+   * Sets a key to a plain value, a draft of a shared type or a subdocument.
+   * @throws DocumentError `detached`, `unsupported-value`.
+   */
   set(key: string, input: Input): void {
     setKey(this, key, input);
   }

@@ -1,4 +1,4 @@
-/** A shared type inside another one. The reader determines its kind and opens a view. */
+/** A reference to a shared type inside another one. Test its kind with `is`, and open a typed view with `as`. */
 
 import { type Branch } from "../core/branch.ts";
 import { type Doc, type ViewClass, viewOf } from "../core/doc.ts";
@@ -19,7 +19,7 @@ export class Nested {
     return this.branch.name;
   }
 
-  /** Whether {@link as} would open it. */
+  /** Whether the shared type is of this kind, so that {@link as} can open it. */
   is(View: ViewClass<object>): boolean {
     return this.branch.kind === View.kind;
   }
@@ -34,8 +34,7 @@ export class Nested {
   }
 
   /**
-   * Opens it as a view; always returns the same one.
-   *
+   * Opens the shared type as a typed view. Repeated calls return the same object.
    * @throws DocumentError `wrong-type` if it is of another kind.
    */
   as<V extends object>(View: ViewClass<V>): V {

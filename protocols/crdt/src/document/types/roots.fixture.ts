@@ -42,7 +42,10 @@ export const mapRoot: Root<SharedMap, Value> = Object.freeze({
   read: (view: SharedMap) => view.toJSON(),
 });
 
-/** Adjacent parts with equal attributes are one run, whatever marks are between them. */
+/**
+ * Returns a text as runs. Adjacent parts with equal attributes form one run, even if there are format marks between
+ * them.
+ */
 function runsOf(view: SharedText): readonly RichTextRun[] {
   const runs: RichTextRun[] = [];
   for (const step of view.toDelta()) {

@@ -24,9 +24,9 @@ import { attached, change, type Output, SharedType } from "./view.ts";
 import { wellFormed } from "../wire/wire.ts";
 
 /**
- * A text. Positions and lengths count UTF-16 units, as JavaScript strings do; an embed counts one. No edit splits a
- * surrogate pair: a position inside one moves behind it, a range is extended to both halves.
- *
+ * A collaborative text. Positions and lengths count UTF-16 code units, as JavaScript strings do, and an embed counts as
+ * one. No edit splits a surrogate pair: a position inside a pair moves to after it, and a range grows to cover both
+ * halves.
  * @example
  * const doc = new Doc({ client: 1 });
  * const text = doc.root("body", SharedText);
@@ -46,7 +46,7 @@ export class SharedText extends SharedType {
   get length(): number {
     const { peeked } = this;
     if (peeked !== undefined) return peeked.length;
-    // Decodes the structure of a stored document if the text has embeds or formatting.
+    // The saved text was not available on its own, so decode a lazily loaded document by reading `store`.
     void this.doc.store;
     return this.branch.children?.length ?? 0;
   }
@@ -73,9 +73,8 @@ export class SharedText extends SharedType {
   }
 
   /**
-   * Inserts text. Without `attributes` it gets those of the text before it; with them, exactly those. Unpaired
-   * surrogates become U+FFFD.
-   *
+   * Inserts text at `index`. Without `attributes`, it takes the formatting of the text before it. With `attributes`, it
+   * gets exactly those. Unpaired surrogates become U+FFFD.
    * @throws DocumentError `out-of-range`, `detached`.
    */
   insert(index: number, text: string, attributes?: Attributes): void {
@@ -98,7 +97,10 @@ export class SharedText extends SharedType {
     }
   }
 
-  /** Begins a change; the caller ends it. A closure per key press would be too slow. */
+  /**
+   * Begins a transaction, which the caller must end with `doc.end()`. This avoids `change`, because creating a closure
+   * for each key press is too slow.
+   */
   private open(): Sequence {
     attached(this);
     this.doc.begin(null);
@@ -129,7 +131,10 @@ export class SharedText extends SharedType {
     }, attributes);
   }
 
-  /** @throws DocumentError `out-of-range`, `detached`. */
+  /**
+   * Deletes `count` units from `index` on.
+   * @throws DocumentError `out-of-range`, `detached`.
+   */
   delete(index: number, count: number): void {
     const { doc } = this;
     const list = this.open();
@@ -144,8 +149,7 @@ export class SharedText extends SharedType {
   }
 
   /**
-   * Sets attributes of a range; null removes one.
-   *
+   * Sets formatting attributes on a range. A null value removes the attribute.
    * @throws DocumentError `out-of-range`, `detached`, `unsupported-value`.
    */
   format(index: number, count: number, attributes: Attributes): void {

@@ -23,7 +23,7 @@ export abstract class SharedType {
     this.branch = branch;
   }
 
-  /** False after it was deleted: reads return nothing, changes throw. */
+  /** False once this shared type has been deleted. Reads then return nothing, and changes throw. */
   get isAttached(): boolean {
     const { item } = this.branch;
     return !this.branch.isCollected && (item === NONE || !this.doc.store.isDeleted(item));
@@ -37,9 +37,8 @@ export abstract class SharedType {
   }
 
   /**
-   * The current content as a draft, to be inserted at another place. To move a shared type, insert its copy and delete
-   * the original in one transaction: edits that other replicas make in the original meanwhile are deleted with it.
-   *
+   * Returns the current content as a draft, which can be inserted elsewhere. To move a shared type, insert its copy and
+   * delete the original in one transaction. Concurrent edits that other replicas make in the original are then lost.
    * @throws DocumentError `detached`, `too-large`.
    */
   copy(): Draft {
@@ -52,7 +51,10 @@ export abstract class SharedType {
     return watch(this.doc, this.branch, ({ own }) => own.add(listener));
   }
 
-  /** Calls `listener` after each transaction that changed this type or any below it. */
+  /**
+   * Calls `listener` after each transaction that changed this type or any type nested in it. Returns a function that
+   * removes the listener.
+   */
   observeDeep(listener: (events: readonly ChangeEvent[]) => void): () => void {
     return watch(this.doc, this.branch, ({ deep }) => deep.add(listener));
   }

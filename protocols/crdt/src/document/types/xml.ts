@@ -98,8 +98,7 @@ export class XmlElement extends SharedList<Draft> {
 }
 
 /**
- * Text among XML nodes. Its source has formatting as elements around the text.
- *
+ * A text node in XML. In the XML source, its formatting appears as elements around the text.
  * @example
  * const page = new Doc({ client: 1 }).root("page", XmlFragment);
  * page.push(XmlText.draft("Hello"));
@@ -118,7 +117,7 @@ export class XmlText extends SharedText {
   }
 }
 
-/** A placeholder that an editor renders, with the data for that. */
+/** A named placeholder that the editor renders itself. Its keys hold the data for rendering. */
 export class XmlHook extends SharedKeys {
   static readonly kind: number = XML_HOOK;
 

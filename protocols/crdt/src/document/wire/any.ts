@@ -95,7 +95,10 @@ function writeObject(writer: Writer, value: Value & (object | null)): void {
   }
 }
 
-/** @throws DocumentError for an unknown tag or too deep nesting. */
+/**
+ * Reads one value in lib0's "any" encoding.
+ * @throws DocumentError for an unknown tag or too deep nesting.
+ */
 export function takeAny(reader: Reader, depth = 0): Value {
   if (depth > MAX_DEPTH) throw new DocumentError("too-large", "values nested too deeply");
   const tag = reader.byte();
@@ -153,15 +156,14 @@ export function setOwn<T>(record: { [key: string]: T }, key: string, value: T): 
   }
 }
 
-/** `slice` of a Node `Buffer` is a view of the same memory, not a copy. */
+/** Copies bytes. It does not use `slice`, because on a Node `Buffer` that returns a view of the same memory. */
 export function copyOfBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
 /**
- * A copy of a caller's value, so that later changes of it do not affect the document. It equals the value that other
- * replicas decode: unpaired surrogates are replaced.
- *
+ * Copies a caller's value, so that the document is not affected if the caller changes it later. Unpaired surrogates are
+ * replaced, so that the copy equals what other replicas decode.
  * @throws DocumentError `unsupported-value` for functions, symbols, class instances and cycles.
  */
 export function copyValue(value: unknown, depth = 0): Value {

@@ -1,9 +1,10 @@
 /**
- * Decodes a Yjs v1 update into items that are not integrated yet.
+ * Decodes a Yjs v1 update into _staged_ items: rows at the end of the store's columns that are in no list and no client
+ * log yet.
  *
  * The whole update is decoded and validated before anything is integrated, so malformed bytes leave the document
- * unchanged. Items are decoded into free columns and linked in place when they are integrated. Every length is
- * checked against the remaining input before memory is allocated.
+ * unchanged. Integration later links the same rows into their lists, without copying them. Every length is checked
+ * against the remaining input before memory is allocated.
  */
 
 import { Reader } from "@quorate/kernel";
@@ -24,7 +25,10 @@ import type { Store } from "../core/store.ts";
 import type { ClientLog } from "../core/client-log.ts";
 import { MAX_CLOCK, takeCount, takeSmall, takeText, takeUint } from "./wire.ts";
 
-/** The structs of one client: item numbers from `at` up to `end`, in clock order, possibly with gaps. */
+/**
+ * The staged structs of one client, which have the item numbers from `at` up to `end`. They are in clock order,
+ * possibly with gaps. `at` advances as they are integrated.
+ */
 export interface Section {
   readonly log: ClientLog;
   at: number;
@@ -34,13 +38,13 @@ export interface Section {
 export interface Staged {
   readonly sections: Section[];
   readonly keys: string[];
-  /** Client index, clock, length, … */
+  /** The update's delete set, as triples of client index, clock and length. */
   readonly deletes: number[];
 }
 
 /**
- * Decodes `update` into free columns of `store`. Keys of parents that are not known yet are added to `keys`.
- *
+ * Decodes an update into new rows of `store`, without integrating them. Map keys inside nested types cannot be resolved
+ * yet, and are appended to `keys`.
  * @throws DocumentError; `store` is then unchanged.
  */
 export function stage(
@@ -62,7 +66,10 @@ export function stage(
   }
 }
 
-/** The sizes of a store before an update is decoded into it. */
+/**
+ * The sizes of a store before an update is decoded into it. `withdraw` shrinks the store back to them if the update is
+ * rejected.
+ */
 export interface Mark {
   readonly used: number;
   readonly clients: number;
@@ -92,7 +99,7 @@ function takeSection(store: Store, reader: Reader, staged: Staged): void {
   const log = store.logFor(takeUint(reader));
   let clock = takeSmall(reader);
   const first = store.used;
-  // Only a hint: the length of the input limits the reserved memory.
+  // `count` is untrusted, so let the length of the remaining input limit how much memory is reserved.
   if (count > 16) store.reserve(Math.min(count, reader.left >> 2));
   for (let left = count; left > 0; left--) {
     clock += takeStruct(store, reader, log, clock, staged.keys);

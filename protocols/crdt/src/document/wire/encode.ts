@@ -1,6 +1,6 @@
 /**
- * Encodes Yjs v1 updates, state vectors and delete sets, with the same bytes as Yjs: clients by id, highest first;
- * items joined as in the columns.
+ * Encodes Yjs v1 updates, state vectors and delete sets, with the same bytes as Yjs. Clients are ordered by id, highest
+ * first, and each item in the store becomes one struct.
  */
 
 import { Writer } from "@quorate/kernel";
@@ -12,7 +12,7 @@ import type { Store } from "../core/store.ts";
 import type { ClientLog } from "../core/client-log.ts";
 import { putUint, writeText, writeUint } from "./wire.ts";
 
-/** One buffer for all encodings, since allocations dominate the cost. */
+/** All encodings reuse this buffer, because allocation would otherwise dominate their cost. */
 const shared = new Writer();
 
 /** Calls `write` with the shared writer and returns a copy of the result. */
@@ -28,7 +28,7 @@ export function byIdDescending(a: ClientLog, b: ClientLog): number {
   return b.id - a.id;
 }
 
-/** Everything that a replica with this state vector lacks, and all deletions. */
+/** Encodes an update with all structs that a replica with the state vector `known` lacks, and with all deletions. */
 export function encodeState(store: Store, known: ReadonlyMap<number, number> | null): Uint8Array {
   return written((writer) => {
     const logs = store.logs.filter((log) => log.next > (known?.get(log.id) ?? 0));
@@ -39,7 +39,9 @@ export function encodeState(store: Store, known: ReadonlyMap<number, number> | n
   });
 }
 
-/** The insertions and deletions of the current transaction. Its deletions must be sorted. */
+/**
+ * Encodes the current transaction's insertions and deletions as an update. The deleted ranges must already be sorted.
+ */
 export function encodeChanges(store: Store): Uint8Array {
   shared.length = 0;
   const { written: logs, deleted } = store.changes;
@@ -52,7 +54,7 @@ export function encodeChanges(store: Store): Uint8Array {
   return shared.finish();
 }
 
-/** Writes the structs of `log` from `clock` up to `end`, where an item ends. */
+/** Writes a client's structs from `clock` up to `end`, which must be the end of an item. */
 export function writeLog(
   store: Store,
   writer: Writer,
@@ -133,7 +135,10 @@ function writeParent(store: Store, writer: Writer, item: number, keys: readonly 
   if (key !== null) writeText(writer, key);
 }
 
-/** Structs that wait for missing ones, as an update; they are in free columns. */
+/**
+ * Encodes the staged items `first` up to `end` as an update, so that they can be buffered until their dependencies
+ * arrive.
+ */
 export function encodeWaiting(
   store: Store,
   log: ClientLog,
@@ -165,7 +170,7 @@ export function encodeWaiting(
   });
 }
 
-/** Deleted ranges (clock, length, …) by client id. */
+/** A delete set: for each client id, the deleted ranges as pairs of clock and length. */
 export type DeleteSet = ReadonlyMap<number, readonly number[]>;
 
 /** All deletions of a document. */
@@ -211,7 +216,7 @@ export function writeClocks(writer: Writer, clocks: ReadonlyMap<number, number>)
   }
 }
 
-/** The next clock of every client in the document. */
+/** Returns the document's state vector: the next clock of every client. */
 export function clocksOf(store: Store): Map<number, number> {
   const clocks = new Map<number, number>();
   for (const log of store.logs) if (log.next > 0) clocks.set(log.id, log.next);

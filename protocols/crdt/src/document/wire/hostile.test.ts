@@ -78,7 +78,7 @@ test("damaged updates are rejected without an effect, or applied without damage 
         assert.deepEqual(peer.encode(), before, `seed ${seed}`);
         assert.deepEqual(peer.state(), state, `seed ${seed}`);
       }
-      // Whatever was applied, the document still works: it is edited, encoded and copied.
+      // Whatever was applied, the document must still work: edit it, encode it and copy it.
       for (let n = 0; n < 5; n++) peer.run(randomEdit(random, false));
       const copy = new OurPeer(7);
       copy.apply(peer.encode());

@@ -1,4 +1,4 @@
-/** Bytes that callers pass, and names for bytes of another kind than expected. */
+/** Accepts the bytes that callers pass, and gives helpful errors when they are not what was expected. */
 
 import { DocumentError } from "../core/errors.ts";
 import { MAGIC } from "./stored-form.ts";
@@ -7,13 +7,12 @@ import { MAGIC } from "./stored-form.ts";
 export type Bytes = Uint8Array | ArrayBuffer;
 
 /**
- * A view of the input.
- *
+ * Returns the input as a `Uint8Array`, without copying it.
  * @throws DocumentError `malformed` for anything else than bytes.
  */
 export function bytesOf(input: Bytes): Uint8Array {
   if (input instanceof Uint8Array) return input;
-  // Of another realm, such as a frame or a test environment, where `instanceof` fails.
+  // `instanceof` fails for bytes from another realm, such as an iframe or a test environment.
   if (ArrayBuffer.isView(input)) {
     const { buffer, byteOffset, byteLength } = input as ArrayBufferView;
     return new Uint8Array(buffer, byteOffset, byteLength);
@@ -27,7 +26,10 @@ export function bytesOf(input: Bytes): Uint8Array {
   );
 }
 
-/** The error for bytes that are not an update: names their kind if it is recognized. */
+/**
+ * Improves the error for bytes that are not an update. If they look like a saved document or a sync message, the new
+ * error says so.
+ */
 export function notAnUpdate(bytes: Uint8Array, error: unknown): unknown {
   if (!(error instanceof DocumentError) || error.code !== "malformed") return error;
   if (MAGIC.every((byte, i) => bytes[i] === byte)) {

@@ -122,7 +122,10 @@ class Structure implements StoredDoc {
   }
 }
 
-/** Codes of origins in the columns, used until all clocks are known. */
+/**
+ * A placeholder in the `originClient` and `rightClient` columns until all clocks are known. It means that the value
+ * follows from an earlier item.
+ */
 const CONTINUES = -2;
 
 class ColumnReader {
@@ -139,11 +142,17 @@ class ColumnReader {
   private readonly plainTexts = new Set<Branch>();
   private readonly hidden: number[] = [];
   private readonly indexed: Sequence[] = [];
-  /** Origins inside an item: the number of its units after, or before, the origin. By the item with the origin. */
+  /**
+   * For each item whose origin lies inside another item, the number of that item's units after the origin.
+   * `beforeRight` likewise counts the units before a right origin.
+   */
   private readonly behindOrigin = new Map<number, number>();
   private readonly beforeRight = new Map<number, number>();
   private readonly bytes: number;
-  /** Maximum number of items for this input: an encoded item takes at least a fraction of a bit. */
+  /**
+   * The most items that this input can hold, since each takes at least a fraction of a bit. It stops damaged input from
+   * allocating too much.
+   */
   private readonly limit: number;
 
   constructor(store: Store, bytes: Uint8Array, texts: ReadonlyMap<string, string>) {
@@ -169,7 +178,7 @@ class ColumnReader {
       this.ranks.push(log.items);
       this.lastRank.push(-1);
     }
-    // Few documents have more items than bytes.
+    // Reserve at most one item per input byte. Few documents have more, and `total` is untrusted.
     store.reserve(Math.min(total, this.bytes));
     for (let left = takeCount(plain); left > 0; left--) {
       const root = store.root(takeText(plain));
@@ -269,7 +278,7 @@ class ColumnReader {
     return this.lastClient;
   }
 
-  /** Assigns the position of an item among those of its client. */
+  /** Records that `item` is at position `rank` in its client's log. */
   private take(item: number, client: number, rank: number): void {
     const ranks = this.ranks[client]!;
     if (ranks[rank] !== NONE) throw damaged("two items at one position");
@@ -279,7 +288,10 @@ class ColumnReader {
     this.store.client[item] = this.logs[client]!.index;
   }
 
-  /** Until clocks are known, the clock columns have the codes. */
+  /**
+   * Reads an item's origin and right origin. Clocks are not known yet, so the `originClock` and `rightClock` columns
+   * hold distances in items until `setClocks` resolves them.
+   */
   private readOrigins(item: number, i: number, count: number): void {
     const { store, bits, models } = this;
     const isDead = i > 0 && store.isDeleted(item - 1);
@@ -339,7 +351,10 @@ class ColumnReader {
     if (at !== text.length) throw damaged("text and structure differ");
   }
 
-  /** Ranks and lengths determine clocks; clocks determine origins. */
+  /**
+   * Computes each item's clock from the ranks and lengths, and then turns the distances that `readOrigins` left into
+   * real ids.
+   */
   private setClocks(): void {
     const { store } = this;
     const { clock, length, originClient, originClock, rightClient, rightClock, client } = store;

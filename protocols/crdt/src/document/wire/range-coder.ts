@@ -9,7 +9,7 @@ const ONE = 2048;
 const RATE = 4;
 const TOP = 0x100_0000;
 
-/** The probabilities for one kind of number: those of its length in bits, and of its higher bits. */
+/** The adaptive probabilities for one kind of number. They predict its length in bits, and then its bits. */
 export class Model {
   readonly odds: Uint16Array = new Uint16Array(32 + 32 * 32).fill(ONE / 2);
 
@@ -62,7 +62,7 @@ export class BitWriter {
     for (let i = 0; i < 5; i++) this.shift();
   }
 
-  /** A number from 0 to 2^31 - 2. */
+  /** Writes a number from 0 to 2^31 - 2. */
   number({ odds }: Model, value: number): void {
     const size = 32 - Math.clz32(value + 1);
     for (let i = 1; i < size; i++) this.bit(odds, i, 1);
@@ -77,7 +77,10 @@ export class BitWriter {
   }
 }
 
-/** The two bits after the leading one are predicted together, the others each by position. */
+/**
+ * Chooses the probability for one bit of a number. The second bit after the leading 1 is predicted from the first, and
+ * every other bit only by its position.
+ */
 function contextOf(size: number, place: number, value: number): number {
   if (place === size - 3) return 1 + ((value >> (size - 2)) & 1);
   return place === size - 2 ? 0 : 3 + Math.min(place, 28);
@@ -109,7 +112,7 @@ export class BitReader {
     }
     while (this.range < TOP) {
       this.range = (this.range << 8) >>> 0;
-      // Zeros are read after the end: damaged input gives wrong numbers, which the caller validates.
+      // Past the end of the input, read zeros. Damaged input then gives wrong numbers, which the caller validates.
       this.code = ((this.code << 8) | (this.bytes[this.at++] ?? 0)) >>> 0;
     }
     return bit;

@@ -55,7 +55,10 @@ export function save(doc: Doc): Uint8Array {
   return writer.finish();
 }
 
-/** Whether a root has only text: then its stored text equals its value. */
+/**
+ * Whether a root's visible content is only text. Such a root is saved as a string that can be read without decoding the
+ * structure.
+ */
 function isPlainText(store: Store, { children }: Branch): boolean {
   if (children === null || children.length === 0) return false;
   for (let item = children.first; item !== NONE; item = store.next[item]!) {
@@ -79,9 +82,9 @@ class ColumnWriter {
   private readonly coded = new Writer();
   private readonly bits = new BitWriter(this.coded);
   private readonly models = freshModels();
-  /** Text that is not part of the stored visible text. */
+  /** Text that is not in one of the plain-text roots at the start of the file, such as deleted or nested text. */
   private readonly hidden: string[] = [];
-  /** Position of each item among those of its client, and in its list. */
+  /** By item number: `rank` is the item's position in its client's log, and `ordinal` its position in its list. */
   private readonly rank: Int32Array;
   private readonly ordinal: Int32Array;
   private readonly branches: Branch[];
@@ -98,7 +101,7 @@ class ColumnWriter {
     for (const log of store.logs) for (let i = 0; i < log.count; i++) this.rank[log.items[i]!] = i;
   }
 
-  /** Null if the columns cannot represent the origins of an item. */
+  /** Encodes the structure. Returns null if the format cannot represent some item's origins. */
   write(): Uint8Array | null {
     const { store, plain } = this;
     writeUint(plain, store.logs.length);
@@ -150,7 +153,8 @@ class ColumnWriter {
   }
 
   /**
-   * Returns the context that predicts the next item, or a negative number if the columns cannot represent this one.
+   * Writes one item. Returns the state that selects the probabilities for the next item, or a negative number if the
+   * format cannot represent this item.
    */
   private writeItem(list: Sequence, item: number, open: Continuations, state: number): number {
     const { store, bits, models, rank } = this;
@@ -184,7 +188,7 @@ class ColumnWriter {
     if (!isSame) this.bits.number(this.models.client, client);
   }
 
-  /** Whether the item continues one that was split. */
+  /** Whether the item is the tail of a split, and so continues its client's previous item. */
   private continues(item: number): boolean {
     const { store, rank } = this;
     if (rank[item] === 0 || store.originClient[item] !== store.client[item]) return false;
@@ -267,7 +271,7 @@ class ColumnWriter {
     if (kind === TYPE) this.branches.push(content as Branch);
   }
 
-  /** Structs without a list: only their ids are left. */
+  /** Writes the garbage-collected structs, which are in no list and have only their ids left. */
   private writeCollected(): void {
     const { store, bits, models } = this;
     for (const log of store.logs) {

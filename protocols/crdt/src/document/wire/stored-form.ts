@@ -1,11 +1,14 @@
 /**
- * The columns of a stored document, and the context that predicts each number.
+ * The compact format of `save` and `load`: its codes, and the probability models with which the range coder predicts
+ * each number.
  *
- * Items are stored list by list in document order, so the order needs no origins: most origins are an item's
- * neighbours, and the others are a few items away (or inside an item that was joined again after concurrent
- * insertions moved elsewhere). A clock is stored as the item's rank among those of its client; with the lengths, it
- * can be computed. An item that was split by a later insertion continues after it with the next rank: such
- * continuations nest like brackets and are identified by their depth.
+ * Items are stored list by list in document order, which makes origins cheap. Most origins are simply the item's
+ * neighbours. The others are a few items away, or inside an item that was joined again after concurrent insertions went
+ * elsewhere.
+ *
+ * Instead of its clock, an item stores its _rank_, which is its position among its client's items. Clocks are computed
+ * from ranks and lengths. When an insertion has split an item, the tail has the next rank and is called a
+ * _continuation_. Continuations nest like brackets, so each is identified just by its depth.
  */
 
 import { NONE } from "../core/items.ts";
@@ -13,37 +16,54 @@ import { Model } from "./range-coder.ts";
 
 export const MAGIC: readonly number[] = [0x51, 0x44, 0x4f, 0x43];
 export const FORMAT_VERSION = 1;
-/** The structure as columns. */
+/** Format tag: the structure is stored as range-coded columns. */
 export const AS_COLUMNS = 0;
-/** The structure as a Yjs v1 update: for documents that the columns cannot represent. */
+/**
+ * Format tag: the structure is stored as a Yjs v1 update. This is the fallback for documents that the columns cannot
+ * represent.
+ */
 export const AS_UPDATE = 1;
 
 /**
- * Codes of an origin: the last unit of the previous item; none; a unit inside some item (its distance in items and
- * the number of units after it follow); or (less one) the last unit of the item at that distance before.
+ * The codes for an item's origin:
+ *
+ * - `BEFORE`: the last unit of the previous item.
+ * - `NO_ORIGIN`: the item has none.
+ * - `INSIDE_ORIGIN`: a unit inside an earlier item. The distance in items and the number of units after the origin
+ *   follow.
+ * - Any higher code n: the last unit of the item n - 1 places before.
  */
 export const BEFORE = 0;
 export const NO_ORIGIN = 1;
 export const INSIDE_ORIGIN = 2;
 /**
- * Codes of a right origin: the first unit of the next item; none; that of the previous item; a unit inside some item
- * (distance and number of units before it follow); or (less two) the item at that distance after.
+ * The codes for an item's right origin:
+ *
+ * - `BEHIND`: the first unit of the next item.
+ * - `NO_RIGHT`: the item has none.
+ * - `SAME_RIGHT`: the same right origin as the previous item.
+ * - `INSIDE_RIGHT`: a unit inside a later item. The distance in items and the number of units before the right origin
+ *   follow.
+ * - Any higher code n: the first unit of the item n - 2 places after.
  */
 export const BEHIND = 0;
 export const NO_RIGHT = 1;
 export const SAME_RIGHT = 2;
 export const INSIDE_RIGHT = 3;
 
-/** All probabilities. Encoder and decoder have one set each, with the same sequence of states. */
+/**
+ * All probability models of the format. The encoder and the decoder must update their models in exactly the same
+ * sequence.
+ */
 export class Models {
   readonly isContinuation: readonly Model[] = [new Model(), new Model(), new Model(), new Model()];
   readonly depth: Model = new Model();
   readonly isSameClient: Model = new Model();
   readonly client: Model = new Model();
   readonly rank: Model = new Model();
-  /** By the flags of the previous item. */
+  /** The models for an item's flags, chosen by the flags of the previous item. */
   readonly flags: readonly Model[] = Array.from({ length: 32 }, () => new Model());
-  /** By the flags of this item. */
+  /** The models for an item's length, chosen by the item's own flags. */
   readonly length: readonly Model[] = Array.from({ length: 32 }, () => new Model());
   readonly origin: readonly Model[] = [new Model(), new Model(), new Model()];
   readonly inside: Model = new Model();
@@ -52,15 +72,21 @@ export class Models {
 
 let shared: Models | undefined;
 
-/** Models in their first state, valid until the next call. New ones would take 170 kB outside the heap for each document. */
+/**
+ * Returns the shared models, reset to their initial state. They are valid until the next call. Sharing them avoids
+ * allocating 170 kB outside the heap for each document.
+ */
 export function freshModels(): Models {
   shared ??= new Models();
-  // Each field is a model, or a list of them.
+  // The cast is safe, because each field is a model or an array of models.
   for (const model of Object.values(shared).flat() as Model[]) model.reset();
   return shared;
 }
 
-/** Items of one list that may still be continued, innermost last: client index and next rank. */
+/**
+ * A stack of the items in one list whose split-off tail may still follow, innermost last. Each entry has the client
+ * index and the rank that the tail would have.
+ */
 export class Continuations {
   private readonly clients: number[] = [];
   private readonly ranks: number[] = [];
@@ -73,7 +99,10 @@ export class Continuations {
     return NONE;
   }
 
-  /** Removes the item at `depth` and those inside it; sets the fields to its client and rank. */
+  /**
+   * Pops the entry at `depth` and all entries above it, and leaves its values in `client` and `rank`. Returns false if
+   * there is no such entry.
+   */
   close(depth: number): boolean {
     const at = this.ranks.length - 1 - depth;
     if (at < 0) return false;

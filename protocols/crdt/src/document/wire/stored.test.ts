@@ -20,7 +20,8 @@ function edited(seed: number, collects: boolean): OurPeer {
       if (other !== peer) other.apply(peer.encode(other.stateVector()));
     }
   }
-  // Confirms all deletions: content that is kept until then is not part of the stored document.
+  // Apply the document's own delete set to confirm all deletions. This frees content that was kept for a remote undo,
+  // which `save` leaves out.
   peers[0]!.apply(peers[0]!.encode());
   return peers[0]!;
 }

@@ -1,8 +1,8 @@
 /**
- * Operations on encoded updates without a document: merge, difference and state vector.
+ * Operations on encoded updates that need no document: merging, diffing and computing a state vector.
  *
- * Updates are decoded into free columns of a store and never integrated, so decoding, validation
- * and encoding are those of documents.
+ * The updates are decoded into a scratch store but never integrated, so they share the decoding, validation and
+ * encoding code of documents.
  */
 
 import { Reader, type Writer } from "@quorate/kernel";
@@ -17,7 +17,10 @@ import { Store } from "../core/store.ts";
 import type { ClientLog } from "../core/client-log.ts";
 import { takeCount, takeUint, writeUint } from "./wire.ts";
 
-/** The structs of several updates, not integrated: item numbers by client, in clock order. */
+/**
+ * The decoded structs and deletions of several updates, not integrated. `items` has each client's item numbers in clock
+ * order.
+ */
 class Loose {
   readonly store: Store = new Store();
   readonly keys: string[] = [];
@@ -84,7 +87,7 @@ class Loose {
     }
     const offset = clock - store.clock[item]!;
     const [units, content] = [store.length[item]!, store.content[item]!];
-    // A struct is written up to its end, so the item is shortened meanwhile.
+    // `writeStruct` always writes an item up to its end, so shorten the item temporarily.
     store.length[item] = offset + length;
     store.content[item] = headOf(store.kind(item), content, offset + length);
     writeStruct(store, writer, item, offset, this.keys);
@@ -92,7 +95,10 @@ class Loose {
     store.content[item] = content;
   }
 
-  /** The structs of a client as they are encoded: without overlaps, with gaps filled. */
+  /**
+   * Returns the parts of a client's structs that lie in `ranges`, ready to encode. Overlaps are removed, and gaps are
+   * filled with skip structs.
+   */
   private piecesOf(log: ClientLog, ranges: readonly number[]): readonly Piece[] {
     const { store } = this;
     const pieces: Piece[] = [];
@@ -156,7 +162,9 @@ export function diffUpdate(update: Bytes, stateVector: Bytes): Uint8Array {
   return loose.encode((client) => [known.get(client) ?? 0, Infinity]);
 }
 
-/** The structs and deletions of an update within sorted ranges of clocks. */
+/**
+ * Returns an update with only the structs and deletions that lie in the `wanted` clock ranges, which must be sorted.
+ */
 export function partOf(update: Bytes, wanted: ReadonlyMap<number, number[]>): Uint8Array {
   const loose = new Loose([update]);
   for (const [client, deleted] of loose.deletes) {
@@ -191,7 +199,10 @@ export function stateVectorOf(update: Bytes): Uint8Array {
 /** Ranges of clocks (clock, length, …) by client id. */
 type RangesById = ReadonlyMap<number, readonly number[]>;
 
-/** The ids of the structs in some updates, and those that they delete, in the order of their clocks. */
+/**
+ * Returns the id ranges of the structs in some updates, and the ranges that the updates delete. Both are sorted by
+ * clock.
+ */
 export function idsIn(updates: readonly Bytes[]): {
   readonly structs: RangesById;
   readonly deletes: RangesById;
