@@ -81,7 +81,7 @@ export class Node {
   private readonly addresses: PeerAddresses;
   private readonly founders: readonly NodeId[];
   private readonly options: NodeOptions;
-  private readonly processes = new ProcessTable();
+  private readonly processes: ProcessTable = new ProcessTable((id) => this.admission?.diskIdIn(id));
   private readonly quiet = new QuietGroups();
   private directory: DataDirectory | undefined;
   private wal: Wal | undefined;
@@ -465,9 +465,9 @@ export class Node {
       transport,
       logger: this.logger,
       dataDir: this.options.dataDir,
-      isEmpty: !this.processes.hasGroupRecords,
+      recordedGroups: this.processes.recordedGroups,
       mayRejoin: this.mayRejoin,
-      onAdmitted: (diskId) => this.processes.admit(diskId),
+      onAdmitted: () => this.processes.startAdmitted(),
       onFatal: (error, lingerMs) => this.fail(error, lingerMs),
     });
   }

@@ -21,11 +21,16 @@ export class ProcessTable {
   /** Resolves when all processes that were removed or suspended have closed their files. */
   private closing: Promise<unknown> = Promise.resolve();
   private readonly unused = new UnusedGroups();
-  /** Whether the log had a record of a group at the start. Without one, this disk has never voted. */
-  hasGroupRecords = false;
-  /** The id of this node's disk in the groups. They do not start before it is known. */
-  private diskId: NodeId | undefined;
-  private readonly deferred = new Set<Hosted>();
+  /** Ids of the groups of which the log had records at the start. In all others, this disk has never voted. */
+  readonly recordedGroups: Set<number> = new Set();
+  private readonly diskIdIn: (group: number) => NodeId | undefined;
+  /** Groups that wait for the id of this node's disk. */
+  private readonly deferred = new Map<Hosted, number>();
+
+  /** @param diskIdIn - Returns the id of this node's disk in a group, which cannot start while that is undefined. */
+  constructor(diskIdIn: (group: number) => NodeId | undefined) {
+    this.diskIdIn = diskIdIn;
+  }
 
   isFree(id: number): boolean {
     return !this.hosted.has(id) && !this.taken.has(id);
@@ -38,20 +43,24 @@ export class ProcessTable {
     return !this.suspended.has(id);
   }
 
-  /** Starts a process, or defers the start of a group until {@link admit}. */
+  /** Starts a process, or defers the start of a group until {@link startAdmitted}. */
   start(id: number): void {
     const hosted = this.hosted.get(id)!;
     if (!this.groups.has(id)) return hosted.start();
-    if (this.diskId !== undefined) return hosted.start(this.diskId);
+    const diskId = this.diskIdIn(id);
+    if (diskId !== undefined) return hosted.start(diskId);
     hosted.defer();
-    this.deferred.add(hosted);
+    this.deferred.set(hosted, id);
   }
 
-  /** Sets the id of this node's disk, and starts the groups that have waited for it. */
-  admit(diskId: NodeId): void {
-    this.diskId = diskId;
-    for (const hosted of this.deferred) hosted.start(diskId);
-    this.deferred.clear();
+  /** Starts the deferred groups in which the id of this node's disk is known by now. */
+  startAdmitted(): void {
+    for (const [hosted, id] of this.deferred) {
+      const diskId = this.diskIdIn(id);
+      if (diskId === undefined) continue;
+      this.deferred.delete(hosted);
+      hosted.start(diskId);
+    }
   }
 
   /** Removes a process for good. */
@@ -66,7 +75,7 @@ export class ProcessTable {
   /** Passes a record to its process, when the log is opened. */
   recover(id: number, record: Uint8Array): void {
     const hosted = this.hosted.get(id);
-    this.hasGroupRecords ||= hosted === undefined || this.groups.has(id);
+    if (hosted === undefined || this.groups.has(id)) this.recordedGroups.add(id);
     if (hosted !== undefined) return hosted.recover(record);
     // Its earlier records have gone to the process, so the rest must not become a checkpoint.
     if (this.suspended.has(id)) return;

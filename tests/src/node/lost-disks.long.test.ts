@@ -145,3 +145,25 @@ test("a member that loses its disk and reaches nobody at first does not take its
     await hasRejoined(cluster, "n2");
     await works(cluster, "n2");
   }));
+
+test("an empty member finds a cluster that has another token than its settings, even after silence", () => {
+  // As after a restore, only the data of the members has the token.
+  const withToken = new Set<NodeName>(NAMES);
+  const flagsOf = (name: NodeName): readonly string[] => {
+    return withToken.has(name) ? ["--cluster-token", "restored"] : [];
+  };
+  return withCluster({ flags: ["--rejoin"], flagsOf, services: "etcd" }, async (cluster) => {
+    await loseDisk(cluster, "n2");
+    withToken.delete("n2");
+    await Promise.all([cluster.kill("n1"), cluster.kill("n3")]);
+    const n2 = cluster.launch("n2");
+    await n2.serves("http");
+    await cluster.start("n1", "n3");
+    assert.equal(await n2.ended(), PASSING);
+    cluster.launch("n2");
+    await hasRejoined(cluster, "n2");
+    await cluster.kill("n2");
+    await cluster.start("n2");
+    await works(cluster, "n2");
+  });
+});

@@ -22,6 +22,7 @@ interface Member {
   readonly node: Node;
   readonly group: Group<number>;
   readonly journal: Journal;
+  readonly added: Group<number> | undefined;
   readonly fatal: unknown[];
 }
 
@@ -29,6 +30,8 @@ class Cluster {
   readonly addresses = new Map(NAMES.map((name) => [name, ANY_PORT]));
   /** All notes of all groups, as JSON. */
   readonly events: string[] = [];
+  /** Whether the members that start from now on have a second group. */
+  hasAddedGroup = false;
   private readonly directory = fs.mkdtempSync(path.join(tmpdir(), "quorate-admission-"));
   private readonly members = new Map<string, Member>();
   private readonly engine: EngineName;
@@ -60,7 +63,9 @@ class Cluster {
       log: { electionMs: 600, heartbeatMs: 60 },
       replica: { checkpointBytes: 20_000, keepBytes: 2_000 },
     });
-    const member = { node, group, journal, fatal };
+    const second = { id: 2, name: "added", machine: new Journal() };
+    const added = this.hasAddedGroup ? node.replicate(second) : undefined;
+    const member = { node, group, journal, added, fatal };
     this.members.set(name, member);
     this.addresses.set(name, await node.start());
     return member;
@@ -186,6 +191,31 @@ test("an older copy is recognized although it was restarted often before it met 
   }
   await cluster.start("n3");
   assert.match(await failureOf(await cluster.start("n2", { disk: "copy" })), /older copy/);
+});
+
+test("a group can be added after most founders have got new disks, and survives the next one", async (t) => {
+  const cluster = new Cluster(t);
+  const replace = async (name: string): Promise<void> => {
+    await cluster.stop(name);
+    fs.rmSync(cluster.dataDir(name), { recursive: true });
+    await (await cluster.start(name)).group.read("linearizable", 40_000);
+    await cluster.votes(name);
+  };
+  const execute = (name: string): Promise<number> => {
+    return cluster.member(name).added!.execute(utf8(name), { timeoutMs: 40_000 });
+  };
+  await cluster.found();
+  await replace("n1");
+  await replace("n2");
+  cluster.hasAddedGroup = true;
+  for (let round = 0; round < 2; round++) {
+    await cluster.stop(...NAMES);
+    await Promise.all(NAMES.map((name) => cluster.start(name)));
+    for (const name of NAMES) await execute(name);
+  }
+  await until(() => cluster.member("n3").added!.disks.voters.length === 3);
+  await replace("n1");
+  assert.equal(await execute("n1"), 6);
 });
 
 test("a member with a new disk becomes the leader and is removed by its name", async (t) => {

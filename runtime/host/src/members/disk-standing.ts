@@ -3,6 +3,7 @@
  *
  *     REJECTED      The directory must never take part again. The file contains the reason.
  *     REPLACEMENT   The directory replaces a lost one. The file contains the tag of its disk id (see disk-ids.ts).
+ *     founded       The ids of the groups that were founded after that replacement.
  *     starts        The latest runs of the node from this directory, by which others recognize an older copy of it.
  *     set-aside-*   The data of rejected directories, which is kept for the operator and never read by the node.
  */
@@ -29,6 +30,7 @@ const REJECTED = "REJECTED";
 const REPLACEMENT = "REPLACEMENT";
 const SET_ASIDE = "set-aside-";
 const STARTS = "starts";
+const FOUNDED = "founded";
 
 const lineageCodec = struct<Lineage>(lineageFields);
 
@@ -91,6 +93,16 @@ function replacementTagOf(dataDir: string): string {
   if (tag === undefined) return "";
   if (tag === "" || tagOf(tag) !== tag) throw rejectDirectory(dataDir, `${file} is damaged`);
   return tag;
+}
+
+/** Returns the ids of the groups in which a replacement disk is the member's first one. */
+export function foundedGroups(dataDir: string): readonly number[] {
+  return readIfPresent(path.join(dataDir, FOUNDED))?.split(" ").map(Number) ?? [];
+}
+
+/** Durably adds a group to those of {@link foundedGroups}. */
+export function markFounded(dataDir: string, group: number): void {
+  replaceFile(path.join(dataDir, FOUNDED), `${[...foundedGroups(dataDir), group].join(" ")}\n`);
 }
 
 /**
