@@ -52,6 +52,7 @@ const SUITES = {
         "node/differences.",
         "node/large-deletions.",
         "node/monotonic.",
+        "node/lost-disks.",
         "node/moves.",
         "node/outages.",
         "node/slow-links.",
