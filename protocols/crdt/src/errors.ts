@@ -4,13 +4,16 @@ export type CrdtErrorCode =
   | "malformed"
   /** The state has another schema. */
   | "wrongType"
-  /** Another replica uses an actor that is taken: this replica's own, or one with different changes. */
+  /**
+   * Two replicas use the same actor. The bytes have unknown changes under this replica's own actor, or contradict known
+   * changes of another.
+   */
   | "duplicateActor"
   /** Changes or times are further in the future than the limits allow. */
   | "ahead"
   /** Earlier deltas are missing: there are more gaps than the limits allow, or garbage was collected. */
   | "gap"
-  /** More than a replica can store: a clock, a length, a depth of nesting. */
+  /** A clock, a length or a nesting depth is larger than a replica can store. */
   | "tooLarge"
   /** More actors than the limits allow. */
   | "tooManyActors";

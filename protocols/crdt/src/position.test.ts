@@ -5,7 +5,7 @@ import fc from "fast-check";
 
 import { between, branchOf, type Extent, isPosition, MAX_POSITION } from "./position.ts";
 
-/** An actor that inserts elements. Its branches have its name and a number. */
+/** An actor that inserts elements. Each branch that it creates is named by the author's name and a number. */
 class Author {
   readonly name: string;
   private readonly own = new Map<string, Extent>();

@@ -31,13 +31,13 @@ interface Step {
   readonly side: string;
 }
 
-/** The used offsets of a branch, stored by its actor only. */
+/** The lowest and highest offset in use on a branch. Only the actor that owns the branch stores this. */
 export interface Extent {
   low: number;
   high: number;
 }
 
-/** The name of a unique branch: its actor, without the separator, and a dot. */
+/** Returns a unique branch name, made from a dot: the actor's name with separators escaped, and the counter. */
 export function branchOf(actor: string, counter: number): string {
   const name = actor.replaceAll(/[%:]/g, (special) => (special === "%" ? "%p" : "%c"));
   return `${name}.${offsetText(counter)}`;
@@ -75,12 +75,15 @@ export function between(
   return above + start;
 }
 
-/** Whether a position is on a given side of another in the tree. */
+/** Whether the position `text` lies in the subtree on the given side of the position `above`. */
 function isBelow(text: string, above: string, side: string): boolean {
   return text.startsWith(above.slice(0, -1) + side);
 }
 
-/** Extends the deepest own branch on the path to `left` that leads to a position before `right`. */
+/**
+ * Tries to create the new position by extending one of this actor's branches forwards. It takes the deepest branch on
+ * the path to `left` that gives a position before `right`.
+ */
 function extendRight(
   left: string | undefined,
   right: string | undefined,
@@ -100,7 +103,10 @@ function extendRight(
   return undefined;
 }
 
-/** Extends an own branch backwards, before `right`. */
+/**
+ * Tries to create the new position by extending one of this actor's branches backwards. This works if `right` is that
+ * branch's first element.
+ */
 function extendLeft(
   left: string | undefined,
   right: string | undefined,
@@ -126,14 +132,14 @@ function join(steps: readonly Step[]): string {
 }
 
 /**
- * A letter encodes the number of digits: `n`, `o`, … for 1, 2, … digits of offsets from 0, `m`,
- * `l`, … for negative ones.
+ * An offset starts with a letter that tells its number of digits. For offsets from 0 up, `n`, `o`, … mean 1, 2, …
+ * digits. For negative offsets, `m`, `l`, … do.
  */
 const ONE_DIGIT = "n".charCodeAt(0);
 
 /**
- * A string that sorts like the number: the number of digits, then the digits; for negative numbers
- * their complements.
+ * Formats an offset as a string that sorts like the number: a letter for the number of digits, then the digits in base
+ * 36. A negative number's digits are complemented.
  */
 function offsetText(offset: number): string {
   const digits = Math.abs(offset).toString(36);
@@ -150,7 +156,7 @@ function digitsAfter(letter: number): number {
   return letter >= ONE_DIGIT ? letter - ONE_DIGIT + 1 : ONE_DIGIT - letter;
 }
 
-/** The steps of a position that {@link isPosition} accepts. */
+/** Splits a position into its steps. The position must be valid according to {@link isPosition}. */
 function parse(text: string): readonly Step[] {
   const steps: Step[] = [];
   let at = 0;
@@ -166,7 +172,9 @@ function parse(text: string): readonly Step[] {
   return steps;
 }
 
-/** Longer positions are rejected. A step takes about ten characters and the actor's name. */
+/**
+ * Maximum length of a position in characters. Each step of its path takes about ten characters plus the actor's name.
+ */
 export const MAX_POSITION = 65_536;
 
 /** Offsets with more digits are rejected, so they stay below 2^53. */

@@ -1,6 +1,14 @@
 /**
- * A replica of a schema's value: the one implementation of {@link Crdt} for all
- * types of this package. Plain data (K2) but for the schema, which is frozen.
+ * A replica of a delta-state CRDT (Almeida, Shoker and Baquero, _Delta state replicated data types_, 2018). This one
+ * class implements {@link Crdt} for all schema types of the package.
+ *
+ * The state is what the paper calls a causal CRDT: a _dot store_ with the live data (`causal/stores.ts`), and a _causal
+ * context_ with every dot that the replica has observed (`causal/context.ts`). An edit, the paper's _delta-mutator_,
+ * adds new dots and removes old ones, and its _delta_ names just those dots. Merging a delta or a full state is a
+ * _join_: a dot survives if both sides have it, or if one side has it and the other has not observed it. Joins are
+ * commutative, associative and idempotent, so deltas may arrive in any order and more than once.
+ *
+ * A replica is plain data (K2), except for its schema, which is frozen.
  */
 
 import { type Actor, VersionVector } from "@quorate/clocks";
@@ -20,14 +28,17 @@ import { type AnyType, emptyStore, type Stability, type Type } from "./types/typ
 /** Limits for received changes. */
 export interface Limits {
   /**
-   * Number of actors, past ones included: each has an entry in every full state. At most 65,536.
+   * Maximum number of actors, including past ones, each of which has an entry in every full state. It can be at most
+   * 65,536.
    */
   readonly actors: number;
-  /** Number of ranges of dots that were merged before earlier ones of their actor. */
+  /** Maximum number of gaps. A gap arises when an actor's dots are merged before earlier ones. */
   readonly gaps: number;
-  /** How many changes ahead of the known ones an actor may be. */
+  /** How far an actor's counter in a received message may be ahead of the highest one known here. */
   readonly aheadCounters: number;
-  /** How far ahead of the wall clock the time of a write may be, if `merge` gets the wall clock. */
+  /**
+   * How far a write's timestamp may be ahead of the wall clock. It is checked only if `merge` is given the wall clock.
+   */
   readonly aheadMs: number;
 }
 
@@ -39,8 +50,8 @@ export const LIMITS: Limits = Object.freeze({
 });
 
 /**
- * One copy of a value. `delta` returns its changes as bytes, which other copies `merge` in any order, any number of times.
- *
+ * One replica of a value. `delta` returns its changes as bytes, which other replicas can `merge` in any order, any
+ * number of times.
  * @example
  * const [phone, laptop] = [new Replica(counter, "phone"), new Replica(counter, "laptop")];
  * phone.mutate((likes) => likes.increment(2));
@@ -54,6 +65,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   private readonly state: State;
 
   /**
+   * Creates an empty replica.
    * @param type - The schema: `counter`, `map({ … })`, …
    * @param actor - A name that was never used before: see `Incarnations` in `@quorate/clocks`.
    */
@@ -70,9 +82,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   /**
-   * Decodes a replica to continue with. It has the same actor: pass another one for a copy that
-   * exists beside the original.
-   *
+   * Restores a replica from the result of `encode`. Pass the original actor to continue that replica, or a new one for
+   * a copy that runs alongside it.
    * @throws CrdtError
    */
   static decode<Value, Handle>(
@@ -100,12 +111,15 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   get version(): VersionVector {
-    // Other replicas may depend on the items of sent dots.
+    // Once the caller has this version, other replicas may rely on its dots, so their items must not change any more.
     this.state.markPublished();
     return this.state.version;
   }
 
-  /** Number of ranges of dots that were observed before earlier ones of their actor. */
+  /**
+   * Number of gaps in the dots that this replica has seen. A gap arises when an actor's dots arrive before earlier
+   * ones.
+   */
   get gaps(): number {
     return Math.max(this.state.context.gaps, this.state.taken.gaps);
   }
@@ -191,7 +205,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     state.begin(0);
     const dropped = this.type.settle(this.cursor, stability);
     state.end();
-    // A collected tombstone may cover an addition until its removal has reached all replicas.
+    // Other replicas must merge the next delta only once they have our version. Until a removal reaches them, a
+    // tombstone that we just collected may still be hiding an addition there.
     if (dropped > 0) state.pendingAfter = version.with(this.actor, state.made.lowest(0) - 1);
     return dropped;
   }
@@ -251,7 +266,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
 
 /** Whether the union of two contexts has more gaps than the limit. */
 function exceeds(limit: number, seen: CausalContext, heard: CausalContext): boolean {
-  // The union has at most the sum of both, which is rarely near the limit.
+  // The union has at most as many gaps as both contexts together, and that sum is rarely near the limit.
   if (seen.gaps + heard.gaps <= limit) return false;
   const both = new Context();
   both.merge(seen);
@@ -260,8 +275,8 @@ function exceeds(limit: number, seen: CausalContext, heard: CausalContext): bool
 }
 
 /**
- * A dot identifies one change. Two items for one dot mean that two replicas have used the same
- * actor.
+ * Throws `duplicateActor` if the two stores have different items for one dot. A dot identifies one change, so two
+ * replicas must have used the same actor.
  */
 function checkSame(type: AnyType, mine: Store, theirs: Store): void {
   if (!(theirs instanceof Leaf)) {
@@ -283,7 +298,7 @@ function checkSame(type: AnyType, mine: Store, theirs: Store): void {
   }
 }
 
-/** Items are JSON with few levels. */
+/** Compares two items by their JSON text, which works because items are JSON with little nesting. */
 function isSame(a: unknown, b: unknown): boolean {
   return a === b || JSON.stringify(a) === JSON.stringify(b);
 }

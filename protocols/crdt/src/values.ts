@@ -11,25 +11,27 @@ export type Json =
   | readonly Json[]
   | { readonly [key: string]: Json };
 
-/** A kind of value. */
+/** A kind of plain value that a register can hold, such as strings or numbers. */
 export interface Scalar<T> {
   /** Part of the schema's name. */
   readonly name: string;
   readonly codec: Codec<T>;
-  /** The value as all other replicas will decode it, frozen. */
+  /** Returns the value in the form in which other replicas will decode it, and frozen. */
   normal(value: T): T;
 }
 
-/** A kind of value that sets support: equal values have equal strings as keys. */
+/**
+ * A kind of plain value that can be an element of a set. Each value has a string key, and equal values have equal keys.
+ */
 export interface Keyed<T> extends Scalar<T> {
   toKey(value: T): string;
-  /** `undefined` for an invalid key. */
+  /** Turns a key back into its value, or returns `undefined` if the key is invalid. */
   fromKey(key: string): T | undefined;
 }
 
 const scratch = new DataView(new ArrayBuffer(8));
 
-/** Eight bytes, big-endian. There is only one NaN. */
+/** Encodes a number as a big-endian 64-bit float. */
 const float: Codec<number> = {
   write(writer, value) {
     scratch.setFloat64(0, value);
@@ -42,7 +44,7 @@ const float: Codec<number> = {
   },
 };
 
-/** Integers below 2^52 have a short encoding; all others take nine bytes. */
+/** Encodes a number. Integers with a magnitude below 2^51 have a short form, and all other numbers take nine bytes. */
 const numberCodec: Codec<number> = {
   write(writer, value) {
     const short = Number.isInteger(value) && Math.abs(value) < 2 ** 51 && !Object.is(value, -0);
@@ -128,7 +130,10 @@ export function isArray(value: Json): value is readonly Json[] {
 
 const LONE_SURROGATE = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g;
 
-/** An unpaired surrogate cannot be encoded: it becomes U+FFFD, here and at other replicas. */
+/**
+ * Replaces unpaired surrogates by U+FFFD. They cannot be encoded, so this keeps the local value equal to what other
+ * replicas decode.
+ */
 export function wellFormed(value: string): string {
   return value.replaceAll(LONE_SURROGATE, "\ufffd");
 }
@@ -141,7 +146,7 @@ function normalJson(value: Json): Json {
   return Object.freeze(Object.fromEntries(entries) as { readonly [key: string]: Json });
 }
 
-/** Numbers and booleans are themselves. */
+/** The identity function, for numbers and booleans, which need no normalizing. */
 function itself<T>(value: T): T {
   return value;
 }

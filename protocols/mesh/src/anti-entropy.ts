@@ -1,6 +1,7 @@
 /**
- * Repairs what the broadcast has lost (mesh-R3). Two members exchange digests of constant size; if these differ, their
- * versions; then the missing changes, or the whole state if those are no longer kept. The digests also spread proposals.
+ * Anti-entropy, which repairs what the broadcast has lost (mesh-R3). Two members first exchange digests of constant
+ * size. If those differ, they exchange version vectors, and then the missing changes, or the whole state if those
+ * changes are no longer kept. Digests also spread proposals for pruning.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -10,15 +11,21 @@ import type { Pruning } from "./pruning.ts";
 import type { Replica } from "./replica.ts";
 import type { Ctx, Digest, MeshMessage } from "./vocabulary.ts";
 
-/** While changes are on their way, versions are exchanged after this number of different digests in a row. */
+/**
+ * While changes are in flight, digests often differ although nothing was lost. Version vectors are then exchanged only
+ * after this many differences in a row.
+ */
 const DIFFERENCES = 4;
-/** Intervals for which a member waits for a state before it pulls another one. */
+/** How many intervals a member waits for a requested state before it may ask again. */
 const PULL_INTERVALS = 10;
 
 export class AntiEntropy {
-  /** Whether this member has had all changes of another one since its start. One without data does not count. */
+  /**
+   * Whether this member has, at some point since its start, had all changes of another member. A member without data
+   * does not count.
+   */
   hasCaughtUp = false;
-  /** Whether a digest has shown a member with data. */
+  /** Whether any digest has come from a member that has data. */
   private hasFoundData = false;
   private replies = 0;
   private readonly intervalMs: number;
@@ -30,12 +37,12 @@ export class AntiEntropy {
     this.intervalMs = intervalMs;
   }
 
-  /** Whether this number of digests, and at least one, were answered without showing any data. */
+  /** Whether at least `digests` replies have arrived, and at least one, and no digest has shown any data. */
   hasFoundNoData(digests: number): boolean {
     return this.replies >= Math.max(1, digests) && !this.hasFoundData;
   }
 
-  /** The version has changed. */
+  /** Records that the local version has just changed, so that this member's digests do not claim to be quiet. */
   onChange(ctx: Ctx): void {
     this.changedAt = ctx.now;
   }
@@ -60,7 +67,8 @@ export class AntiEntropy {
     const hasData = theirs.version !== 0 || theirs.generation !== FIRST.id;
     this.hasFoundData ||= hasData;
     if (theirs.generation !== replica.generation.id) {
-      // A member with this generation as its proposal is about to prune.
+      // The generations differ, so pull the sender's state, unless our generation is its proposal. In that case it is
+      // about to prune and catch up.
       if (theirs.round === 0 || theirs.proposal !== replica.generation.id) this.pull(ctx, from);
       return;
     }

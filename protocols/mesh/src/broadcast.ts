@@ -7,7 +7,10 @@ import { batches, type Change } from "./change.ts";
 import { changesCodec } from "./codec.ts";
 import type { Ctx, MeshConfig, MeshMessage, MeshNote, MeshVocabulary } from "./vocabulary.ts";
 
-/** With the largest value and three bytes per character, a batch stays below Plumtree's limit. */
+/**
+ * Target size of one broadcast batch. It stays below Plumtree's message limit even with the largest value and three
+ * bytes per character.
+ */
 const BATCH_BYTES = 128 << 10;
 
 export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary> {
@@ -34,7 +37,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     this.tree.onStart(new Embedded(ctx, this));
   }
 
-  /** Adds a link to the overlay. */
+  /** Connects to `contact` in Plumtree's overlay network. */
   link(ctx: Ctx, contact: NodeId): void {
     this.tree.onRequest(new Embedded(ctx, this), 0, { type: "join", contact });
   }
@@ -48,7 +51,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     }
   }
 
-  /** Returns the changes that the message has delivered. */
+  /** Passes a message to Plumtree, and returns the changes that it delivered, if any. */
   onMessage(ctx: Ctx, from: NodeId, message: BroadcastVocabulary["Message"]): readonly Change[] {
     this.tree.onMessage(new Embedded(ctx, this), from, message);
     const { delivered } = this;
@@ -64,7 +67,8 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     this.tree.onUnreachable(new Embedded(ctx, this), address);
   }
 
-  // Plumtree's context (K8).
+  // The `Embedding` methods, which wrap the embedded Plumtree's messages, timers and notes in the mesh's own types
+  // (K8).
 
   message(message: BroadcastVocabulary["Message"]): MeshMessage {
     return { type: "tree", message };

@@ -1,13 +1,14 @@
 /**
- * Changes: the deltas of the mesh (Almeida, Shoker and Baquero, _Delta state replicated data types_, 2018, §7).
+ * Changes, which are the mesh's deltas (Almeida, Shoker and Baquero, _Delta state replicated data types_, 2018, §7).
  *
- * All four types are maps from keys to entries, and each entry has the dot of its write. A change removes the entries
- * of one key that its writer had, and may add one. So concurrent writes stay side by side:
+ * All four data types are maps from keys to entries, and each entry carries the dot of the write that made it. A change
+ * concerns one key. It removes the entries that its writer had seen there, and may add one, so concurrent writes stay
+ * side by side.
  *
- * - a set has a key for each element, and an add wins over a concurrent delete;
- * - a register has one key, and its entries are the siblings of a dotted version vector;
- * - a counter has one key, with one entry per actor: the sum of that actor's increments;
- * - a presence has one entry per key and actor, which counts while the actor is a member.
+ * - A set has a key for each element, and an add wins over a concurrent delete.
+ * - A register has one key, whose entries are the siblings of a dotted version vector.
+ * - A counter has one key with one entry per actor, which holds the sum of that actor's increments.
+ * - A presence has one entry per key and actor. The entry counts only while that actor is a member.
  */
 
 import type { Dot } from "@quorate/clocks";
@@ -18,7 +19,7 @@ export type DataType = keyof typeof LETTERS;
 
 export const DATA_TYPES: readonly DataType[] = ["counter", "set", "register", "presence"];
 
-/** A named value of one type: the letter of the type, then the name. */
+/** The id of one counter, set, register or presence: a letter for its type, followed by its name. */
 export type Collection = string;
 
 export function collectionOf(type: DataType, name: string): Collection {
@@ -41,7 +42,7 @@ export function isPerActor(collection: Collection): boolean {
 export interface Write {
   readonly collection: Collection;
   readonly key: string;
-  /** JSON text; `undefined` deletes. */
+  /** The new value as JSON text, or `undefined` to delete the key. */
   readonly value: string | undefined;
 }
 
@@ -52,7 +53,7 @@ export interface Entry extends Write {
 
 export interface Change extends Write {
   readonly dot: Dot;
-  /** The entries of the key that the write replaced. */
+  /** The dots of the key's entries that this write replaces. */
   readonly removes: readonly Dot[];
 }
 
@@ -60,7 +61,7 @@ export function sameDot(a: Dot, b: Dot): boolean {
   return a.counter === b.counter && a.actor === b.actor;
 }
 
-/** About the length of the encoding. */
+/** Estimates a write's encoded size in bytes. */
 export function bytesOf({ collection, key, value }: Write): number {
   return 40 + collection.length + key.length + (value?.length ?? 0);
 }

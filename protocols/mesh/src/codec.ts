@@ -1,4 +1,7 @@
-/** The encoding of messages and records. Of SWIM it has the messages that a mesh uses, without Serf's fields. */
+/**
+ * The encoding of the mesh's messages and records. It covers only those SWIM messages that a mesh uses, and leaves out
+ * the fields that Serf needs.
+ */
 
 import { actorCodec, dotCodec, versionVectorCodec } from "@quorate/clocks";
 import {
@@ -29,12 +32,12 @@ import type { Snapshot } from "./replica.ts";
 import type { Total } from "./store.ts";
 import type { MeshMessage, MeshRecord } from "./vocabulary.ts";
 
-/** A field that always has this value, and takes no bytes. */
+/** A codec for a field that always has this value, and so takes no bytes. */
 function constant<T>(value: T): Codec<T> {
   return { write: () => {}, read: () => value };
 }
 
-/** A value that is encoded as another one. */
+/** A codec that converts a value to another type and encodes that. */
 function via<T, U>(codec: Codec<U>, to: (value: T) => U, from: (value: U) => T): Codec<T> {
   return {
     write: (writer, value) => codec.write(writer, to(value)),
@@ -110,7 +113,7 @@ const generation = struct<Generation>({
 const state: Fields<Omit<Snapshot, "entries">> = {
   generation,
   version: versionVectorCodec,
-  // As text, since the sum of many safe integers need not be one.
+  // Totals are encoded as text, because the sum of many safe integers may not be a safe integer.
   totals: list(struct<Total>({ collection: text, total: via(text, String, Number) })),
 };
 

@@ -1,4 +1,7 @@
-/** Waits until a number of members have stored the changes of this one, and answers such requests of others (mesh-R8). */
+/**
+ * Implements `replicate` requests, which wait until a number of members have stored this member's changes. It also
+ * confirms other members' changes once they are on this member's disk (mesh-R8).
+ */
 
 import type { Actor, Dot } from "@quorate/clocks";
 import type { NodeId, RequestId } from "@quorate/kernel";
@@ -7,7 +10,7 @@ import type { Membership } from "./membership.ts";
 import type { Replica } from "./replica.ts";
 import type { Ctx } from "./vocabulary.ts";
 
-/** Time until other members are asked too. */
+/** How long to wait for confirmations before asking further members. */
 const RETRY_MS = 200;
 
 interface Wait {
@@ -19,12 +22,18 @@ interface Wait {
 
 export class Confirmations {
   private waits: Wait[] = [];
-  /** Why members are asked at the end of this turn. */
+  /**
+   * Why members must be asked for confirmations at the end of this event-loop turn: a new wait has begun, or the retry
+   * timer has fired.
+   */
   private due: "wait" | "retry" | undefined = undefined;
   private isArmed = false;
-  /** The last change of this actor that each member has confirmed. */
+  /** For each other member, the counter of our last change that it has confirmed. */
   private readonly confirmed: Map<NodeId, number> = new Map();
-  /** Requests of other members, each with the counter of the last answer. */
+  /**
+   * The open requests of other members: the dot that each wants confirmed, and the highest counter that we have
+   * confirmed so far.
+   */
   private readonly asked: Map<NodeId, { readonly dot: Dot; readonly answered: number }> = new Map();
 
   wait(wait: Wait): void {
@@ -49,13 +58,16 @@ export class Confirmations {
     this.asked.delete(address);
   }
 
-  /** The actor was pruned, so its changes may be lost. */
+  /** Fails all waits, because this member's actor was pruned and its changes may be lost. */
   abort(ctx: Ctx): void {
     for (const { id } of this.waits.splice(0)) ctx.replyEagerly(id, { type: "pruned" });
     this.confirmed.clear();
   }
 
-  /** Called after all changes are passed to the disk, for which answers and confirmations wait (K4). */
+  /**
+   * Sends the confirmations and answers that are due. Call it after all changes have been passed to `persist`, so that
+   * the write-ahead rule (K4) holds these messages back until the changes are durable.
+   */
   settle(ctx: Ctx, actor: Actor, replica: Replica, membership: Membership): void {
     for (const [from, { dot, answered }] of this.asked) {
       const counter = this.storedOf(replica, dot);
@@ -74,7 +86,9 @@ export class Confirmations {
     return replica.counterOf(dot.actor);
   }
 
-  /** Returns whether the wait has ended. */
+  /**
+   * Answers a `replicate` request if enough members have confirmed or its deadline has passed. Returns whether it did.
+   */
   private answer(ctx: Ctx, { id, counter, replicas, deadline }: Wait): boolean {
     const reached = 1 + [...this.confirmed.values()].filter((each) => each >= counter).length;
     if (reached >= replicas || counter === 0) ctx.reply(id, { type: "done" });
@@ -89,7 +103,8 @@ export class Confirmations {
     const { counter } = this.waits.at(-1)!;
     const count = this.waits.reduce((most, { replicas }) => Math.max(most, replicas), 0);
     const lacks = (address: NodeId): boolean => (this.confirmed.get(address) ?? 0) < counter;
-    // One more than necessary, so that a slow member causes no delay.
+    // `count` includes this member, so this asks one more member than necessary. A single slow member then causes no
+    // delay.
     for (const address of membership.sample(ctx, count, lacks)) {
       ctx.sendEagerly(address, { type: "confirm", dot: { actor, counter }, isRetry });
     }

@@ -1,9 +1,9 @@
 /**
- * Generations: which actors are pruned, in a size that does not grow with their number.
+ * A _generation_ states which actors have been pruned, in a size that does not grow with their number.
  *
- * An actor is one run of a process, and its name begins with its time of birth. A generation has a horizon: actors born
- * up to it are pruned, except for those that it lists. Clocks need not agree, since all replicas compare the same names
- * with the same horizon.
+ * An actor is one run of a process, and its name begins with its start time, or time of birth. A generation has a
+ * _horizon_. All actors born up to that time are pruned, except those that the generation lists. Clocks need not agree,
+ * because all replicas compare the same names with the same horizon.
  */
 
 import { type Actor, VersionVector } from "@quorate/clocks";
@@ -14,12 +14,15 @@ export interface Generation {
   readonly id: number;
   /** The id of the generation before it. */
   readonly parent: number;
-  /** Of two proposals with the same parent, the later round wins. */
+  /** The round in which this generation was proposed. Of two proposals with the same parent, the later round wins. */
   readonly round: number;
   readonly horizonMs: number;
   /** Actors born up to the horizon that are not pruned. */
   readonly kept: { readonly [actor: Actor]: true };
-  /** The actors that this generation prunes beyond its parent, each with the last change that counts. */
+  /**
+   * The actors that this generation prunes in addition to its parent's, each with the counter of its last change that
+   * is kept.
+   */
   readonly pruned: VersionVector;
 }
 
@@ -48,7 +51,7 @@ export function keptOf(actors: readonly Actor[]): Generation["kept"] {
   return Object.freeze(Object.fromEntries(actors.map((actor) => [actor, true] as const)));
 }
 
-/** The generation after `parent` that prunes the actors of `pruned`, and none of the other `known` ones. */
+/** Builds the generation after `parent` that prunes the actors in `pruned` and spares all other `known` actors. */
 export function successor(
   parent: Generation,
   round: number,
@@ -68,12 +71,15 @@ export function successor(
   return Object.freeze({ id, parent: parent.id, round, horizonMs, kept, pruned });
 }
 
-/** Whether `later` prunes all actors that `earlier` prunes, after the same changes. */
+/**
+ * Whether `later` is known to descend from `earlier`, so that it prunes the same actors after the same changes, and
+ * more.
+ */
 export function follows(later: Generation, earlier: Generation): boolean {
   return later.id !== earlier.id && (later.parent === earlier.id || earlier.id === FIRST.id);
 }
 
-/** Whether a generation keeps every change of a version. */
+/** Whether entering a generation would lose none of the changes in a version. */
 export function keepsAll(generation: Generation, { actors, counters }: VersionVector): boolean {
   return actors.every(
     (actor, at) => !isPruned(generation, actor) || counters[at]! <= generation.pruned.get(actor),

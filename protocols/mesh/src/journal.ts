@@ -1,6 +1,7 @@
 /**
- * The records of a replica. Each run is a new actor (mesh-R1), so no message has to wait for them, except for
- * confirmations: a disk that loses its last records, or is restored from a backup, is only a replica that lags.
+ * Persists a replica as a log of records, and recovers it. Each run of a process is a new actor (mesh-R1), so only
+ * confirmations have to wait for these records. A disk that loses its last records, or is restored from a backup, just
+ * gives a replica that lags behind.
  */
 
 import { batches, bytesOf, type Change, type Entry } from "./change.ts";
@@ -11,10 +12,13 @@ type ProgressRecord = Extract<MeshRecord, { type: "progress" }>;
 
 export class Journal {
   private readonly config: MeshConfig;
-  /** About the length of the records. */
+  /** The estimated size of the log in bytes. */
   private bytes = 0;
   private progress: ProgressRecord | undefined = undefined;
-  /** In recovery: a state with the entries that have followed so far. A crash may have lost the others. */
+  /**
+   * During recovery, a state record and the entries read for it so far. It is restored only when complete, because a
+   * crash may have lost the remaining entries.
+   */
   private partial: (Snapshot & { readonly count: number; entries: Entry[] }) | undefined =
     undefined;
 

@@ -1,6 +1,6 @@
 /**
- * The members of the mesh, by SWIM. A member's name there is its actor, so a process that restarts is a new member at
- * once, at any address. Seeds and failed members are contacted again and again, which heals partitions.
+ * Tracks the mesh's members with SWIM. A member's name in SWIM is its actor, so a restarted process is a new member
+ * right away, at any address. Seeds and failed members are retried indefinitely, which heals partitions.
  */
 
 import type { Actor } from "@quorate/clocks";
@@ -25,27 +25,30 @@ import type {
   MeshVocabulary,
 } from "./vocabulary.ts";
 
-/** The most addresses of failed members that are tried again. */
+/** Maximum number of failed members whose addresses are remembered and retried. */
 const FAILED_MAX = 32;
-/** All members together try each absent address once in this number of intervals. */
+/**
+ * The members share the retries, so that the mesh as a whole tries each absent address about once in this many
+ * intervals.
+ */
 const RETRY_INTERVALS = 4;
-/** Numbers of the requests to SWIM. */
+/** The request ids that this class uses for its requests to SWIM. */
 const JOIN = 1;
 const RETRY = 2;
 const LEAVE = 3;
 
 export type MembershipEvent =
   | { readonly type: "join" | "leave"; readonly actor: Actor; readonly member: Member }
-  /** All seeds have answered or failed. */
+  /** Every seed has either answered the join or failed. */
   | { readonly type: "contacted"; readonly failures: readonly JoinFailure[] }
   | { readonly type: "left" };
 
 export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   /** Members that are alive or suspect, this one included. */
   readonly members: Map<Actor, Member> = new Map();
-  /** What has happened since the owner last emptied this list. */
+  /** The membership events since `MeshNode` last emptied this list. */
   readonly events: MembershipEvent[] = [];
-  /** The addresses through which this member joins. They are tried until they are members. */
+  /** The addresses through which this member joins. Each is retried as long as no member has that address. */
   seeds: readonly NodeId[];
   private readonly config: MeshConfig;
   private swim: Swim | undefined = undefined;
@@ -58,7 +61,10 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.seeds = config.seeds;
   }
 
-  /** Begins as a new member. The members of an earlier actor stay until SWIM finds otherwise. */
+  /**
+   * Starts SWIM under a new actor. If this process ran under another actor before, it keeps the members that it knew
+   * until SWIM finds them dead.
+   */
   start(ctx: Ctx, actor: Actor): void {
     const { name, intervalMs } = this.config;
     const earlier = this.swim?.states;
@@ -72,7 +78,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
         gossipIntervalMs: Math.ceil(intervalMs / 5),
         leavePropagationMs: intervalMs >> 2,
         pushPullMs: 30 * intervalMs,
-        // All messages travel over streams.
+        // Disable SWIM's fallback pings over streams, because all of the mesh's messages use streams already.
         streamPings: false,
       }),
     );
@@ -93,7 +99,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.request(ctx, LEAVE, { type: "leave" });
   }
 
-  /** Called once per interval. */
+  /** Sometimes tries to join through a seed or a failed member that is absent. Call it once per interval. */
   reconnect(ctx: Ctx): void {
     if (this.swim!.states.leaving) return;
     const absent = [...this.seeds, ...this.failed].filter((at) => !this.actors.has(at));
@@ -128,7 +134,8 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
 
   private onJoin(ctx: Ctx, { name: actor, address, meta }: MemberRecord): void {
     if (this.members.has(actor)) return;
-    // Of two runs at one address the earlier one has ended, so there is no need to wait for the failure detector.
+    // If two actors have the same address, the earlier one must have exited. Declare it dead without waiting for the
+    // failure detector.
     const other = this.actors.get(address);
     if (other !== undefined) {
       const isLater = address !== ctx.self && bornMs(actor) > bornMs(other);
@@ -159,7 +166,7 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     states.onDead(new Embedded(ctx, this), { type: "dead", node: actor, incarnation, from });
   }
 
-  // SWIM's context (K8).
+  // The `Embedding` methods, which wrap the embedded SWIM's messages, timers and notes in the mesh's own types (K8).
 
   message(message: SwimVocabulary["Message"]): MeshMessage {
     return { type: "swim", message };

@@ -1,8 +1,18 @@
 /**
- * One member of the mesh: replicated data without a leader, as in Akka Distributed Data and Phoenix Presence.
+ * One member of the mesh, which replicates counters, sets, registers and presence without a leader, like Akka
+ * Distributed Data and Phoenix Presence. The data is a delta-state CRDT (Almeida, Shoker and Baquero, _Delta state
+ * replicated data types_, 2018, §7).
  *
- * Writes change the local replica, and Plumtree broadcasts them. Anti-entropy repairs losses, SWIM lists the members,
- * and pruning removes the metadata of those that stay absent. Rules are cited as in docs/internals/protocols/mesh.md.
+ * - A write changes the local replica at once (`replica.ts`). Its _delta_, here called a change, has a new _dot_ and
+ *   names the dots that it replaces. Replicas apply changes in causal order, so a version vector is the whole _causal
+ *   context_.
+ * - Plumtree (Leitão, Pereira and Rodrigues, _Epidemic broadcast trees_, 2007) broadcasts the changes (`broadcast.ts`),
+ *   and periodic anti-entropy repairs losses (`anti-entropy.ts`).
+ * - SWIM (Das, Gupta and Motivala, 2002) tracks who is a member (`membership.ts`).
+ * - Each run of a process is a new actor, so version vectors would grow forever. Pruning removes the metadata of actors
+ *   that stay absent (`pruning.ts`).
+ *
+ * Rules such as mesh-R1 are in docs/internals/protocols/mesh.md.
  */
 
 import type { Actor } from "@quorate/clocks";
@@ -29,12 +39,12 @@ import type {
   MeshVocabulary,
 } from "./vocabulary.ts";
 
-/** A join is answered after this time, even if the data has not arrived. */
+/** A join request is answered after at most this time, even if the other members' data has not arrived. */
 const JOIN_MS = 30_000;
-/** The progress of pruning is persisted this number of times per period. */
+/** How often the progress of pruning is persisted within each `pruneAfterMs` period. */
 const SAVES = 32;
 
-/** Tests pass variants with a bug. */
+/** Replacements for parts of the node. Tests use them to plant bugs. */
 export interface MeshParts {
   readonly replica?: Replica;
   readonly pruning?: Pruning;
@@ -42,7 +52,7 @@ export interface MeshParts {
 }
 
 export class MeshNode implements Process<MeshVocabulary> {
-  /** The writer of this member's changes, and its name in SWIM. */
+  /** The actor under which this member writes. It is also the member's name in SWIM. */
   actor: Actor = "";
   readonly replica: Replica;
   private readonly config: MeshConfig;
@@ -52,13 +62,13 @@ export class MeshNode implements Process<MeshVocabulary> {
   private readonly pruning: Pruning;
   private readonly confirmations: Confirmations;
   private readonly journal: Journal;
-  /** The actor of the last run on this disk. */
+  /** The actor of the previous run on this disk, as found during recovery. */
   private previous: Actor | undefined = undefined;
   private startedAt = 0;
   private tickedAt = 0;
   private savedAt = 0;
   private joining: RequestId[] = [];
-  /** The number of seeds that have answered, once the others have failed. */
+  /** How many seeds answered the join. It is Infinity until every seed has answered or failed. */
   private answered = Infinity;
   private leaving: RequestId[] = [];
 
@@ -88,7 +98,8 @@ export class MeshNode implements Process<MeshVocabulary> {
   onStart(ctx: Ctx): void {
     this.startedAt = ctx.now;
     this.tickedAt = ctx.now;
-    // A crash may have lost the record of the progress after that of a new generation.
+    // Drop a stale proposal. A crash may have kept the record of a new generation but lost the progress record after
+    // it.
     if (this.pruning.proposal.parent !== this.replica.generation.id) this.pruning.adopt(FIRST, 0);
     this.broadcast.start(ctx);
     this.becomeNew(ctx);
@@ -130,7 +141,7 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   onMessage(ctx: Ctx, from: NodeId, message: MeshMessage): void {
     if (message.type === "swim") return this.membership.onMessage(ctx, from, message.message);
-    // A seed may be another name of this member's address.
+    // Ignore our own messages, which arrive if a seed is an alias of this member's address.
     if (from === ctx.self) return;
     this.flush(ctx);
     const { replica, pruning, antiEntropy } = this;
@@ -158,7 +169,7 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "state":
         return this.onState(ctx, message.snapshot, message.weight);
       case "confirm":
-        // The broadcast has had its time.
+        // On a retry the broadcast has had enough time. If the change is still missing, fetch it by anti-entropy.
         if (message.isRetry && replica.counterOf(message.dot.actor) < message.dot.counter) {
           antiEntropy.sendVersion(ctx, from, replica, false);
         }
@@ -176,7 +187,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (timer === "tick") return this.onTick(ctx);
     if (timer === "join") return this.endJoin(ctx, { type: "incomplete" });
     if (timer === "confirm") return this.confirmations.onTimer();
-    // The rest of the name is that of the part's timer.
+    // After the prefix comes the timer's name within SWIM or Plumtree.
     const name = timer.slice(timer.indexOf(":") + 1);
     if (timer.startsWith("swim:")) this.membership.onTimer(ctx, name as SwimVocabulary["Timer"]);
     else this.broadcast.onTimer(ctx, name as BroadcastVocabulary["Timer"]);
@@ -187,7 +198,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.broadcast.onUnreachable(ctx, address);
   }
 
-  /** Sends the writes of this turn, and reports what has changed in it. */
+  /** At the end of each event-loop turn, sends the turn's writes and reports which keys have changed. */
   onIdle(ctx: Ctx): void {
     const { replica, membership, antiEntropy } = this;
     if (membership.events.length > 0) this.onMembership(ctx, membership.events.splice(0));
@@ -202,7 +213,10 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   // Members.
 
-  /** mesh-R1 */
+  /**
+   * Creates a new actor from the current time and a random number, so that no dot is ever used twice (mesh-R1). Its
+   * time of birth is later than the pruning horizon and the previous actor's.
+   */
   protected newActor(ctx: Ctx): Actor {
     const { horizonMs } = this.replica.generation;
     const earliestMs = Math.max(horizonMs, bornMs(this.actor || (this.previous ?? "0"))) + 1;
@@ -254,7 +268,8 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (member.address === ctx.self) return;
     ctx.outputEagerly({ type, member });
     if (type === "leave") return this.confirmations.onLeave(member.address);
-    // About one member links to each new one. After a partition this joins the overlays of both sides.
+    // Each member links to the new one with probability 1/n, so about one does. After a partition, this reconnects the
+    // broadcast overlays of both sides.
     if (ctx.choose(this.members.size) === 0) this.broadcast.link(ctx, member.address);
   }
 
@@ -294,7 +309,8 @@ export class MeshNode implements Process<MeshVocabulary> {
     const { intervalMs, pruneAfterMs } = this.config;
     ctx.setTimer("tick", intervalMs);
     this.flush(ctx);
-    // Time for which this process was stopped counts neither as absence of others nor as its own weight.
+    // Cap the elapsed time, so that a pause of this process counts neither as the absence of others nor towards its own
+    // weight.
     const elapsedMs = Math.round(Math.min(ctx.now - this.tickedAt, 2 * intervalMs));
     this.tickedAt = ctx.now;
     pruning.advance(elapsedMs, this.wallMs(ctx), replica, this.members);
@@ -320,7 +336,10 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (!pruning.outranks(proposal.round, proposal.id)) pruning.adopt(proposal, ageMs);
   }
 
-  /** mesh-R5 */
+  /**
+   * Enters the proposed generation, but only if this replica has exactly the proposed changes of the actors to be
+   * pruned (mesh-R5).
+   */
   private prune(ctx: Ctx): void {
     const { proposal: generation } = this.pruning;
     if (generation.pruned.size === 0 || !this.replica.canPrune(generation)) return;
@@ -342,14 +361,18 @@ export class MeshNode implements Process<MeshVocabulary> {
     replica[decision](theirs);
     ctx.note({ type: decision, generation });
     this.journal.appendState(ctx, replica);
-    // Each member that changes sides adds to the lead of the winner, so that equal sides do not alternate.
+    // A member that loses a conflict of generations adds to the winner's weight, so that two equally heavy sides do not
+    // keep overtaking each other.
     const lead = decision === "rebase" ? this.config.pruneAfterMs : 0;
     pruning.weight = Math.max(pruning.weight, weight + lead);
     if (isNew) this.onGeneration(ctx, tracked, decision === "rebase");
     antiEntropy.onCaughtUp();
   }
 
-  /** A member that was pruned, or has discarded changes, continues as a new one. */
+  /**
+   * Called after the replica has entered a new generation. If this member was pruned or has discarded changes, it
+   * continues as a new actor and writes its presence entries again.
+   */
   private onGeneration(ctx: Ctx, tracked: readonly Entry[], hasDiscarded: boolean): void {
     const { generation } = this.replica;
     this.pruning.adopt(FIRST, 0);

@@ -21,7 +21,10 @@ class Cluster {
   readonly pruned: NodeId[] = [];
   bytesSent = 0;
 
-  /** @param wallMs - The time of day of each node at the start. */
+  /**
+   * Starts a simulated mesh with the nodes in `names`, which are separated by spaces.
+   * @param wallMs - The time of day of each node at the start.
+   */
   constructor(names: string, wallMs = (_node: NodeId): number => 1e9) {
     this.nodes = names.split(" ");
     this.simulation = new Simulation<MeshVocabulary, MeshNode>({
@@ -207,7 +210,7 @@ test("metadata stays bounded although no process lives for a period", () => {
     );
   }
   cluster.expect(60, "");
-  // Four runs end per period, and each is pruned within two periods and a few intervals.
+  // Four actors exit in each pruning period, and each is pruned within two periods and a few intervals.
   assert.ok(most <= 3 + 4 * 2.5, `${most} actors`);
   assert.deepEqual(cluster.pruned, []);
 });
@@ -237,7 +240,7 @@ test("a join reports that the data has not arrived", () => {
   const cluster = new Cluster("a b");
   const { simulation } = cluster;
   simulation.crash("b");
-  // More than the recent changes, so the transfer takes three round trips.
+  // Write more than the buffer of recent changes holds, so that the state transfer takes three round trips.
   for (let i = 0; i < 1000; i++) cluster.write("a", `u${i}`, "");
   cluster.wait(0.1);
   const responses: string[] = [];

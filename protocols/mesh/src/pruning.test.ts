@@ -25,7 +25,9 @@ function without(actor: string): Replica {
   return replica;
 }
 
-/** What two sides that have pruned each other decide if each sees the other one ahead by `leadMs`. */
+/**
+ * Returns the decisions of two sides that have pruned each other, when each sees the other's weight ahead by `leadMs`.
+ */
 function decisions(leadMs: number): readonly string[] {
   const sides = [without("1-a"), without("2-b")];
   return sides

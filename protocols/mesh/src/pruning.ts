@@ -1,10 +1,13 @@
 /**
- * Decides when absent actors are pruned, without a leader or a quorum.
+ * Decides when to prune absent actors from the version vector, without a leader or a quorum.
  *
- * Any member proposes the next generation, and gossip leaves one proposal. Each replica prunes by itself once that
- * proposal has stood for a whole period. So both sides of a partition prune the same actors after the same changes,
- * unless the partition itself has lasted for the period. Then the generations conflict, and the side on which members
- * have run for longer prevails.
+ * Any member may propose the next _generation_, which is the set of pruned actors (see `generation.ts`). Gossip spreads
+ * the proposals until only one is left. Each replica then prunes on its own, once that proposal has stood unchanged for
+ * the whole period `pruneAfterMs`.
+ *
+ * So both sides of a partition prune the same actors after the same changes, unless the partition itself lasts for the
+ * period. In that case their generations conflict, and the side with the greater _weight_ wins. The weight is the total
+ * time for which a side's members have been running.
  */
 
 import { type Actor, VersionVector } from "@quorate/clocks";
@@ -33,7 +36,10 @@ export class Pruning implements Progress {
   ageMs = 0;
   weight = 0;
   private readonly periodMs: number;
-  /** Time without a proposal before this member makes one. In it, a proposal of the others arrives, with its age. */
+  /**
+   * How long a member without a proposal waits before it makes one. This gives an existing proposal time to arrive,
+   * together with its age.
+   */
   private readonly waitMs: number;
 
   constructor({ pruneAfterMs, intervalMs }: MeshConfig) {
@@ -50,16 +56,20 @@ export class Pruning implements Progress {
     this.weight = weight;
   }
 
-  /** Whether the proposal has stood for the period. */
+  /** Whether the proposal has stood unchanged for the whole period, so that the replica may prune. */
   get isDue(): boolean {
     return this.proposal.pruned.size > 0 && this.ageMs >= this.periodMs;
   }
 
-  /** Lets time pass, and makes or amends the proposal (mesh-R4). */
+  /**
+   * Advances the proposal's age and the weight. Then proposes to prune the absent actors, or amends the current
+   * proposal if it has become wrong (mesh-R4).
+   */
   advance(elapsedMs: number, wallMs: number, replica: Replica, members: Members): void {
     this.ageMs += elapsedMs;
     this.weight += elapsedMs * members.size;
-    // An actor from a clock that is far ahead would move the horizon beyond the birth of new members.
+    // Do not prune an actor whose clock was far ahead, because that would move the horizon past the birth of new
+    // members.
     const isAbsent = (actor: Actor): boolean =>
       !members.has(actor) && bornMs(actor) < wallMs + this.periodMs / 2;
     if (this.proposal.pruned.size > 0) return this.amend(replica, members, isAbsent);
@@ -69,7 +79,7 @@ export class Pruning implements Progress {
     this.propose(replica.generation, pruned, [...replica.actors, ...members.keys()]);
   }
 
-  /** Whether this proposal wins over another one. */
+  /** Whether our proposal wins over the one with this round and id. The later round wins, and then the higher id. */
   outranks(round: number, id: number): boolean {
     return (this.proposal.round - round || this.proposal.id - id) > 0;
   }
@@ -79,7 +89,10 @@ export class Pruning implements Progress {
     this.ageMs = ageMs;
   }
 
-  /** What a replica does with the state of another one, which has the weight `weight` (mesh-R7). */
+  /**
+   * Decides what to do with another replica's state, whose weight is `weight` (mesh-R7). `join` merges it, and `ignore`
+   * keeps ours. `rebase` replaces ours with it, because the generations conflict and the other side wins.
+   */
   decide(replica: Replica, theirs: Snapshot, weight: number): "join" | "rebase" | "ignore" {
     const { generation: mine } = replica;
     const { generation } = theirs;
@@ -87,17 +100,22 @@ export class Pruning implements Progress {
     const [isLater, isEarlier] = [follows(generation, mine), follows(mine, generation)];
     if (isLater && keepsAll(generation, replica.version)) return "join";
     if (isEarlier && keepsAll(mine, theirs.version)) return "ignore";
-    // The weights of equal sides overtake each other with each tick. So a pruning, or else the higher id, has a head start.
+    // The weights of two equal sides overtake each other with every tick. To break the tie, the later generation, or
+    // else the higher id, gets a head start of half a period.
     const favour = Number(isLater) - Number(isEarlier) || Math.sign(generation.id - mine.id);
     const lead = weight - this.weight + (favour * this.periodMs) / 2;
     return (lead || favour) > 0 ? "rebase" : "ignore";
   }
 
-  /** An amendment adds no actor, so members that come and go cannot delay the pruning for ever. */
+  /**
+   * Removes from the proposal any actor that has returned or whose changes do not match. It never adds an actor, so
+   * members that come and go cannot delay pruning forever.
+   */
   private amend(replica: Replica, members: Members, isAbsent: (actor: Actor) => boolean): void {
     const { proposal } = this;
     const { generation } = replica;
-    // The last changes of an actor may have been lost with the member that made the proposal.
+    // An actor's last changes may have been lost along with the member that proposed to prune it. Stop waiting for them
+    // when the proposal is overdue.
     const isOverdue = this.ageMs > 1.5 * this.periodMs;
     const mustStay = (actor: Actor): boolean => {
       if (!isPruned(proposal, actor) || isPruned(generation, actor)) return false;

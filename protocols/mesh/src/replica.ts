@@ -1,8 +1,8 @@
 /**
- * One replica of the data: a store, its version, and its generation. Replicas with the same generation and version have
- * the same store (mesh-I1).
+ * One replica of the mesh's data: a dot store, a version vector, and a generation, which says which actors are pruned.
+ * Replicas with the same generation and version have the same store (mesh-I1).
  *
- * A change names only its own dot and those that it removes, so its size does not depend on the number of members.
+ * A change names only its own dot and the dots that it removes, so its size does not depend on the number of members.
  */
 
 import { type Actor, type Dot, VersionVector } from "@quorate/clocks";
@@ -27,17 +27,20 @@ export class Replica {
   digest = 0;
   /** The number of applied changes of each actor that is not pruned. */
   protected readonly counters: Map<Actor, number> = new Map();
-  /** Own changes that no other replica has yet. */
+  /** Local changes that have not been handed to the broadcast yet. */
   private unsent: Change[] = [];
-  /** The last changes in the order of their application, for replicas that lag. */
+  /** The most recent changes, in the order in which they were applied. Anti-entropy sends them to replicas that lag. */
   private recent: Change[] = [];
   private recentBytes = 0;
-  /** Changes that arrived before those that they follow, by actor and counter. */
+  /** Changes that arrived before their causal predecessors, by actor and counter. */
   private readonly early: Map<Actor, Map<number, Change>> = new Map();
   private earlyBytes = 0;
   private readonly bufferBytes: number;
 
-  /** @param bufferBytes - The limit of the recent changes, and that of the early ones. */
+  /**
+   * Creates an empty replica.
+   * @param bufferBytes - The size limit for each of the two buffers, `recent` and `early`.
+   */
   constructor(bufferBytes: number) {
     this.bufferBytes = bufferBytes;
   }
@@ -62,7 +65,7 @@ export class Replica {
       .map(({ dot }) => dot)
       .filter((dot) => dot.actor === actor || !isPerActor(collection));
     if (value === undefined && removes.length === 0) return undefined;
-    // Writes of one key in a row are one change.
+    // Consecutive unsent writes to the same key are merged into one change.
     const last = this.unsent.at(-1);
     const merged =
       last?.collection === collection && last.key === key ? this.unsent.pop() : undefined;
@@ -73,7 +76,10 @@ export class Replica {
     return dot;
   }
 
-  /** The changes of {@link write}. They must be taken before any other method changes the replica. */
+  /**
+   * Returns the changes that {@link write} has made since the last call. Call it before any other method changes the
+   * replica.
+   */
   takeUnsent(): readonly Change[] {
     const { unsent } = this;
     if (unsent.length > 0) this.unsent = [];
@@ -81,7 +87,10 @@ export class Replica {
     return unsent;
   }
 
-  /** Applies changes in any order, any number of times (mesh-R2). Returns those that took effect, in order. */
+  /**
+   * Applies changes in causal order, however late or often they arrive (mesh-R2). Early ones are buffered. Returns the
+   * changes that took effect, in order.
+   */
   receive(changes: readonly Change[]): readonly Change[] {
     const applied: Change[] = [];
     for (const change of changes) {
@@ -112,7 +121,10 @@ export class Replica {
     return { generation, version, totals: store.allTotals(), entries: store.entries() };
   }
 
-  /** Joins a state of this generation, or of a later one that keeps all changes of this replica. */
+  /**
+   * Joins another replica's state. It must be of the same generation, or of a later one that keeps all of this
+   * replica's changes.
+   */
   join(theirs: Snapshot): void {
     const { generation, version } = theirs;
     this.store.join(
@@ -127,7 +139,10 @@ export class Replica {
     this.applyEarly([]);
   }
 
-  /** Replaces the state, then applies the recent changes again, as far as their actors are not pruned (mesh-R7). */
+  /**
+   * Adopts the state of the side that won a conflict of generations. Then applies the recent changes again, except
+   * those of pruned actors (mesh-R7).
+   */
   rebase(theirs: Snapshot): void {
     const { recent } = this;
     this.restore(theirs);
@@ -148,7 +163,10 @@ export class Replica {
     this.enter(theirs.generation);
   }
 
-  /** Whether this replica has exactly those changes of the pruned actors that the next generation keeps (mesh-R5). */
+  /**
+   * Whether this replica may enter the generation `next`. For the actors being pruned, it must have exactly the changes
+   * that `next` keeps (mesh-R5).
+   */
   canPrune(next: Generation): boolean {
     const { version } = this;
     return version.includes(next.pruned) && keepsAll(next, version);
@@ -159,7 +177,10 @@ export class Replica {
     this.enter(next);
   }
 
-  /** All dots of a pruned actor count as seen: its entries that are not in the store never return (mesh-R6). */
+  /**
+   * Whether this replica has applied a dot. All dots of a pruned actor count as seen, so that its deleted entries never
+   * come back (mesh-R6).
+   */
   protected hasSeen({ actor, counter }: Dot): boolean {
     const known = this.counters.get(actor);
     return known === undefined ? isPruned(this.generation, actor) : counter <= known;
@@ -177,7 +198,10 @@ export class Replica {
     return change;
   }
 
-  /** Beyond the limit the change is dropped, and anti-entropy delivers it again. */
+  /**
+   * Buffers a change that arrived before its predecessors. If the buffer is full, the change is dropped, and
+   * anti-entropy delivers it again.
+   */
   private postpone(change: Change): void {
     const { actor, counter } = change.dot;
     const changes = this.early.get(actor) ?? new Map<number, Change>();

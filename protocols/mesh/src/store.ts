@@ -1,17 +1,20 @@
-/** The entries of one replica: a dot store. An entry that the replica has seen and that is not here was removed. */
+/**
+ * The dot store that holds one replica's entries. If the replica has seen an entry's dot but the entry is not here, it
+ * was removed.
+ */
 
 import type { Actor, Dot } from "@quorate/clocks";
 
 import { bytesOf, type Change, type Collection, type Entry, sameDot, typeOf } from "./change.ts";
 
-/** What pruned actors have added to a counter. */
+/** The sum that pruned actors have contributed to a counter. */
 export interface Total {
   readonly collection: Collection;
   readonly total: number;
 }
 
 export class Store {
-  /** About the length of the encoding. */
+  /** The estimated encoded size of all entries, in bytes. */
   bytes = 0;
   private readonly collections: Map<Collection, Map<string, readonly Entry[]>> = new Map();
   private totals: Map<Collection, number> = new Map();
@@ -23,7 +26,7 @@ export class Store {
     return this.collections.has(collection) || this.totals.has(collection);
   }
 
-  /** The entries of a collection by key. No key is without entries. */
+  /** Returns a collection's entries by key. Every key in the result has at least one entry. */
   keys(collection: Collection): ReadonlyMap<string, readonly Entry[]> {
     return this.collections.get(collection) ?? new Map();
   }

@@ -9,17 +9,19 @@ import type { Generation } from "./generation.ts";
 import type { Snapshot } from "./replica.ts";
 
 export interface MeshConfig {
-  /** The name that other members show. Identity is the actor, so two members may have the same name. */
+  /** The member's display name. Members are identified by their actors, so two may have the same name. */
   readonly name: string;
-  /** Addresses of members, tried until they are members. */
+  /** The addresses through which this member joins. Each is retried as long as no member has that address. */
   readonly seeds: readonly NodeId[];
-  /** The time of day at the start. */
+  /** The wall clock when the process starts, in milliseconds. */
   readonly wallMs: number;
   /** Time for which an actor must be absent before it is pruned. */
   readonly pruneAfterMs: number;
-  /** Interval between SWIM's probes, and between digests. A small fraction of `pruneAfterMs`. */
+  /**
+   * Interval between SWIM's probes, and between anti-entropy digests. It should be a small fraction of `pruneAfterMs`.
+   */
   readonly intervalMs: number;
-  /** Size of each buffer of changes, and the least size of a log that a checkpoint replaces. */
+  /** The size limit for each buffer of changes. A log smaller than this is never replaced by a checkpoint. */
   readonly bufferBytes: number;
   /** Whether the data is persisted. */
   readonly isDurable: boolean;
@@ -30,18 +32,22 @@ export interface Member {
   readonly address: NodeId;
 }
 
-/** A summary of constant size. Its receiver replies with its own. */
+/**
+ * The anti-entropy message: a summary of a member's state in constant size. The receiver replies with its own digest.
+ */
 export interface Digest {
   readonly type: "digest";
   readonly isReply: boolean;
-  /** Ids of the generation and of the proposal, and the round of that. */
+  /** The id of the sender's generation, followed by the id and round of its proposal for the next one. */
   readonly generation: number;
   readonly proposal: number;
   readonly round: number;
   readonly weight: number;
-  /** A hash of the version. */
+  /** A hash of the sender's version vector. */
   readonly version: number;
-  /** The version has not changed for an interval, so a difference is no change on its way. */
+  /**
+   * Whether the sender's version has been unchanged for an interval. A difference is then not just a change in flight.
+   */
   readonly isQuiet: boolean;
 }
 
@@ -50,7 +56,7 @@ export type MeshMessage =
   | { readonly type: "tree"; readonly message: BroadcastVocabulary["Message"] }
   | Digest
   | { readonly type: "proposal"; readonly proposal: Generation; readonly ageMs: number }
-  /** Answered with `changes` or `offer`. */
+  /** The sender's version vector. The receiver answers with the `changes` that the sender lacks, or with an `offer`. */
   | {
       readonly type: "version";
       readonly isReply: boolean;
@@ -58,41 +64,53 @@ export type MeshMessage =
       readonly version: VersionVector;
     }
   | { readonly type: "changes"; readonly changes: readonly Change[] }
-  /** The receiver lacks more than the recent changes, and may `pull` the `state`. */
+  /** Tells the receiver that it lacks more than the sender's recent changes, so it should `pull` the whole `state`. */
   | { readonly type: "offer" }
   | { readonly type: "pull" }
   | { readonly type: "state"; readonly snapshot: Snapshot; readonly weight: number }
-  /** Answered with `confirmed` whenever the receiver has stored more of the actor's changes up to the dot. */
+  /**
+   * Asks the receiver to confirm the actor's changes up to `dot`. It answers with `confirmed` each time it has stored
+   * more of them.
+   */
   | { readonly type: "confirm"; readonly dot: Dot; readonly isRetry: boolean }
   | { readonly type: "confirmed"; readonly dot: Dot };
 
 /** The state of pruning that survives a restart. */
 export interface Progress {
-  /** The next generation. The first generation stands for none; one that prunes nothing withdraws those of earlier rounds. */
+  /**
+   * The proposed next generation. `FIRST` means that there is no proposal. A proposal that prunes nothing withdraws
+   * those of earlier rounds.
+   */
   readonly proposal: Generation;
   /** Time for which the proposal has stood while members were running. */
   readonly ageMs: number;
-  /** The running time of all members together, in milliseconds. */
+  /**
+   * The total running time of all members, in milliseconds. If two generations conflict, the side with the greater
+   * weight wins.
+   */
   readonly weight: number;
 }
 
 export type MeshRecord =
   | { readonly type: "changes"; readonly changes: readonly Change[] }
-  /** Replaces the state, once `count` entries have followed. */
+  /** Starts a full state. It replaces the replica's state once `count` entries have followed in `entries` records. */
   | ({ readonly type: "state"; readonly count: number } & Omit<Snapshot, "entries">)
   | { readonly type: "entries"; readonly entries: readonly Entry[] }
   | { readonly type: "prune"; readonly generation: Generation }
   | ({ readonly type: "progress"; readonly actor: Actor } & Progress);
 
 export type MeshRequest =
-  /** Answered when this member has the data of another one, or no seed that answers has any. */
+  /**
+   * Joins the mesh. It is answered once this member has another member's data, or when none of the seeds that answer
+   * has any.
+   */
   | { readonly type: "join" }
   /** Replaces the seeds, because the addresses behind their names have changed. Answered at once. */
   | { readonly type: "seeds"; readonly addresses: readonly NodeId[] }
-  /** Takes effect in its step, and is answered at once. */
+  /** Writes or deletes a key. It takes effect on the local replica and is answered at once. */
   | ({ readonly type: "write" } & Write)
   | { readonly type: "increment"; readonly collection: Collection; readonly amount: number }
-  /** Answered when `replicas` members, this one included, have stored all earlier writes of this one. */
+  /** Waits until `replicas` members, including this one, have stored all of this member's earlier writes. */
   | { readonly type: "replicate"; readonly replicas: number; readonly timeoutMs: number }
   | { readonly type: "leave" };
 
@@ -100,10 +118,10 @@ export type MeshResponse =
   | { readonly type: "done" }
   /** No seed has answered. The member works alone, and tries them again. */
   | { readonly type: "alone"; readonly failures: readonly JoinFailure[] }
-  /** The data has not arrived in the time for a join. The member works without it until then. */
+  /** The join timed out before the other members' data arrived. The member works without that data until it does. */
   | { readonly type: "incomplete" }
   | { readonly type: "timeout"; readonly replicas: number }
-  /** This member was pruned in the meantime. */
+  /** This member was pruned while the request waited, so its writes may be lost. */
   | { readonly type: "pruned" }
   | { readonly type: "stopped" };
 

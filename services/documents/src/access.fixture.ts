@@ -1,4 +1,4 @@
-/** The rights to documents on a node with a key for tokens. */
+/** The table of who may access which documents, for a node that has a key for signing tokens. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -21,7 +21,7 @@ export const access: AccessTable = (_t, file) => ({
       .sign(Buffer.from(KEY));
     const url = `ws://${http}/documents`;
     const bearer = `Bearer ${signed}`;
-    // The edit passes through the thread of the service in several parts.
+    // Make the edit large, so that it reaches the service's thread in several parts.
     const doc = new Doc({ client: 1 });
     doc.root("text", SharedText).insert(0, SECRET.repeat(100_000));
     const client = new DocumentClient({ endpoints: [http], token: signed });
@@ -35,7 +35,7 @@ export const access: AccessTable = (_t, file) => ({
           operator:
             "/documents/list /documents/versions /documents/keep /documents/restore /documents/delete /documents/revoke",
         },
-        // A GET would ask for the document of that name.
+        // Probe with a POST, because a GET would be taken as a request for the document with that name.
         admits: async (path, role) => {
           const headers = headersOf(role, role === "user" ? bearer : undefined);
           return ![401, 403].includes((await post(http + path, {}, headers)).status);
@@ -73,7 +73,10 @@ export const access: AccessTable = (_t, file) => ({
   },
 });
 
-/** The first message of the server; undefined if it closes the connection instead. */
+/**
+ * Sends one message over a new WebSocket, and returns the server's first message, or undefined if it closes the
+ * connection instead.
+ */
 async function answerTo(url: string, message: Uint8Array): Promise<Buffer | undefined> {
   const socket = new WebSocket(url);
   socket.once("open", () => socket.send(message));

@@ -1,4 +1,7 @@
-/** The application as a node sees it: its hooks and the keys of its tokens, from the settings and from the program. */
+/**
+ * What a node knows of the application: its hooks, and the keys that verify its tokens. They come from the node's
+ * settings, and from the program that embeds the node.
+ */
 
 import { readFileSync } from "node:fs";
 
@@ -16,7 +19,11 @@ export interface Application {
   readonly hooks: Hooks;
 }
 
-/** @param own - The functions of the program. @throws ServerError for unusable settings */
+/**
+ * Builds the hooks and the access rules from the settings.
+ * @param own - The hooks that the embedding program provides as functions.
+ * @throws ServerError if the settings are unusable.
+ */
 export function applicationOf(settings: DocumentsSettings, own: Hooks): Application {
   const hooks = hooksOf(settings, own);
   const verify = verifierOf(settings);

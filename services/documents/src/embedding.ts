@@ -1,4 +1,4 @@
-/** For a program that runs the service in its own thread. */
+/** The exports for a program that embeds the documents service and runs it in the program's own thread. */
 
 export type { Answer } from "./gateway/administration.ts";
 export type { DocumentServer } from "./gateway/server.ts";

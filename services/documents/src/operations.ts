@@ -1,4 +1,4 @@
-/** What operators can ask of documents, for `quorate documents`. */
+/** The operator's endpoints for documents, which the `quorate documents` command calls. */
 
 import { done, type Operation, operation, type OperationOutcome, refused } from "@quorate/service";
 import * as v from "valibot";

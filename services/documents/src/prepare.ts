@@ -1,4 +1,7 @@
-/** Shared documents on a node: the replicated store, and WebSocket clients at the node's HTTP port. */
+/**
+ * Sets up the documents service on a node: the replicated store, and the server for WebSocket clients on the node's
+ * HTTP port.
+ */
 
 import { getHeapStatistics } from "node:v8";
 
@@ -12,9 +15,15 @@ import { documentOperations } from "./operations.ts";
 import type { DocumentsSettings } from "./settings.ts";
 import { DocumentStore } from "./state/document-store.ts";
 
-/** The part of the heap for open documents. Checking an edit or restoring a version makes copies of one. */
+/**
+ * The share of the heap that open documents may take. It leaves room for the copies that checking an edit or restoring
+ * a version makes.
+ */
 const OPEN_SHARE = 1 / 3;
-/** The part of `--checkpoint-bytes` for documents: a restart needs up to a second for each megabyte of their log. */
+/**
+ * The share of `--checkpoint-bytes` that applies to the documents' log. It is small, because a restart needs up to a
+ * second for each megabyte of that log.
+ */
 const LOG_SHARE = 1 / 16;
 
 export function prepare(host: ThreadHost, settings: DocumentsSettings): ThreadService {
@@ -27,7 +36,7 @@ export function prepareWith(
   onServer: (server: DocumentServer) => void,
 ): (host: ThreadHost, settings: object) => ThreadService {
   return (host, settings) => {
-    // The node has resolved them with the table of this service.
+    // The cast is safe, because the node has resolved the settings with this service's table.
     const server = serverOf(host, settings as DocumentsSettings, hooks);
     onServer(server);
     return serviceOf(server);
@@ -75,6 +84,7 @@ function serviceOf(server: DocumentServer): ThreadService {
 }
 
 export function machine(index: number): DocumentStore | undefined {
-  // A tool does not have the settings of the node, which frees deleted content later unless it keeps it.
+  // An offline tool does not know the node's settings, so it keeps deleted content. The node frees that content later,
+  // unless it is set to keep it.
   return index === 0 ? new DocumentStore(undefined, { keepsDeleted: true }) : undefined;
 }

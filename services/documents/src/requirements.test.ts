@@ -1,4 +1,4 @@
-/** What real Yjs clients need, and other servers do not give them. See docs/guides/documents.md. */
+/** Tests behaviour that real Yjs clients need and that other servers lack. See docs/guides/documents.md. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -27,7 +27,7 @@ function sees(viewer: Editor, other: Editor): boolean {
   return viewer.provider.awareness.getStates().has(other.doc.clientID);
 }
 
-/** A client without a library. */
+/** Opens a raw WebSocket, without a provider library. */
 async function connect(t: TestContext, url: string): Promise<WebSocket> {
   const socket = new WebSocket(url);
   t.after(() => socket.terminate());
@@ -45,12 +45,12 @@ test("after a short break all users see each other at once", limits, async (t) =
   const all = (): boolean => editors.every((one) => editors.every((other) => sees(one, other)));
   await beforeRenewal(all);
   const [ann, bob] = editors as [Editor, Editor];
-  // Without a message to the others, as when a network fails.
+  // Close the socket without telling the other clients, as when a network fails.
   ann.provider.ws!.close();
   await beforeRenewal(() => !sees(bob, ann));
   const before = performance.now();
   await beforeRenewal(all);
-  // With other servers it takes until the clients renew their states, up to 15 s.
+  // With other servers, this takes until the clients renew their states, which is up to 15 s.
   assert.ok(performance.now() - before < 10_000);
 });
 
@@ -87,7 +87,8 @@ test(
     await until(() => bob.provider.synced && second.provider.synced);
     const first = new Y.Doc();
     first.getText("text").insert(0, "from the first tab, ");
-    // As through a BroadcastChannel: y-websocket does not forward it.
+    // Apply the edit as if it came from another tab through a BroadcastChannel. y-websocket does not forward such
+    // edits.
     Y.applyUpdate(second.doc, Y.encodeStateAsUpdate(first), second.provider);
     second.text.insert(second.text.length, "from the second tab");
     await until(() => bob.text.toJSON() === "from the first tab, from the second tab");
@@ -159,7 +160,7 @@ test(
     const before = performance.now();
     ann.text.insert(0, "y");
     assert.equal(await closed, CLOSE.tryLater);
-    // y-websocket itself waits for 0.2 s.
+    // The server must have caused this delay, because y-websocket on its own waits only 0.2 s.
     assert.ok(performance.now() - before > 2500);
     await until(() => ann.provider.wsconnected);
     assert.equal(documents.documents.get("a")!.edits, 1);
@@ -202,7 +203,7 @@ test("messages that are never completed cannot fill the memory", limits, async (
   const part = new Uint8Array(100_000);
   for (let i = 0; i < 6; i++) socket.send(part, { fin: false });
   await closed;
-  // The memory is free again, for this message of 400,000 bytes.
+  // The memory has been freed, so this message of 400,000 bytes fits.
   ann.text.insert(0, "x".repeat(400_000));
   await until(() => bob.text.length === 400_000);
 });
@@ -220,7 +221,7 @@ test(
     const closed = new Promise((resolve) => socket.once("close", resolve));
     let isDenied = false;
     socket.on("message", ([type]: Buffer) => (isDenied ||= type === MESSAGE.auth));
-    // Not an update.
+    // Send bytes that are not a valid update.
     socket.send(syncMessage(SYNC.update, new Uint8Array(9 << 20).fill(1)));
     await until(() => isDenied);
     const clients = 3 << 20;
@@ -285,13 +286,13 @@ test(
     for (const word of ["one ", "two ", "three "]) writer.getText("text").insert(0, word);
     const socket = await connect(t, `${url}/a?token=${await tokenFor("write")}`);
     socket.send(syncMessage(SYNC.update, updates[0]!));
-    // It waits for the second one.
+    // Send the third update, which has to wait for the second.
     socket.send(syncMessage(SYNC.update, updates[2]!));
     await until(() => documents.documents.get("a")?.edits === 2);
     const ann = openWithYWebsocket(t, url, "a", { token: await tokenFor("read") });
     ann.provider.once("closed", () => assert.fail("the reader was refused"));
     await until(() => ann.provider.synced);
-    // As from the storage of the browser.
+    // Send the whole document back, as a client does after loading it from the browser's storage.
     ann.provider.ws!.send(syncMessage(SYNC.update, Y.encodeStateAsUpdate(ann.doc)));
     socket.send(syncMessage(SYNC.update, updates[1]!));
     await until(() => ann.text.toJSON() === "three two one ");
@@ -304,7 +305,8 @@ test("a client that sends too much is read more slowly, and loses nothing", limi
   const ann = openWithYWebsocket(t, url, "a");
   await until(() => ann.provider.synced);
   const before = performance.now();
-  // Each counts as two messages, and 1000 are allowed at once. The last ones may arrive in one piece.
+  // Each edit counts as two messages towards the rate limit, which allows a burst of 1000. The last edits may arrive in
+  // one chunk.
   for (let i = 0; i < 600; i++) ann.text.insert(0, "x".repeat(5000));
   const stored = (): Doc | undefined => documents.documents.get("a")?.open();
   await until(() => stored()?.root("text", SharedText).length === ann.text.length);
@@ -326,7 +328,8 @@ test(
       if (message[0] === MESSAGE.sync && message[1] === SYNC.step2) answers++;
     });
     const before = performance.now();
-    // Each counts as 17 messages, and 1000 are allowed at once. The last ones may arrive in one piece.
+    // Each request counts as 17 messages towards the rate limit, which allows a burst of 1000. The last ones may arrive
+    // in one chunk.
     for (let i = 0; i < 80; i++) {
       socket.send(syncMessage(SYNC.step1, Buffer.of(0)));
       await until(() => answers === i + 1);

@@ -113,7 +113,7 @@ class Run {
     });
   }
 
-  /** Makes two edits: one that is checked at the end, and one that is not. */
+  /** Makes two edits at a node: it adds a unique id, which the test looks for at the end, and makes one random edit. */
   edit(id: NodeId): void {
     const { random } = this.simulation;
     this.command(id, { type: "id", id: ++this.ids });

@@ -204,7 +204,7 @@ test("an invalid state does not let a node without one accept edits (crdt-Y5)", 
 test("a node that lacks several changes receives them in one message (crdt-Y7)", () => {
   const { a, b, contextA, contextB } = pair();
   for (const value of ["1", "2", "3"]) edit(a, contextA, "x", value);
-  // These are lost.
+  // Drop the messages, as if the network had lost them.
   contextA.sent.length = 0;
   const { version } = b;
   a.onMessage(contextA, "b", { type: "digest", version, answer: true });

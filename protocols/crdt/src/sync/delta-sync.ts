@@ -1,17 +1,19 @@
 /**
- * Anti-entropy with deltas (Almeida, Shoker and Baquero, _Delta state replicated data types_, 2018, algorithm 2) as a
- * process on the kernel's contract: replicates a value over a network that loses, repeats and reorders messages, and
- * across crashes.
+ * Delta-based anti-entropy with causal consistency (Almeida, Shoker and Baquero, _Delta state replicated data types_,
+ * 2018, algorithm 2), as a process on the kernel's contract. It replicates a value across crashes, over a network that
+ * loses, duplicates and reorders messages.
  *
- * - All edits of a turn are one delta: persisted, sent to all, and kept among the recent ones. A delta is sent with the
- *   version that its sender had before. A node without that version does not merge the delta and replies with its own
- *   version. So all nodes merge changes in causal order.
- * - From time to time a node sends its version to another. The other one replies with the missing deltas, or with the
- *   full state if it no longer has them all.
- * - A version is durable before it is sent (K4). Changes that all nodes have are stable, and their garbage is
- *   collected. A dead node prevents this until it is evicted.
- * - A node that has lost its disk accepts no edits before it has received the full state of a peer, since it does not
- *   have the stable version. A node that receives unknown edits of its own actor continues as another actor.
+ * - All edits of one event-loop turn form one delta. It is persisted, sent to all peers, and kept in a buffer of recent
+ *   deltas. Each delta carries the version that its sender had before it. A node that has not reached that version does
+ *   not merge the delta, and replies with its own version. This is the paper's _causal delta-merging condition_, so all
+ *   nodes merge changes in causal order.
+ * - Periodically, a node sends a _digest_, which is its version vector, to a random peer. The peer replies with the
+ *   missing deltas (the paper's _delta-interval_), or with its full state if it no longer has them all. Digests replace
+ *   the paper's sequence numbers and acknowledgements.
+ * - A version is durable before it is sent (K4). Changes that all nodes have are _stable_, and their garbage is
+ *   collected. A dead node blocks this until it is evicted.
+ * - A node that has lost its disk accepts no edits until it has received a peer's full state, because it may be behind
+ *   the stable version. A node that receives unknown edits under its own actor switches to a new actor.
  */
 
 import { type Actor, Incarnations, VersionVector } from "@quorate/clocks";
@@ -36,13 +38,21 @@ import {
 } from "./messages.ts";
 
 export interface SyncConfig {
-  /** Interval between digests to other nodes, plus as much jitter. Limits the delay after a lost delta. */
+  /**
+   * Interval between digests, to which up to the same amount of jitter is added. It bounds how long a lost delta goes
+   * unnoticed.
+   */
   readonly gossipMs: number;
   /** Size of the recent deltas kept for nodes that lag. A node further behind receives the full state. */
   readonly recentBytes: number;
-  /** A checkpoint replaces the log when it is longer than the state by this factor, and longer than `recentBytes`. */
+  /**
+   * A checkpoint replaces the log once the log is this many times larger than the state, and larger than `recentBytes`.
+   */
   readonly checkpointFactor: number;
-  /** Identifies the disk of this process, as `Incarnations` requires: a copy of the disk is at another place. */
+  /**
+   * Identifies this process's disk. A copy of the disk must get a different value, so that `Incarnations` starts a new
+   * actor for it.
+   */
   readonly place: string;
 }
 
@@ -53,7 +63,10 @@ export const SYNC_DEFAULTS: SyncConfig = Object.freeze({
   place: "",
 });
 
-/** Applies a command to the value. Frozen: copies of the process share it. */
+/**
+ * Applies an application's command to the value. It must be frozen, because the simulator's copies of the process share
+ * it.
+ */
 export interface Editor<Handle, Command> {
   apply(handle: Handle, command: Command): void;
 }
@@ -74,9 +87,9 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
   private readonly recent: Recent;
   /** The version after the last change that was made or merged. */
   private shared: VersionVector | undefined = undefined;
-  /** Whether this node accepts edits. */
+  /** Whether this node accepts edits. A node with an empty disk does so only after it has caught up with a peer. */
   private joined = false;
-  /** Edits with a delta that is not durable yet. */
+  /** The edit requests of the current turn, which `flush` answers after it has persisted their delta. */
   private waiting: RequestId[] = [];
   /** For each peer, the changes that both it and this node have merged. */
   private readonly seen: Map<NodeId, VersionVector> = new Map();
@@ -88,7 +101,11 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
   /** Size of the state when it was last encoded. */
   private stateBytes = 0;
 
-  /** @param self - This node's name, without `~`. @param peers - The other nodes. */
+  /**
+   * Creates the process for one node.
+   * @param self - This node's name, without `~`.
+   * @param peers - The other nodes.
+   */
   constructor(
     type: Type<Value, Handle>,
     editor: Editor<Handle, Command>,
@@ -148,15 +165,15 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
     }
   }
 
-  /** All edits of a turn are one change. */
+  /** Flushes at the end of each event-loop turn, so that all edits of the turn go into one delta. */
   onIdle(ctx: Ctx<Command, Value>): void {
     this.flush(ctx);
   }
 
   onMessage(ctx: Ctx<Command, Value>, from: NodeId, message: SyncMessage): void {
-    // An evicted node may not know the stable version. It must return as a new node.
+    // Ignore an evicted node, because it may be behind the stable version. It must rejoin as a new node.
     if (!this.peers.includes(from)) return;
-    // Later messages may depend on the edits, so these must be durable first.
+    // Persist pending edits first, because what we send in reply may depend on them.
     this.flush(ctx);
     switch (message.type) {
       case "changes":
@@ -189,7 +206,7 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
     return this.mine.value;
   }
 
-  /** Empty before the start. */
+  /** The version of all changes made or merged at this node. It is empty until the process has started. */
   get version(): VersionVector {
     return this.shared ?? VersionVector.empty;
   }
@@ -236,7 +253,7 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
     ctx.send(to, { type: "changes", after: changes[0]!.after, deltas });
   }
 
-  /** Returns false if the bytes were refused. */
+  /** Merges and persists a delta or a full state from a peer. Returns false if the replica rejected the bytes. */
   private merge(ctx: Ctx<Command, Value>, from: NodeId, bytes: Uint8Array): boolean {
     try {
       const wallMs = this.wallAheadMs === undefined ? undefined : ctx.now + this.wallAheadMs;
@@ -275,7 +292,10 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
     ctx.send(peer, { type: "digest", version: this.mine.version, answer: false });
   }
 
-  /** Sends a digest, but only once for many deltas after the same gap. */
+  /**
+   * Sends a digest to ask for missing changes, at most once per quarter of `gossipMs`, because one gap can block many
+   * deltas.
+   */
   private askOnce(ctx: Ctx<Command, Value>, peer: NodeId): void {
     const lastMs = this.askedMs.get(peer);
     if (lastMs !== undefined && ctx.now < lastMs + this.config.gossipMs / 4) return;
@@ -284,8 +304,8 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
   }
 
   /**
-   * Collects garbage up to the version that all peers have merged. The first node by name does it, and the others
-   * receive the effect as a delta.
+   * Collects garbage up to the version that all peers have merged. Only the node with the lowest name does this, and
+   * the others receive the result as a delta.
    */
   private collect(ctx: Ctx<Command, Value>): void {
     if (this.peers.some((peer) => peer < ctx.self)) return;
@@ -316,7 +336,7 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
     ]);
   }
 
-  /** Another node uses this node's actor: continues with a new one. */
+  /** Switches to a new actor, because another node has used this node's current one. */
   private renew(ctx: Ctx<Command, Value>): void {
     const actor = this.incarnations.renew(disk(ctx), ctx.choose(NONCES));
     this.become(actor);
@@ -342,7 +362,7 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
   }
 }
 
-/** The context for `Incarnations`. */
+/** Adapts the process's context to the `Disk` interface that `Incarnations` needs. */
 function disk<Command, Value>(
   ctx: Ctx<Command, Value>,
 ): { persist(incarnation: Extract<SyncRecord, { type: "actor" }>["incarnation"]): void } {

@@ -19,7 +19,10 @@ import {
 import { type CrdtErrorCode } from "../errors.ts";
 
 export type SyncMessage =
-  /** Consecutive changes, for nodes that have all up to `after`. Separate messages could arrive in another order. */
+  /**
+   * Consecutive deltas, which the receiver merges only if it has reached the version `after`. They travel in one
+   * message, because separate ones could be reordered.
+   */
   | {
       readonly type: "changes";
       readonly after: VersionVector;
@@ -28,12 +31,12 @@ export type SyncMessage =
   /** The full state, for nodes that lack more than the recent deltas. */
   | { readonly type: "state"; readonly bytes: Uint8Array }
   /**
-   * The version that is durable at the sender: an acknowledgement, and unless it is an answer, a request for newer
-   * changes.
+   * The sender's durable version. It acknowledges those changes, and unless it is an `answer`, it also asks for the
+   * receiver's digest and newer changes.
    */
   | { readonly type: "digest"; readonly version: VersionVector; readonly answer: boolean };
 
-/** The log: the actor, and all merged changes. */
+/** The records in a node's log: its actor, and every change that it has made or merged. */
 export type SyncRecord =
   | { readonly type: "actor"; readonly incarnation: IncarnationRecord }
   | { readonly type: "merged"; readonly bytes: Uint8Array };

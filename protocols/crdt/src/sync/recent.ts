@@ -1,19 +1,19 @@
 /**
- * The last changes that a replica merged, as deltas, each with the version before it. A replica at
- * that version needs this delta and the later ones. Bounded: a replica further behind receives the
- * full state.
+ * A buffer of the deltas that a replica has merged most recently, each with the version before it. A peer at that
+ * version needs this delta and all later ones. The buffer is bounded, so a peer that is further behind receives the
+ * full state instead.
  */
 
 import { type VersionVector } from "@quorate/clocks";
 
 export interface Change {
-  /** Only replicas that have everything up to this version merge the change. */
+  /** The version that a replica must have reached before it merges this change. */
   readonly after: VersionVector;
-  /** A delta. */
+  /** The encoded delta. */
   readonly bytes: Uint8Array;
 }
 
-/** Mutable, plain data. */
+/** The most recent changes, oldest first, up to a limit in bytes. It is mutable, plain data. */
 export class Recent {
   private readonly changes: Change[] = [];
   private size = 0;

@@ -1,14 +1,13 @@
 /**
- * A counter that never falls below zero, without coordination (Balegas et al., _Extending
- * eventually consistent cloud databases for enforcing numeric invariants_, 2015). An increment
- * gives its actor the right to decrement as much; rights can be transferred. A decrement needs own
- * rights.
+ * A counter that never falls below zero, and needs no coordination (Balegas et al., _Extending eventually consistent
+ * cloud databases for enforcing numeric invariants_, 2015). An increment gives its actor the _rights_ to decrement by
+ * the same amount. An actor can only decrement with rights that it holds, and can transfer rights to another actor.
  *
- * Each actor writes one row: its increments, decrements and transfers. No other actor writes there, so a replica
- * always has its own row, and a stale copy of the others only understates its rights.
+ * Each actor has one row with its increments, decrements and transfers, which only that actor writes. So a replica's
+ * own row is always current, and stale copies of other rows can only understate its rights.
  *
- * Removing rows would break the bound, so the type is refused where a part may be removed: in maps
- * of keys, lists, trees.
+ * Removing a row could push the value below zero. The type is therefore refused wherever a part can be removed: in
+ * `mapOf`, lists and trees.
  */
 
 import { type Actor, actorCodec } from "@quorate/clocks";
@@ -49,7 +48,7 @@ function rowOf(store: Store | undefined, state: State, actor: Actor): Row {
 }
 
 class BoundedCounterHandle extends Handle<number> {
-  /** The rights of an actor as known here; by default those of this replica. */
+  /** Returns how much an actor may decrement, as far as this replica knows. The default is this replica's own actor. */
   rights(actor: Actor = this.cursor.state.actors[0]!): number {
     const store = this.cursor.peek();
     const row = rowOf(store, this.cursor.state, actor);
@@ -61,14 +60,20 @@ class BoundedCounterHandle extends Handle<number> {
     return rights;
   }
 
-  /** @param by - An unsigned integer. */
+  /**
+   * Increments the counter, and gives this replica the same amount of rights.
+   * @param by - An unsigned integer.
+   */
   increment(by: number = 1): void {
     checkAmount(by);
     const row = this.own();
     this.write({ ...row, added: row.added + by });
   }
 
-  /** Decrements if this replica has enough rights. Returns false otherwise: then another actor must transfer some. */
+  /**
+   * Decrements the counter if this replica has enough rights. Otherwise it returns false, and another actor must
+   * transfer rights first.
+   */
   decrement(by: number = 1): boolean {
     checkAmount(by);
     if (by > this.rights()) return false;

@@ -1,16 +1,14 @@
 /**
  * Counters.
  *
- * `counter` supports increments, decrements and resets. A reset only removes the changes that its
- * replica had merged: concurrent increments survive, each with its own amount. The same holds for
- * removing the counter from a map. Each change has a dot with its amounts; stable ones of an actor
- * are combined into the last one. If only one of two replicas has done so, the greater amounts are
- * correct.
+ * `counter` supports increments, decrements and resets. A reset removes only the changes that its replica had merged,
+ * so concurrent increments survive with their own amounts. The same holds when the counter is removed from a map. For
+ * this, each change has its own dot with its amounts. Garbage collection adds up an actor's stable dots into the last
+ * one. If only one of two replicas has done that, the greater amounts for that dot are the correct ones.
  *
- * `growCounter` and `upDownCounter` are the G-counter and PN-counter (Shapiro et al. 2011, §3.1):
- * one dot for each actor with its total, so their size is the number of actors without any garbage
- * collection. They cannot be reset. If one is removed from a map, an actor with concurrent
- * increments keeps its whole total.
+ * `growCounter` and `upDownCounter` are the G-Counter and the PN-Counter (Shapiro et al. 2011, §3.1). They keep one dot
+ * per actor with that actor's total, so they stay small without garbage collection. They cannot be reset. If one is
+ * removed from a map, an actor that increments it concurrently keeps its whole total.
  */
 
 import { invariant, struct, uint } from "@quorate/kernel";
@@ -35,13 +33,16 @@ function total(store: Store | undefined): number {
   return sum;
 }
 
-/** Finds the newest own dot. At most one dot is unsent, and it is the last of this actor. */
+/** Returns the index of this replica's newest dot in the leaf, or -1. Only that dot can still be unsent. */
 function ownAt(leaf: Leaf | undefined): number {
   return leaf === undefined ? -1 : leaf.dots.findLastIndex((dot) => indexOf(dot) === 0);
 }
 
 export class GrowCounterHandle extends Handle<number> {
-  /** @param by - An unsigned integer. */
+  /**
+   * Increments the counter.
+   * @param by - An unsigned integer.
+   */
   increment(by: number = 1): void {
     this.count(unsigned(by), 0);
   }
@@ -58,14 +59,20 @@ export class GrowCounterHandle extends Handle<number> {
 }
 
 export class UpDownCounterHandle extends GrowCounterHandle {
-  /** @param by - An unsigned integer. */
+  /**
+   * Decrements the counter.
+   * @param by - An unsigned integer.
+   */
   decrement(by: number = 1): void {
     this.count(0, unsigned(by));
   }
 }
 
 class CounterHandle extends GrowCounterHandle {
-  /** @param by - An unsigned integer. */
+  /**
+   * Decrements the counter.
+   * @param by - An unsigned integer.
+   */
   decrement(by: number = 1): void {
     this.count(0, unsigned(by));
   }
@@ -99,20 +106,24 @@ function unsigned(by: number): number {
   return by;
 }
 
-/** The amounts of a dot only grow, by those of stable dots before it. */
+/**
+ * Joins two versions of one dot's amounts by taking the greater. Amounts only grow, when garbage collection adds
+ * earlier stable dots to them.
+ */
 function joinItems(mine: unknown, theirs: unknown): Amounts {
   const [a, b] = [mine as Amounts, theirs as Amounts];
   return { plus: Math.max(a.plus, b.plus), minus: Math.max(a.minus, b.minus) };
 }
 
 /**
- * Combines the stable dots of each actor into the last one: they can only be removed together.
+ * Adds up each actor's stable dots into the last one. This is safe because any later reset has seen them all, and
+ * removes them together.
  */
 function settle(cursor: Cursor, stability: Stability): number {
   const leaf = cursor.peekLeaf()!;
   const sums = new Map<number, Amounts>();
   let dropped = 0;
-  // The dots of an actor ascend: the last one gets the sum.
+  // Find each actor's last stable dot, which will hold the sum. Dots are in ascending order.
   const last = new Map<number, number>();
   for (const dot of leaf.dots) if (stability.isStable(dot)) last.set(indexOf(dot), dot);
   for (let at = leaf.dots.length - 1; at >= 0; at--) {

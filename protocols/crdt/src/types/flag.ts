@@ -19,19 +19,22 @@ class FlagHandle extends Handle<boolean> {
   }
 }
 
-/** Whether there is a `yes` without a concurrent `no`. */
+/** Whether the leaf has at least one `true` and no concurrent `false`. */
 function isUnanimous(store: Store | undefined): boolean {
   const items = (store as Leaf | undefined)?.items ?? [];
   return items.length > 0 && !items.includes(false);
 }
 
-/** A leaf of yes and no in which no wins. A no is kept until it is stable. */
+/**
+ * The parts of a leaf type that holds booleans, where `false` wins over a concurrent `true`. A `false` is kept as a
+ * tombstone until it is stable.
+ */
 export const noWins: Omit<LeafParts<boolean, never>, "name" | "open"> = {
   item: bool,
   read: isUnanimous,
   isPresent: isUnanimous,
   collects: true,
-  /** If all dots are stable and the result is no, an empty leaf has the same value. */
+  /** Clears the leaf if its value is false and all its dots are stable, since an empty leaf is false too. */
   settle(cursor: Cursor, stability: Stability): number {
     const { dots } = cursor.peekLeaf()!;
     const dropped = dots.length;

@@ -23,7 +23,10 @@ import { type AnyType, frozen, Handle, presence, Type } from "./type.ts";
 /** The path to a value: keys of objects and indexes of arrays. */
 export type Path = readonly (string | number)[];
 
-/** The kinds of content at a path. */
+/**
+ * The keys under which a JSON node stores its parts. `OBJECT` and `ARRAY` hold dots that mark the kind, so that an
+ * empty object or array exists.
+ */
 const PLAIN = 0;
 const OBJECT = 1;
 const ENTRIES = 2;
@@ -74,7 +77,10 @@ class JsonType extends Type<Json | undefined, JsonHandle> {
   }
 }
 
-/** The kind that is shown if there are several. */
+/**
+ * Returns the kind of value that a node shows. If concurrent writes left several, an object wins over an array, and an
+ * array over a plain value.
+ */
 function kindOf(store: Store | undefined): "object" | "array" | "plain" {
   const children = (store as Node | undefined)?.children;
   if (children === undefined) return "plain";
@@ -199,7 +205,7 @@ export const jsonDocument: JsonType = frozen(new JsonType());
 const parts: { readonly entries: MapOfType<JsonType>; readonly elements: ListType<JsonType> } =
   frozen({ entries: mapOf(jsonDocument), elements: list(jsonDocument) });
 
-/** Created on demand: the type contains itself. */
+/** Returns the type of an object's entries. It is looked up at each use, because the JSON type contains itself. */
 function entries(): MapOfType<JsonType> {
   return parts.entries;
 }

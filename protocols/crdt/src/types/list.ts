@@ -1,10 +1,10 @@
 /**
- * A list with elements that are inserted, edited, moved and removed.
+ * A list whose elements can be inserted, edited, moved and removed.
  *
- * An element's key is its initial position (`position.ts`). A move assigns another position, and the last writer wins
- * (Kleppmann, _Moving elements in list CRDTs_, 2020), so an element with two concurrent moves appears once, at one of
- * the positions. Removing an element wins over moving it; editing it wins over removing it, as in maps: the element
- * then returns with the edited part only.
+ * An element's key is its initial position (see `position.ts`). A move writes a new position into a last-writer-wins
+ * register (Kleppmann, _Moving elements in list CRDTs_, 2020), so an element that is moved twice concurrently appears
+ * only once. A removal wins over a concurrent move. An edit wins over a concurrent removal, as in maps, and the element
+ * then returns with only the edited part.
  */
 
 import { type Codec, invariant, MalformedInput, text } from "@quorate/kernel";
@@ -27,7 +27,10 @@ import {
   leafType,
 } from "./type.ts";
 
-/** The parts of an element. */
+/**
+ * The keys under which a list element stores its parts: the dot of its insertion, its position after a move, and its
+ * value.
+ */
 const PRESENCE = 0;
 const MOVED = 1;
 const VALUE = 2;
@@ -88,7 +91,7 @@ class ElementType extends Type<undefined, undefined> {
   override readonly collects = true;
 
   /**
-   * After the removal of a moved element, its position is collected as soon as no concurrent edit can restore the
+   * Collects the leftover position of an element that was moved and removed, once no concurrent edit can restore the
    * element.
    */
   override settle(cursor: Cursor, stability: Stability): number {
@@ -101,7 +104,10 @@ class ElementType extends Type<undefined, undefined> {
   }
 }
 
-/** The elements in order, and the actor's own branches. */
+/**
+ * The cached order of a list's elements. `own` has the position branches that this actor can extend (see
+ * `position.ts`).
+ */
 interface Order extends Derived {
   /** Keys and positions of the elements, in two parallel arrays. */
   readonly keys: string[];
@@ -109,7 +115,7 @@ interface Order extends Derived {
   readonly own: Map<string, Extent>;
 }
 
-/** Number of own branches that an actor stores. Dropping one only makes later positions longer. */
+/** How many of its own position branches an actor remembers. Forgetting one only makes later positions longer. */
 const BRANCHES = 256;
 
 export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]> {
@@ -198,7 +204,7 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
     return node === undefined ? undefined : this.list.order(node, this.cursor.state);
   }
 
-  /** Updates the cached order after a removal with a known effect. */
+  /** Patches the cached order after a local removal, which avoids sorting the list again. */
   private resume(edit: (order: Order) => void): void {
     const derived = this.cursor.peekNode()?.derived as Order | undefined;
     if (derived === undefined) return;
@@ -251,7 +257,10 @@ export class ListType<T extends AnyType> extends Type<readonly ValueOf<T>[], Lis
     return false;
   }
 
-  /** The elements in order, sorted again if they were not changed through a handle. */
+  /**
+   * Returns the elements in order. The result is cached, and sorted again after any change that did not come through a
+   * handle, such as a merge.
+   */
   order(node: Node, state: State): Order {
     const derived = node.derived as Order | undefined;
     if (derived !== undefined && !derived.outdated) return derived;

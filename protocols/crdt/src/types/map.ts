@@ -27,7 +27,10 @@ export type Fields = { readonly [name: string]: AnyType };
 export type FieldValues<F extends Fields> = { readonly [Name in keyof F]: ValueOf<F[Name]> };
 export type FieldHandles<F extends Fields> = { readonly [Name in keyof F]: HandleOf<F[Name]> };
 
-/** The key of the dot that makes a map exist without content. No field has it. */
+/**
+ * The key of a dot that lets a map exist while all its fields are empty. It is a number, so it cannot clash with a
+ * field name.
+ */
 const PRESENCE = 0;
 
 export class MapType<F extends Fields> extends Type<FieldValues<F>, FieldHandles<F>> {
@@ -114,13 +117,13 @@ export class MapOfHandle<T extends AnyType> extends Handle<{ readonly [key: stri
     return this.entries.handle(this.place(key)) as HandleOf<T>;
   }
 
-  /** Creates a key, also without content if its value is a `map`. */
+  /** Creates a key. If the values are of a `map` type, the key then exists even while all its fields are empty. */
   create(key: string): HandleOf<T> {
     this.entries.create(this.place(key));
     return this.at(key);
   }
 
-  /** Removes the known content of a key. */
+  /** Removes a key, with all content that this replica has seen under it. Concurrent edits survive. */
   remove(key: string): void {
     this.place(key).clear();
   }
@@ -155,7 +158,7 @@ export class MapOfType<T extends AnyType> extends Type<
     return typeof key === "string";
   }
 
-  /** Sorted keys: the same object on every replica. */
+  /** Reads the map. The keys are sorted, so that every replica returns the same object. */
   read(store: Store | undefined, state: State): { readonly [key: string]: ValueOf<T> } {
     const values: [string, ValueOf<T>][] = [];
     for (const [key, child] of (store as Node | undefined)?.children ?? []) {

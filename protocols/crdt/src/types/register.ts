@@ -1,11 +1,11 @@
 /**
- * Registers (Shapiro et al. 2011, §3.2). A write replaces the values that its replica had merged. Concurrent writes
- * are kept until the next one:
+ * Registers (Shapiro et al. 2011, §3.2). A write replaces the values that its replica had merged. Concurrent writes are
+ * all kept until the next write:
  *
- * - `lww` shows the last of them by hybrid logical time, ties to the greater actor. Causality decides first, so a
- *   skewed clock cannot override a write that depends on the other. The other values are kept, so that a removal
- *   affects only what it observed.
- * - `mv` (multi-value) shows all of them, last first.
+ * - `lww` (last writer wins) shows the latest of them by hybrid logical time, and the greater actor wins a tie.
+ *   Causality comes first, so a skewed clock cannot make a write beat one that was made after seeing it. The losing
+ *   values are kept, so that a removal affects only what it has observed.
+ * - `mv` (multi-value) shows all of them, latest first.
  */
 
 import { type Codec, uint } from "@quorate/kernel";
@@ -37,7 +37,7 @@ export function datedCodec<T>(value: Codec<T>): Codec<unknown> {
   return codec;
 }
 
-/** The last write in a leaf with times. */
+/** Returns the latest write in a leaf whose items have timestamps. */
 export function lastOf<T>(leaf: Leaf | undefined, state: State): Dated<T> | undefined {
   if (leaf === undefined || leaf.dots.length === 0) return undefined;
   const { dots } = leaf;
@@ -62,7 +62,7 @@ export class RegisterHandle<T, Value> extends Handle<Value> {
     this.cursor.replace({ ...this.cursor.state.write(), value: this.scalar.normal(value) });
   }
 
-  /** Removes the known values. */
+  /** Removes the values that this replica has seen. Concurrent writes survive. */
   clear(): void {
     this.cursor.clear();
   }

@@ -26,7 +26,7 @@ import {
   upDownCounter,
 } from "../index.ts";
 
-/** Replicas of one type that exchange changes only at a call of the test. */
+/** Creates replicas of one type. They exchange changes only when the test tells them to. */
 function replicas<Value, Handle>(type: Type<Value, Handle>, count = 2): Replica<Value, Handle>[] {
   return ["a", "b", "c"].slice(0, count).map((actor) => new Replica(type, actor));
 }

@@ -45,7 +45,10 @@ abstract class AnySetHandle<T> extends Handle<ReadonlySet<T>> {
   }
 }
 
-/** Elements of one kind, each with a leaf that determines whether it is in the set. */
+/**
+ * A set type. It stores one leaf per element, and the `member` type decides from that leaf whether the element is in
+ * the set.
+ */
 class SetType<T, H> extends Type<ReadonlySet<T>, H> {
   readonly leaf = false;
   readonly name: string;
@@ -80,7 +83,7 @@ class SetType<T, H> extends Type<ReadonlySet<T>, H> {
     return this.member.isPresent(store);
   }
 
-  /** The elements, sorted by key: the same on every replica. */
+  /** Reads the set. The elements are sorted by key, so that every replica returns the same order. */
   override read(store: Store | undefined, _state: State): ReadonlySet<T> {
     const keys: string[] = [];
     for (const [key, child] of (store as Node | undefined)?.children ?? []) {
@@ -101,7 +104,7 @@ class SetHandle<T> extends AnySetHandle<T> {
     this.at(element).replace();
   }
 
-  /** Removes an element, if it is known here. */
+  /** Removes an element if this replica has it. A concurrent addition survives. */
   remove(element: T): void {
     this.at(element).clear();
   }
@@ -114,13 +117,16 @@ class RemoveWinsSetHandle<T> extends AnySetHandle<T> {
     this.at(element).replace(true);
   }
 
-  /** Removes an element, known here or not. */
+  /** Removes an element, even if this replica has not seen it yet. Concurrent additions lose. */
   remove(element: T): void {
     this.at(element).replace(false);
   }
 }
 
-/** Like a member of a remove-wins set, except that a no is permanent. */
+/**
+ * The leaf of one element in a two-phase set. It is like that of a remove-wins set, but a removal is never
+ * garbage-collected.
+ */
 const twoPhaseMember = leafType({
   ...noWins,
   name: "twoPhaseMember",
@@ -129,7 +135,7 @@ const twoPhaseMember = leafType({
 });
 
 class TwoPhaseSetHandle<T> extends AnySetHandle<T> {
-  /** Returns whether the element is in the set now: false if it was ever removed. */
+  /** Adds an element, and returns whether it is in the set now. That is false if it was ever removed. */
   add(element: T): boolean {
     const leaf = this.at(element).peekLeaf();
     if (leaf === undefined) this.at(element).add(true);

@@ -1,15 +1,13 @@
 /**
- * A tree with nodes that are created, edited, moved and removed, and that never has a cycle
- * (Kleppmann et al., _A highly-available move operation for replicated trees_, 2021).
+ * A tree whose nodes can be created, edited, moved and removed, and that never has a cycle (Kleppmann et al., _A
+ * highly-available move operation for replicated trees_, 2021).
  *
- * All moves have a total order, by hybrid logical time and actor. The tree is the result of
- * replaying them in that order, without those that would create a cycle. So a move that loses to a
- * concurrent one has no effect, and its node keeps its parent. Nodes are created by a move from
- * nowhere, and removed by a move to the trash, with everything below them at that time; removing
- * wins over editing.
+ * All moves are totally ordered by hybrid logical time and actor. The tree is the result of replaying them in that
+ * order and skipping any move that would create a cycle, whose node then keeps its parent. Creating a node is a move
+ * from nowhere. Removing it is a move to the _trash_, together with everything below it at that time. A removal wins
+ * over concurrent edits.
  *
- * Moves are kept until they are stable. Then the last effective move of each node replaces all
- * earlier ones, and the trash is emptied.
+ * Moves are kept until they are stable. Then only each node's last effective move is kept, and the trash is emptied.
  */
 
 import { invariant, struct, text, uint } from "@quorate/kernel";
@@ -52,7 +50,7 @@ interface Move extends Written {
   readonly place: string;
 }
 
-/** A move in the total order. */
+/** A move with the node that it moves and its dot, which breaks ties in the total order. */
 interface Played {
   readonly node: NodeName;
   readonly dot: PackedDot;
@@ -61,7 +59,7 @@ interface Played {
 
 const moveCodec = struct<Move>({ ms: uint, count: uint, parent: text, place: placeCodec });
 
-/** The parts of a node. */
+/** The keys under which a tree node stores its parts: its moves and its value. */
 const MOVES = 0;
 const VALUE = 1;
 
@@ -94,7 +92,10 @@ class TreeNodeType extends Type<undefined, undefined> {
   }
 }
 
-/** The tree after the moves so far. */
+/**
+ * The cached result of replaying all moves. `at` has each node's last effective move, which gives its parent and
+ * position.
+ */
 interface Outline extends Derived {
   readonly at: Map<NodeName, Move>;
   /** The ordered children of each node that has any. */
@@ -179,7 +180,7 @@ export class TreeHandle<T extends AnyType> extends Handle<readonly TreeNode<Valu
     );
     const move: Move = { ...state.write(), parent, place };
     this.cursor.child(node).child(MOVES).add(move);
-    // Later than every other move, so the cached tree can be updated.
+    // The new move is later than all others, so it can be applied to the cached tree without a replay.
     this.cursor.peekNode()!.derived = outline;
     play(outline, node, move);
   }
@@ -218,7 +219,7 @@ export class TreeType<T extends AnyType> extends Type<
 
   read(store: Store | undefined, state: State): readonly TreeNode<ValueOf<T>>[] {
     const outline = this.outline(store as Node | undefined, state);
-    // No recursion: a tree may be deeper than the call stack.
+    // Use a stack instead of recursion, because a tree may be deeper than the call stack.
     const grown: { readonly at: NodeName; readonly into: TreeNode<ValueOf<T>>[] }[] = [];
     const roots: TreeNode<ValueOf<T>>[] = [];
     grown.push({ at: ROOT, into: roots });
@@ -238,7 +239,7 @@ export class TreeType<T extends AnyType> extends Type<
     return new TreeHandle(this, cursor);
   }
 
-  /** The tree, replayed if moves were merged. */
+  /** Returns the cached shape of the tree. After a merge, it is rebuilt by replaying all moves. */
   outline(node: Node | undefined, state: State): Outline {
     const derived = node?.derived as Outline | undefined;
     if (derived !== undefined && !derived.outdated) return derived;
@@ -255,7 +256,7 @@ export class TreeType<T extends AnyType> extends Type<
   override settle(cursor: Cursor, stability: Stability): number {
     const tree = cursor.peekNode()!;
     const all = sequence(tree, cursor.state);
-    // No move can be inserted any more before stable moves that precede all others.
+    // Only the stable moves before the first unstable one are final, because no new move can be ordered before them.
     const end = all.findIndex(({ dot }) => !stability.isStable(dot));
     const settled = end < 0 ? all : all.slice(0, end);
     const unsettled = new Set(end < 0 ? [] : all.slice(end).map(({ node }) => node));
@@ -328,7 +329,7 @@ function arrange(outline: Outline): void {
   for (const siblings of outline.children.values()) siblings.sort(order);
 }
 
-/** Whether a node is another one or below it. */
+/** Whether `node` is `ancestor` or one of its descendants. */
 function isWithin(outline: Outline, node: NodeName, ancestor: NodeName): boolean {
   for (let at: NodeName | undefined = node; at !== undefined; at = outline.at.get(at)?.parent) {
     if (at === ancestor) return true;

@@ -20,7 +20,10 @@ import {
 
 /** What a type needs for garbage collection. */
 export interface Stability {
-  /** Whether every replica has merged a dot, and all changes made without knowledge of it have arrived here. */
+  /**
+   * Whether a dot is causally stable: every replica has merged it, and all changes concurrent with it have arrived
+   * here.
+   */
   isStable(dot: PackedDot): boolean;
   /** Whether all changes merged here are stable. */
   readonly quiet: boolean;
@@ -33,14 +36,16 @@ export abstract class Type<Value, Handle> implements Shape {
   abstract readonly name: string;
   abstract readonly leaf: boolean;
   readonly joinItems: JoinItems | undefined = undefined;
-  /** Whether the type may be used where a part of it can be removed during concurrent edits. */
+  /**
+   * Whether a value of this type may be placed where it can be removed while others edit it, as in a list or a `mapOf`.
+   */
   readonly removable: boolean = true;
 
   /** The type under a key that {@link isKey} accepts. */
   abstract child(key: Key): AnyType;
   /** Whether a decoded key is valid in this node. */
   abstract isKey(key: Key): boolean;
-  /** Whether items of this leaf have times. */
+  /** Whether this leaf's items carry the timestamp of their write. */
   readonly dated: boolean = false;
   /** How items of this leaf are encoded; `undefined` for dots without items. */
   readonly item: Codec<unknown> | undefined = undefined;
@@ -48,7 +53,7 @@ export abstract class Type<Value, Handle> implements Shape {
   abstract read(store: Store | undefined, state: State): Value;
   abstract handle(cursor: Cursor): Handle;
 
-  /** Whether it exists in lists and maps that contain it. */
+  /** Whether a value with this store counts as existing in the list or map that contains it. */
   isPresent(store: Store | undefined): boolean {
     return hasDots(store);
   }
@@ -83,7 +88,10 @@ export type AnyType = Type<unknown, unknown>;
 export type ValueOf<T extends AnyType> = T extends Type<infer Value, unknown> ? Value : never;
 export type HandleOf<T extends AnyType> = T extends Type<unknown, infer Handle> ? Handle : never;
 
-/** What distinguishes the types of one leaf. See {@link Type} for the members and their defaults. */
+/**
+ * The options from which `leafType` builds a type that is stored in a single leaf. See {@link Type} for the members and
+ * their defaults.
+ */
 export interface LeafParts<Value, Handle> extends Partial<
   Pick<AnyType, "item" | "dated" | "joinItems" | "removable" | "isPresent" | "collects" | "settle">
 > {
@@ -115,12 +123,12 @@ class LeafType<Value, Handle> extends Type<Value, Handle> {
   }
 }
 
-/** A type of one leaf. */
+/** Creates a type that is stored in a single leaf. */
 export function leafType<Value, Handle>(parts: LeafParts<Value, Handle>): Type<Value, Handle> {
   return frozen(new LeafType(parts));
 }
 
-/** For the inner leaves of a type, which users neither read nor edit. */
+/** A stand-in for `read` and `open` in a type's internal leaves, which users neither read nor edit. */
 export function hidden(): undefined {
   return undefined;
 }
@@ -129,7 +137,7 @@ export function hasDots(store: Store | undefined): boolean {
   return store !== undefined && !isEmpty(store);
 }
 
-/** A leaf of dots without items: it exists if it has a dot. */
+/** A leaf of dots without items, which marks that something exists. Its value is true while it has a dot. */
 export const presence: AnyType = leafType({ name: "presence", read: hasDots, open: hidden });
 
 /** The common part of all handles. */

@@ -1,10 +1,10 @@
-/** The content of documents by single requests, for a program that keeps no copy. */
+/** Reads and changes documents with single requests, for a program that keeps no local replica. */
 
 import { QuorateError } from "@quorate/calls";
 import type { Json } from "@quorate/crdt/document";
 
 export interface VersionOptions {
-  /** `timeMs` of a version. Default: the current content. */
+  /** The version to read, given by its `timeMs`. Default: the current content. */
   readonly version?: number;
 }
 
@@ -14,22 +14,22 @@ export interface TextOptions extends VersionOptions {
 }
 
 export interface ApplyOptions {
-  /** Version of the editor's schema, if the editors of the document state one. */
+  /** The version of the editor's schema. Pass it if the document's editors declare one. */
   readonly schema?: number;
 }
 
 export interface DocumentVersion {
-  /** Time of the last edit in it, in milliseconds since 1970: identifies the version. */
+  /** Time of the version's last edit, in milliseconds since 1970. It also identifies the version. */
   readonly timeMs: number;
-  /** Empty if it was kept automatically. */
+  /** The label given to the version. It is empty if the version was kept automatically. */
   readonly label: string;
-  /** The users that have edited since the version before. */
+  /** The users who edited the document between the previous version and this one. */
   readonly authors: readonly string[];
   /** Size of the version on disk. */
   readonly bytes: number;
 }
 
-/** The request `GET /documents/NAME?QUERY`; with an update, `PATCH`. */
+/** Sends the request `GET /documents/NAME?QUERY`, or `PATCH` if there is an update. */
 export type Send = (name: string, query: URLSearchParams, update?: Uint8Array) => Promise<Reply>;
 
 export interface Reply {
@@ -57,7 +57,7 @@ export class DocumentContent {
    * Y.applyUpdate(doc, await content.read("notes"));
    */
   async read(name: string, options: VersionOptions = {}): Promise<Uint8Array | undefined> {
-    // Only texts are strings.
+    // The cast is safe, because the body is a string only for the text forms.
     return (await this.call(name, { ...options })) as Uint8Array | undefined;
   }
 
@@ -141,7 +141,10 @@ export class DocumentContent {
   }
 }
 
-/** The code is empty if the answer is not that of the service: a node is starting, or a proxy has answered. */
+/**
+ * Extracts the error from a failed response. The `code` is empty if the response did not come from the service, as when
+ * a node is starting or a proxy has answered.
+ */
 export function refusalIn({ status, body }: Reply): { code: string; error: string } {
   const other = { code: "", error: `unexpected response with HTTP status ${status}` };
   try {

@@ -8,15 +8,19 @@ import { serviceUrl } from "./service-url.ts";
 export interface DocumentClientOptions {
   /** Addresses of nodes, such as `http://10.0.0.1:7000`. If one fails, the next is used. */
   readonly endpoints: readonly string[];
-  /** For a cluster that requires tokens. A function is called for each call. Browsers also send their cookies. */
+  /**
+   * The access token, for a cluster that requires one. If it is a function, it is called for each request. Browsers
+   * also send their cookies.
+   */
   readonly token?: string | (() => string | Promise<string>);
-  /** Time for a call, with all attempts. Default 60 s. */
+  /** Timeout for a call, including all retries. Default: 60 s. */
   readonly timeoutMs?: number;
 }
 
 /** Reads and changes documents without a WebSocket, in browsers and Node. */
 export class DocumentClient extends DocumentContent {
   /**
+   * Creates a client for the given nodes.
    * @example
    * const content = new DocumentClient({ endpoints: ["http://127.0.0.1:7000"] });
    */
@@ -33,11 +37,11 @@ function overHttp({ endpoints, token = "", timeoutMs = 60_000 }: DocumentClientO
     const own = typeof token === "string" ? token : await token();
     const headers = own === "" ? {} : { Authorization: `Bearer ${own}` };
     const method = update === undefined ? "GET" : "PATCH";
-    // The types of browsers exclude shared memory.
+    // The cast is needed because the browser's `fetch` types exclude arrays in shared memory.
     const body = (update ?? null) as Uint8Array<ArrayBuffer> | null;
     const attempt = (endpoint: string, leftMs: number): Promise<Reply> => {
       const url = `${serviceUrl(endpoint)}/${encodeURIComponent(name)}?${query.toString()}`;
-      // A node that hangs must leave time for the others.
+      // Give each node only its share of the timeout, so that one that hangs leaves time for the others.
       const signal = AbortSignal.timeout(Math.ceil(Math.min(leftMs, timeoutMs / endpoints.length)));
       return fetchReply(
         new Request(url, { method, headers, body, signal, credentials: "include" }),
@@ -48,14 +52,17 @@ function overHttp({ endpoints, token = "", timeoutMs = 60_000 }: DocumentClientO
   };
 }
 
-/** @throws NodeFailure if another node, or a later attempt, may succeed. */
+/**
+ * Sends one request to one node.
+ * @throws NodeFailure if another node, or a later attempt, may succeed.
+ */
 async function fetchReply(request: Request): Promise<Reply> {
   let reply: Reply;
   try {
     const response = await fetch(request);
     reply = { status: response.status, body: new Uint8Array(await response.arrayBuffer()) };
   } catch (error) {
-    // Node has the reason in the cause. Browsers give none.
+    // Node puts the real reason in the error's `cause`. Browsers give no reason.
     const { message, code } = ((error as Error).cause ?? error) as Error & { code?: unknown };
     const type = code === "ECONNREFUSED" || code === "ENOTFOUND" ? "absent" : "unknown";
     throw new NodeFailure(type, `${new URL(request.url).host}: ${message}`, { cause: error });

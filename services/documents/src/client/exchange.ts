@@ -1,11 +1,14 @@
-/** The client's side of the sync protocol: sends the edits of a copy, and counts those without an acknowledgement. */
+/**
+ * The client's side of the Yjs sync protocol. It sends the local replica's edits, and counts those that the cluster has
+ * not acknowledged yet.
+ */
 
 import { MalformedInput } from "@quorate/kernel";
 
 import { AUTH, authMessage, SYNC, syncMessage } from "../wire/messages.ts";
 import type { Replica } from "./replica.ts";
 
-/** A longer update is sent in parts, since a node limits the length of a message. */
+/** An update longer than this is sent in parts, because a node limits the length of a message. */
 const PART_BYTES = 4 << 20;
 
 export class Exchange {
@@ -23,7 +26,7 @@ export class Exchange {
     this.partBytes = partBytes;
   }
 
-  /** Whether the cluster has answered all edits of the copy. */
+  /** Whether the cluster has acknowledged or refused every local edit. */
   get isAnswered(): boolean {
     return this.unstored === 0;
   }
@@ -41,12 +44,15 @@ export class Exchange {
     this.sendUpdate(SYNC.update, update);
   }
 
-  /** The copy has edits that the next connection sends, with everything else that is missing. */
+  /** Records that there are local edits that cannot be sent now. The next connection sends them in its SyncStep2. */
   deferEdit(): void {
     this.unstored = Math.max(1, this.unstored);
   }
 
-  /** Handles a sync message. Updates are applied with this origin. @throws MalformedInput, or the error of the copy. */
+  /**
+   * Handles a sync message from the cluster. An update is applied to the replica with this `origin`.
+   * @throws MalformedInput, or any error from the replica.
+   */
   onSync(type: number, payload: Uint8Array, origin: unknown): void {
     if (type > SYNC.update) throw new MalformedInput(`unknown sync message ${type}`);
     if (type !== SYNC.step1) return this.doc.apply(payload, origin);
@@ -55,7 +61,7 @@ export class Exchange {
     this.sendUpdate(SYNC.step2, this.doc.encode(payload));
   }
 
-  /** The cluster has acknowledged or refused one edit. */
+  /** Records that the cluster has acknowledged or refused one edit. */
   onAnswer(): void {
     this.unstored = Math.max(0, this.unstored - 1);
   }

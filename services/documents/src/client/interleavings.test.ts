@@ -1,4 +1,4 @@
-/** The client with connections that the test drives, for orders of events that a real node rarely causes. */
+/** Tests the client with fake sockets, to produce orders of events that a real node rarely causes. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -35,7 +35,7 @@ class TestSocket implements Socket {
   }
 
   emit(name: string, event: object): void {
-    // The caller passes the event that belongs to the name.
+    // The cast is safe, because the caller passes the event that belongs to the name.
     this.listeners.get(name)?.(event as never);
   }
 }

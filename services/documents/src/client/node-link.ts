@@ -1,4 +1,4 @@
-/** A WebSocket to one of several nodes: connects again, and to the next one, whenever it ends. */
+/** Keeps a WebSocket open to one of several nodes. Whenever the connection closes, it reconnects to the next node. */
 
 import { Failover, NodeFailure, pause } from "@quorate/calls";
 
@@ -22,21 +22,23 @@ export type SocketClass = new (url: string) => Socket;
 
 export interface Links {
   readonly endpoints: readonly string[];
-  /** Of the address: empty, or from its question mark on. */
+  /** The query string to append to the URL, including its `?`, or "" for none. */
   readonly query: string;
   readonly onOpen: () => void;
   readonly onMessage: (message: Uint8Array) => void;
   readonly onClose: () => void;
-  /** The server has ended the connection for good. */
+  /** Called when the server has closed the connection with a code that means that reconnecting will not help. */
   readonly onRefused: (reason: string) => void;
 }
 
 const OPEN = 1;
 const PAUSE_MS = 100;
 const MOST_RETRY_MS = 3000;
-/** The server sends something at least every 25 s. */
+/**
+ * A connection that is silent for this long is considered dead. A healthy server sends something at least every 25 s.
+ */
 const SILENT_MS = 40_000;
-/** Time to connect, before the next node is tried. */
+/** Timeout for connecting, after which the next node is tried. */
 const CONNECT_MS = 5000;
 
 export class NodeLink {
@@ -44,9 +46,9 @@ export class NodeLink {
   private readonly given: SocketClass | undefined;
   private socket: Socket | undefined;
   private readonly failover: Failover;
-  /** Present while a connection is wanted. */
+  /** Set between `connect` and `close`. Aborting it stops the reconnect loop. */
   private wanted: AbortController | undefined;
-  /** Ends the attempt of the current socket. */
+  /** Resolves the promise that `use` returned for the current socket. */
   private onEnd = (): void => {};
   private watching: ReturnType<typeof setTimeout> | undefined;
 
@@ -76,7 +78,7 @@ export class NodeLink {
     this.end();
   }
 
-  /** Gives the connection up, and connects again after a pause. */
+  /** Closes the current connection, and reconnects after a pause. */
   retry(): void {
     this.end();
   }
@@ -85,7 +87,7 @@ export class NodeLink {
     const WebSocket = this.given ?? (await socketClass());
     const attempt = async (endpoint: string): Promise<void> => {
       const hasServed = await this.use(WebSocket, endpoint);
-      // All clients of a failed node arrive here together.
+      // Wait a random time, because all clients of a failed node reconnect at the same moment.
       await pause(PAUSE_MS * (0.5 + Math.random()), { signal });
       if (!hasServed && !signal.aborted)
         throw new NodeFailure("absent", "the connection has ended");
@@ -98,7 +100,10 @@ export class NodeLink {
     }
   }
 
-  /** Connects. Resolves when the connection has ended, to whether the node has served for a while. */
+  /**
+   * Connects to one node, and resolves when the connection has closed. The result tells whether the node served us for
+   * a while, so that this does not count as a failed attempt.
+   */
   private use(WebSocket: SocketClass, endpoint: string): Promise<boolean> {
     const { query, onOpen, onMessage } = this.links;
     let openedMs = 0;
@@ -117,7 +122,8 @@ export class NodeLink {
     });
     socket.addEventListener("message", ({ data }) => {
       if (!isCurrent()) return;
-      // A node without room for edits answers, and then ends the connection.
+      // An early message does not prove that the node works: one whose storage is full answers and then closes the
+      // connection.
       if (Date.now() - openedMs > MOST_RETRY_MS) hasServed = true;
       this.watch(SILENT_MS);
       // The server sends binary messages only.
@@ -125,18 +131,18 @@ export class NodeLink {
     });
     socket.addEventListener("close", ({ code, reason }) => {
       if (!isCurrent()) return;
-      // These codes mean that another attempt fails as well.
+      // Reconnect, unless the code is from 4400 to 4499. Those codes mean that another attempt would fail too.
       if (code < 4400 || code >= 4500) return this.end();
       this.close();
       this.links.onRefused(reason);
     });
     socket.addEventListener("error", () => {
-      // The event `close` follows.
+      // Nothing to do, because a `close` event always follows.
     });
     return new Promise((resolve) => (this.onEnd = () => resolve(hasServed)));
   }
 
-  /** Gives the connection up if nothing happens for a while. */
+  /** Restarts the timer that closes the connection if nothing happens for `ms`. */
   private watch(ms: number): void {
     clearTimeout(this.watching);
     this.watching = setTimeout(() => this.end(), ms);
@@ -153,10 +159,10 @@ export class NodeLink {
   }
 }
 
-/** Browsers and Node 22 have a WebSocket of their own. */
+/** Returns the runtime's own WebSocket, which browsers and Node 22 have, or else the one from the `ws` package. */
 async function socketClass(): Promise<SocketClass> {
   const { WebSocket: own } = globalThis as { readonly WebSocket?: unknown };
-  // Both have the interface above, and more.
+  // The cast is safe, because the built-in WebSocket has everything in `Socket`.
   if (own !== undefined) return own as SocketClass;
   return (await import("ws")).WebSocket;
 }

@@ -1,29 +1,32 @@
 /**
- * The users that have a document open, with their cursors. The interface is that of `Awareness` in y-protocols, which
- * editors with a binding for Yjs expect.
+ * Tracks the users who have a document open, and their cursors. It has the interface of `Awareness` in y-protocols,
+ * which Yjs editor bindings expect.
  */
 
 import { Awareness, type AwarenessChange, type AwarenessState } from "@quorate/crdt/document";
 
-/** Clients by what has happened to them. */
+/** The ids of the clients whose awareness states were added, updated or removed. */
 export interface StatesChange {
   readonly added: readonly number[];
   readonly updated: readonly number[];
   readonly removed: readonly number[];
 }
 
-/** @param origin - `"local"`, or the provider that has received the states. */
+/**
+ * A listener for changes of awareness states.
+ * @param origin - `"local"`, or the `SharedDocument` that received the states.
+ */
 export type StatesListener = (change: StatesChange, origin: unknown) => void;
 
-/** `change`: a state differs from before; `update`: it was also renewed. */
+/** `change` fires when a state differs from before. `update` also fires when a state was only renewed. */
 type StatesEvent = "change" | "update";
 
 const TICK_MS = 3000;
 
-/** The users of a document and their cursors, as `Awareness` of y-protocols has them. */
+/** The users who have a document open, and their cursors. It is compatible with `Awareness` in y-protocols. */
 export class EditorStates {
   readonly clientID: number;
-  /** Bindings look for the client id here. */
+  /** A stand-in for the `Y.Doc`, because editor bindings read the client id from `awareness.doc.clientID`. */
   readonly doc: { readonly clientID: number };
   private readonly known: Awareness;
   private readonly listeners: { readonly [event in StatesEvent]: Set<StatesListener> } = {
@@ -47,6 +50,7 @@ export class EditorStates {
   }
 
   /**
+   * Returns the states of all clients that are online, by client id.
    * @example
    * const online = shared.awareness.getStates().size;
    */
@@ -55,7 +59,7 @@ export class EditorStates {
   }
 
   /**
-   * Null while this user is offline.
+   * Returns this user's own state, or null while the user is offline.
    * @example
    * const isTyping = shared.awareness.getLocalState()?.["isTyping"];
    */
@@ -64,6 +68,7 @@ export class EditorStates {
   }
 
   /**
+   * Sets this user's own state, which the other clients then receive.
    * @param state - `null` for offline.
    * @example
    * shared.awareness.setLocalState({ user: { name: "Ann" } });
@@ -73,7 +78,7 @@ export class EditorStates {
   }
 
   /**
-   * Sets one field of the local state, unless that is null.
+   * Sets one field of this user's own state. It does nothing while the state is null.
    * @example
    * shared.awareness.setLocalStateField("isTyping", true);
    */
@@ -83,6 +88,7 @@ export class EditorStates {
   }
 
   /**
+   * Adds a listener for the `change` or `update` event.
    * @example
    * shared.awareness.on("change", ({ added, removed }) => console.log(added, removed));
    */
@@ -91,6 +97,7 @@ export class EditorStates {
   }
 
   /**
+   * Removes a listener that `on` has added.
    * @example
    * shared.awareness.off("change", showUsers);
    */
@@ -109,7 +116,7 @@ export class EditorStates {
   }
 
   /**
-   * Removes the states of all others, which are not known without a connection.
+   * Removes all other users' states when the connection closes, because they can no longer be kept current.
    * @internal
    */
   forgetOthers(origin: unknown): void {

@@ -1,19 +1,21 @@
-/** The copy of a document that a program edits: a `Doc` of `@quorate/crdt/document`, or one of Yjs. */
+/**
+ * The local replica of a document that a program edits: a `Doc` from `@quorate/crdt/document`, or a `Y.Doc` from Yjs.
+ */
 
 /**
- * A `Doc` of `@quorate/crdt/document` has this interface.
+ * What {@link SharedDocument} needs from a local replica. A `Doc` from `@quorate/crdt/document` has this interface.
  * @example
  * b.apply(a.encode(b.stateVector()), "a"); // b gets what it lacks of a
  */
 export interface Replica {
-  /** Identifies this copy among all that ever write to the document. */
+  /** The client id, which identifies this replica among all that ever write to the document. */
   readonly client: number;
   /** Merges an update. */
   apply(update: Uint8Array, origin: unknown): void;
-  /** Everything that a copy with this state vector lacks. */
+  /** Returns an update with everything that a replica with this state vector lacks. */
   encode(stateVector?: Uint8Array): Uint8Array;
   stateVector(): Uint8Array;
-  /** Calls `listener` with each update. Returns a function that ends this. */
+  /** Calls `listener` with each update. Returns a function that removes the listener. */
   onUpdate(listener: (update: Uint8Array, origin: unknown) => void): () => void;
 }
 

@@ -11,7 +11,7 @@ import { SharedDocument, type SharedDocumentOptions, type Storage, yjsReplica } 
 
 const limits = { timeout: 20_000 };
 
-/** As a browser's, in memory. */
+/** An in-memory storage that behaves like the browser's. */
 function memory(): Storage & { readonly updates: Uint8Array[] } {
   const updates: Uint8Array[] = [];
   const load = () => Promise.resolve(updates.length === 0 ? undefined : Y.mergeUpdates(updates));

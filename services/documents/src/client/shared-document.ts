@@ -1,6 +1,6 @@
 /**
- * A copy of a document that is kept equal to those of others, through any node of a cluster. It can be edited at any
- * time: what the cluster has not stored yet is sent when there is a connection.
+ * Keeps a local replica of a document in sync with other clients, through any node of a cluster. The replica can be
+ * edited at any time. Edits that the cluster has not stored yet are sent as soon as there is a connection.
  */
 
 import { bytes, Reader, text, uint } from "@quorate/kernel";
@@ -26,34 +26,36 @@ export interface SharedDocumentOptions {
   /** Addresses of nodes, such as `http://10.0.0.1:7000`. If one fails, the next is used. */
   readonly endpoints: readonly string[];
   readonly name: string;
-  /** The copy: a `Doc` of `@quorate/crdt/document`, or a `Y.Doc` through `yjsReplica`. */
+  /** The local replica: a `Doc` from `@quorate/crdt/document`, or a `Y.Doc` wrapped with `yjsReplica`. */
   readonly doc: Replica;
-  /** For a cluster that requires tokens. A function is called for each connection. */
+  /** The access token, for a cluster that requires one. If it is a function, it is called for each connection. */
   readonly token?: string | (() => string | Promise<string>);
-  /** Version of the editor's schema: with a lower one than that of the last editor, the document cannot be edited. */
+  /** The version of the editor's schema. A client cannot edit a document that was last edited with a higher version. */
   readonly schema?: number;
-  /** Keeps the copy between two runs, such as `indexedDbStorage()`. */
+  /** Where to keep the document locally between runs of the program, such as `indexedDbStorage()`. */
   readonly storage?: Storage;
   /** Called when the status, {@link SharedDocument.isStored} or {@link SharedDocument.problem} has changed. */
   readonly onChange?: () => void;
-  /** Called with each stateless message of another client, or of the application. */
+  /** Called with each stateless message from another client or from the application. */
   readonly onStateless?: (payload: string) => void;
-  /** By default that of the browser or of Node, or that of the package `ws`. */
+  /** The WebSocket class to use. Default: the browser's or Node's own, or else the one from the `ws` package. */
   readonly WebSocket?: SocketClass;
 }
 
 /**
- * - `offline`: no node answers; edits are kept.
- * - `loading`: connected, and the copy may be incomplete.
- * - `open`: the copy has everything that the cluster has stored.
+ * The state of a {@link SharedDocument}.
+ *
+ * - `offline`: no node answers, and edits are kept until one does.
+ * - `loading`: the client is connected, but the local replica may be incomplete.
+ * - `open`: the local replica has everything that the cluster has stored.
  * - `refused`: the token does not allow the document, or an edit cannot be stored.
- * - `closed`: after {@link SharedDocument.close}.
+ * - `closed`: {@link SharedDocument.close} has been called.
  */
 export type DocumentStatus = "offline" | "loading" | "open" | "refused" | "closed";
 
 /** An open document. It can be edited at any time, also without a connection. */
 export class SharedDocument {
-  /** The users that have the document open, for editors: a binding takes it as `awareness`. */
+  /** The users who have the document open, with their cursors. Pass it to an editor binding as its `awareness`. */
   readonly awareness: EditorStates;
   private readonly options: SharedDocumentOptions;
   private readonly prefix: Uint8Array;
@@ -66,14 +68,18 @@ export class SharedDocument {
   private current: DocumentStatus = "offline";
   /** Why the cluster refuses the client, or its edits; "" if it does not. */
   private refusal = "";
-  /** The last error of the storage. */
+  /** The last error from the local storage, or "" if there was none. */
   private storageFault = "";
-  /** Number of connections that have ended. */
+  /**
+   * Number of connections that have closed. `begin` uses it to notice that its connection closed while it waited for
+   * the token.
+   */
   private ended = 0;
-  /** What the program could read at the last call of `onChange`. */
+  /** The `summary` at the last call of `onChange`, which is called again only when the summary changes. */
   private reported: string;
 
   /**
+   * Opens the document and starts to connect.
    * @example
    * const doc = yjsReplica(Y, new Y.Doc());
    * const shared = new SharedDocument({ endpoints: ["http://127.0.0.1:7000"], name: "notes", doc });
@@ -106,7 +112,7 @@ export class SharedDocument {
       onRefused: (reason) => this.refuse(reason),
     };
     this.link = new NodeLink(links, WebSocket);
-    // Without the storage, the cluster still keeps the edits.
+    // Connect even if the local storage fails, because the cluster still stores the edits.
     this.start().catch((error: unknown) => {
       this.early = undefined;
       this.onStorageFault(error);
@@ -122,12 +128,14 @@ export class SharedDocument {
     return this.current === "closed";
   }
 
-  /** Whether all edits of this copy are on the disks of a majority of the nodes. */
+  /** Whether all local edits are on the disks of a majority of the nodes. */
   get isStored(): boolean {
     return this.exchange.isAnswered && this.refusal === "";
   }
 
-  /** Why the document is refused, edits are not taken, or the storage does not keep them; "" if all is well. */
+  /**
+   * Why the cluster refuses the document or its edits, or why the local storage has failed. It is "" if all is well.
+   */
   get problem(): string {
     return this.refusal === "" ? this.storageFault : this.refusal;
   }
@@ -158,14 +166,14 @@ export class SharedDocument {
   reconnect(): void {
     if (this.isClosed) return;
     this.refusal = "";
-    // What was refused is sent again.
+    // Count the refused edits as unstored, because the new connection sends them again.
     this.deferEdit();
     this.link.close();
     this.connect();
   }
 
   /**
-   * Ends the connection. Edits that are not stored yet are lost unless there is a storage.
+   * Closes the connection. Edits that the cluster has not stored yet are lost, unless the `storage` option keeps them.
    * @example
    * if (shared.isStored) shared.close();
    */
@@ -200,7 +208,7 @@ export class SharedDocument {
     if (!this.isClosed) this.link.connect();
   }
 
-  /** Adds an update to the storage. If that fails, the cluster still has it. */
+  /** Adds an update to the local storage. A failure is only reported, because the cluster stores the update too. */
   private keep(update: Uint8Array): void {
     this.copy?.add(update).catch((error: unknown) => this.onStorageFault(error));
   }
@@ -230,16 +238,19 @@ export class SharedDocument {
       if (ended === this.ended) this.link.retry();
       return;
     }
-    // The connection has ended meanwhile. A later one has a token of its own.
+    // The connection closed while we waited for the token. The next connection fetches its own.
     if (ended !== this.ended) return;
-    // If the reason persists, the cluster rejects the next edit, too.
+    // Clear the old refusal. If its cause persists, the cluster will reject the next edit again.
     this.refusal = "";
     this.exchange.begin(own);
     this.showStates([doc.client]);
     this.change("loading");
   }
 
-  /** A message that cannot be applied ends the connection, not the program. */
+  /**
+   * Handles a message. If it cannot be applied, this closes the connection and reports a refusal, instead of crashing
+   * the program.
+   */
   private tryReceive(message: Uint8Array): void {
     try {
       this.receive(message);
@@ -267,7 +278,9 @@ export class SharedDocument {
     else this.report();
   }
 
-  /** In a task of its own, since an error of the program is none of the connection. */
+  /**
+   * Calls the application in a separate microtask, so that its errors are not mistaken for errors of the connection.
+   */
   private onStateless(payload: string): void {
     queueMicrotask(() => this.options.onStateless?.(payload));
   }

@@ -1,17 +1,17 @@
 /**
- * Keeps a document in a browser, in IndexedDB: it is there at once when the page opens, and can be edited without a
- * connection.
+ * Keeps a document in the browser's IndexedDB, so that it is available as soon as the page opens and can be edited
+ * offline.
  */
 
 import { mergeUpdates } from "@quorate/crdt/document";
 
 /**
- * Where a program keeps its copies between two runs.
+ * Where a program keeps its documents locally between runs.
  * @example
  * const storage = { open: async (name) => copyInFile(`${name}.bin`) };
  */
 export interface Storage {
-  /** Opens the copy of a document. */
+  /** Opens the locally stored copy of a document. */
   open(name: string): Promise<StoredCopy>;
 }
 
@@ -35,7 +35,10 @@ export interface StoredCopy {
   close(): void;
 }
 
-/** The parts of IndexedDB that are used here: the types of browsers are not available to programs for Node. */
+/**
+ * The parts of IndexedDB that this file uses. They are declared here because Node programs lack the browser's type
+ * definitions.
+ */
 interface Request<T> {
   readonly result: T;
   readonly error: unknown;
@@ -63,11 +66,12 @@ interface Factory {
 }
 
 const RECORDS = "updates";
-/** With more records than this, loading replaces them by one. */
+/** If a document has more records than this, loading it merges them into one. */
 const MERGED = 100;
 
 /**
- * @param prefix - Of the databases' names, to separate applications of one origin.
+ * Creates a storage that keeps each document in an IndexedDB database.
+ * @param prefix - The prefix of the database names. It separates applications that share an origin.
  * @throws Error if there is no IndexedDB here.
  * @example
  * const shared = new SharedDocument({ endpoints, name: "notes", doc, storage: indexedDbStorage() });
@@ -100,7 +104,7 @@ class IndexedDbCopy implements StoredCopy {
     if (updates.length === 0) return undefined;
     const merged = updates.length === 1 ? updates[0]! : mergeUpdates(updates);
     if (updates.length > MERGED) {
-      // Both in the transaction that has read them, so that another tab's update is not lost.
+      // Clear and add in the same transaction that read the records, so that an update from another tab is not lost.
       void records.clear();
       await resultOf(records.add(merged));
     }

@@ -1,4 +1,7 @@
-/** Which clients may read and write which documents. The application decides: in a hook, or in the claims of a token. */
+/**
+ * Access control: which clients may read and write which documents. The application decides, either in its
+ * `authenticate` hook or through the claims of a token.
+ */
 
 import type { IncomingHttpHeaders } from "node:http";
 
@@ -8,12 +11,12 @@ import type { Hooks } from "../hooks/hooks.ts";
 import type { Author } from "../state/revocations.ts";
 import type { VerifyToken } from "./tokens.ts";
 
-/** What a client has sent. */
+/** What a client has sent to identify itself. */
 export interface Credentials {
-  /** Empty if there is none. */
+  /** The client's token, or "" if it sent none. */
   readonly token: string;
   readonly headers: IncomingHttpHeaders;
-  /** Of the query in its address. */
+  /** The query parameters of the request's URL. */
   readonly parameters: Readonly<Record<string, string>>;
 }
 
@@ -21,10 +24,13 @@ export type Permission =
   | {
       readonly type: "granted";
       readonly canWrite: boolean;
-      /** End of the permission, in milliseconds since 1970; Infinity without one. */
+      /** When the permission expires, in milliseconds since 1970. Infinity if it never does. */
       readonly untilMs: number;
       readonly user?: string | undefined;
-      /** When the application decided, if not just now. A later revocation of the user overrides it. */
+      /**
+       * When the permission was issued, if that was earlier than now, as with a token. A later revocation of the user
+       * overrides it.
+       */
       readonly issuedMs?: number;
     }
   | { readonly type: "denied"; readonly reason: string };
@@ -33,7 +39,7 @@ export type Permission =
 export type Granted = Extract<Permission, { type: "granted" }> & { readonly author?: Author };
 
 /**
- * Rejects if it cannot decide.
+ * Decides whether a client may use a document. The promise rejects if no decision is possible.
  * @param nowMs - Milliseconds since 1970.
  */
 export type Access = (
@@ -51,8 +57,8 @@ export const openAccess: Access = () => {
 };
 
 /**
- * Requires a token with the claim `documents`, a name or a list of names: `notes/*` stands for all that begin with
- * `notes/`. `access` is `read` or `write`, the default. `sub` is the user.
+ * Grants access by a token's claims. `documents` is required, and is a name or a list of names, where `notes/*` stands
+ * for all names that begin with `notes/`. `access` is `read` or `write` (the default), and `sub` is the user.
  */
 export function tokenAccess(verify: VerifyToken): Access {
   return async (document, { token }, nowMs) => {
@@ -74,7 +80,10 @@ export function tokenAccess(verify: VerifyToken): Access {
   };
 }
 
-/** Asks the application, which gets the claims of a valid token. The permission ends when that expires. */
+/**
+ * Grants access by asking the application's `authenticate` hook. If the client has a valid token, the hook gets its
+ * claims, and the permission expires with the token.
+ */
 export function hookAccess(
   authenticate: NonNullable<Hooks["authenticate"]>,
   verify?: VerifyToken,
@@ -101,7 +110,10 @@ function covers(name: unknown, document: string): boolean {
   return name.endsWith("*") ? document.startsWith(name.slice(0, -1)) : name === document;
 }
 
-/** Of two cookies with one name the first counts: browsers send that with the longer path first (RFC 6265, §5.4). */
+/**
+ * Parses a `Cookie` header. If a name occurs twice, the first cookie wins, because browsers send the one with the
+ * longer path first (RFC 6265, §5.4).
+ */
 function cookiesOf(header: string): Record<string, string> {
   const pairs = Array.from(header.matchAll(/(?:^|;)([^;=]*)=([^;]*)/g), ([, name, value]) => {
     return [name!.trim(), decoded(value!.trim().replace(/^"(.*)"$/, "$1"))] as const;

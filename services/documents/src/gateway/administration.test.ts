@@ -12,8 +12,8 @@ import { commandCodec, type DocumentCommand } from "../state/commands.ts";
 import { StoreCalls } from "./store-calls.ts";
 
 /**
- * The document `a` with the text "bad text", and a version with "old". The functions in `before` and `after` are called
- * around the submission of the next command of an operator.
+ * Creates the document `a` with the text "bad text", and a version with the text "old". The functions in `before` and
+ * `after` are called around the submission of the operator's next command.
  */
 async function withVersion(t: TestContext) {
   const { documents: store, group } = await startDocuments(t);
@@ -39,7 +39,7 @@ async function withVersion(t: TestContext) {
   const calls = new Calls({ group, clock: systemClock, randomId, onError: assert.ifError });
   t.after(() => calls.close());
   const administration = new Administration(store, calls, randomId);
-  // One batch, with one time.
+  // Submit these commands in one batch, so that they all get the same timestamp.
   text.insert(0, "old");
   submit({ type: "keep", name: "a", label: "first" });
   text.delete(0, 3);
@@ -48,7 +48,7 @@ async function withVersion(t: TestContext) {
   const [version] = store.documents.get("a")!.versions;
   return {
     administration,
-    /** Another node with the same log. */
+    /** The administration of a second node that shares the same log. */
     other: new Administration(store, calls, randomId),
     store,
     text,

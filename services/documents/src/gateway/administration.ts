@@ -1,4 +1,4 @@
-/** What operators can ask of the documents. */
+/** The operator's commands for documents: list, keep and restore versions, delete, and revoke a user. */
 
 import { ValueLost } from "@quorate/consensus";
 import type { Outcome } from "@quorate/service";
@@ -14,7 +14,7 @@ import { isRefused, type StoreCalls } from "./store-calls.ts";
 
 export interface DocumentSummary {
   readonly name: string;
-  /** On disk, with its versions. */
+  /** The size of the document and its versions on disk. */
   readonly bytes: number;
   readonly edits: number;
   /** Time of the last edit, in milliseconds since 1970. */
@@ -26,10 +26,13 @@ export type Answer<T> =
   | { readonly type: "refused"; readonly reason: string }
   /** This node cannot answer; nothing was changed. */
   | { readonly type: "unavailable" }
-  /** The change may happen, now or later. */
+  /** The outcome is unknown: the change may have happened, or may still happen. */
   | { readonly type: "unknown" };
 
-/** Each attempt copies the document, and blocks the node meanwhile. */
+/**
+ * How often a restore is tried if other restores get in first. Keep it low, because each attempt copies the document
+ * and blocks the node meanwhile.
+ */
 const RESTORE_ATTEMPTS = 3;
 
 export class Administration {
@@ -43,7 +46,7 @@ export class Administration {
     this.randomId = randomId;
   }
 
-  /** Documents in the order of their names: at most `limit` of those after a name. */
+  /** Lists up to `limit` documents in the order of their names, starting after the name `after`. */
   list(after: string, limit: number): Promise<Answer<readonly DocumentSummary[]>> {
     return this.read(() => {
       let names: string[] = [];
@@ -65,7 +68,7 @@ export class Administration {
     });
   }
 
-  /** Undefined if there is no such document. */
+  /** Lists a document's versions. The value is undefined if there is no such document. */
   versions(name: string): Promise<Answer<readonly DocumentVersion[] | undefined>> {
     return this.read(() => {
       const document = this.documents.documents.get(name);
@@ -82,14 +85,14 @@ export class Administration {
     return this.execute({ type: "delete", name });
   }
 
-  /** Ends the sessions of a user on all nodes. No later edit of them is stored. */
+  /** Closes a user's sessions on all nodes. No later edit from those sessions is stored. */
   revoke(user: string): Promise<Answer<undefined>> {
     return this.execute({ type: "revoke", user });
   }
 
   /**
-   * Gives a document the content of a version, as an edit. The current state is kept as a version before. If another
-   * restore is executed first, the edit is computed again.
+   * Restores the content of a version by making an ordinary edit. The current state is first kept as a version. If
+   * another restore commits in the meantime, the edit is computed again.
    */
   restore(name: string, versionMs: number): Promise<Answer<undefined>> {
     return new Promise((resolve) => this.beginRestore(name, versionMs, resolve));
@@ -107,7 +110,7 @@ export class Administration {
       const update = this.difference(name, version);
       if (update === undefined) return reply({ type: "unavailable" });
       this.calls.execute({ type: "restore", name, versionMs, restores, update }, (outcome) => {
-        // This node has applied the other restore before the command that was refused.
+        // Retry at once. By the time our command is refused, this node has applied the restore that it conflicted with.
         if (isRefused(outcome, "conflict") && left > 1) attempt(left - 1);
         else reply(answerOf(outcome));
       });
@@ -118,7 +121,10 @@ export class Administration {
     });
   }
 
-  /** The update that restores a version; undefined if the disk has lost it or the document. */
+  /**
+   * Computes the update that restores a version. Returns undefined if this node's disk has lost the version or the
+   * document.
+   */
   private difference(name: string, version: Version): Uint8Array | undefined {
     const { documents } = this;
     try {

@@ -1,4 +1,7 @@
-/** What precedes each use of a document: the client is authenticated, this node catches up, and a new document is loaded. */
+/**
+ * The steps before each use of a document: the client is authenticated, this node catches up with the log, and a
+ * document that the cluster has never had is fetched through the `load` hook.
+ */
 
 import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
 import type { LoadRequest } from "../hooks/hooks.ts";
@@ -14,7 +17,10 @@ export interface AdmissionOptions extends Pick<HookCallsOptions, "onHookFailure"
   readonly load?: HookCall<LoadRequest, unknown> | undefined;
 }
 
-/** Why a document cannot be used now. `failed`: because of a hook. `unavailable`: another node may serve it. */
+/**
+ * Why a document cannot be used right now. `failed` means that a hook has failed. `unavailable` means that this node
+ * cannot serve it, but another may.
+ */
 export interface Hindrance {
   readonly type: "failed" | "unavailable";
   readonly reason: string;
@@ -36,7 +42,7 @@ export class Admission {
   private readonly hooks: HookCalls;
   private readonly calls: StoreCalls;
   private readonly editing: Editing;
-  /** The callers that wait for each running load. */
+  /** For each document whose `load` hook is running, the callers that wait for it. */
   private readonly loading = new Map<string, OnLoaded[]>();
 
   constructor(options: AdmissionOptions, hooks: HookCalls, calls: StoreCalls, editing: Editing) {
@@ -49,7 +55,7 @@ export class Admission {
   /** Authenticates a client, then does what {@link load} does. */
   admit(document: string, credentials: Credentials, reply: (admitted: Admitted) => void): void {
     const { documents, authorize } = this.options;
-    // Read before the application decides, so that no revocation falls between the two.
+    // Read the revocation epoch before the application decides, so that a revocation during the decision is noticed.
     const { epoch } = documents.revocations;
     const grant = (permission: Granted): void => {
       const { user, issuedMs = Infinity } = permission;
@@ -70,7 +76,10 @@ export class Admission {
     this.hooks.call("authenticate", authorize, { ...credentials, document }, handlers);
   }
 
-  /** Replies with undefined when this node has all edits that were stored before the call, and the first content. */
+  /**
+   * Makes a document ready for use, and replies with undefined on success. This node then has all edits that were
+   * stored before the call, and a new document has its initial content from the `load` hook.
+   */
   load(name: string, reply: OnLoaded): void {
     const { documents, load } = this.options;
     this.calls.catchUp((isCurrent) => {
@@ -92,12 +101,18 @@ export class Admission {
     });
   }
 
-  /** For an edit that the application itself makes in the name of a user. */
+  /**
+   * Returns the author for an edit that the application itself makes in a user's name. Its epoch is so high that no
+   * revocation affects it.
+   */
   authorOf(user: string): Author {
     return { user, epoch: Number.MAX_SAFE_INTEGER };
   }
 
-  /** The state machine applies only the first content that reaches the log. */
+  /**
+   * Stores the content that the `load` hook returned. If several nodes do this at once, the state machine applies only
+   * the first content that reaches the log.
+   */
   private storeFirst(name: string, content: unknown, end: OnLoaded): void {
     const { documents, onHookFailure } = this.options;
     const fail = (reason: string): void => {
@@ -106,7 +121,8 @@ export class Admission {
     };
     if (documents.documents.has(name)) return end(undefined);
     if (content === undefined || content === null) {
-      // Another node may have loaded and edited the document while the hook ran.
+      // The hook returned nothing. Catch up again, because another node may have loaded and edited the document while
+      // it ran.
       return this.calls.catchUp((isCurrent) => end(isCurrent ? undefined : UNAVAILABLE));
     }
     if (!(content instanceof Uint8Array)) return fail("it is not a Uint8Array");

@@ -1,6 +1,7 @@
 /**
- * A WebSocket connection with one document (y-websocket), or with several, each behind an address and opened by a
- * token (hocuspocus).
+ * One client's WebSocket connection. A y-websocket client uses it for a single document. A Hocuspocus client
+ * multiplexes several: each message starts with an _address_, which names the document, and each address is opened with
+ * its own token.
  */
 
 import { MalformedInput, Reader, text, uint } from "@quorate/kernel";
@@ -19,7 +20,7 @@ import { type Channel, CLOSE } from "../wire/channel.ts";
 import { addressOf, AUTH, authMessage, MESSAGE, QUERY_AWARENESS } from "../wire/messages.ts";
 import { Pace } from "../wire/pace.ts";
 
-/** What a client states when it connects. */
+/** What a client sends in its HTTP upgrade request. */
 export interface Handshake extends Omit<Credentials, "token"> {
   /** Version of the editor's schema. */
   readonly schema: number;
@@ -32,7 +33,7 @@ export interface ConnectionOptions extends Handshake {
   readonly rooms: Rooms;
   readonly editing: Editing;
   readonly admission: Admission;
-  /** Messages in a second; see {@link Pace}. */
+  /** How many messages per second a client may send. See {@link Pace}. */
   readonly rate: number;
   readonly clock: Clock;
   readonly onStateless: (session: Session, payload: string) => void;
@@ -41,23 +42,32 @@ export interface ConnectionOptions extends Handshake {
 
 const NAME_UNITS = 500;
 const ADDRESS_UNITS = 2 * NAME_UNITS;
-/** Documents that a connection may have open. */
+/** Maximum number of documents that one connection may have open. */
 const DOCUMENTS = 100_000;
-/** Documents of a connection that are being opened at the same time. */
+/** Maximum number of documents that one connection may be opening at the same time. */
 const OPENINGS = 64;
-/** Memory for the addresses of a connection that have no valid token, and for each besides its characters. */
+/**
+ * How much memory a connection may use to remember addresses without a valid token. Each address counts as
+ * `ADDRESS_BYTES` plus its length.
+ */
 const REFUSED_BYTES = 2 << 20;
 const ADDRESS_BYTES = 64;
-/** Delay before a client is disconnected because a hook has failed: it connects again at once. */
+/**
+ * How long to wait before disconnecting a client because a hook has failed. Without this delay, the client would
+ * reconnect at once.
+ */
 const FAILED_MS = 1000;
-/** Failures of a hook after which that happens to a connection without open documents. */
+/** A connection without open documents is closed after a hook has failed this many times. */
 const ATTEMPTS = 4;
-/** Encoding a part of a document costs as much as receiving a message with this fraction of its size. */
+/**
+ * Sending a SyncStep2 counts towards the client's rate limit like receiving a message of its size divided by this,
+ * because encoding it takes time.
+ */
 const SYNC_STEP2_COST_DIVISOR = 16;
-/** Time without a message after which a client gets an empty one. */
+/** After this long without a message to a client, it gets a keep-alive message. */
 const QUIET_MS = 20_000;
 
-/** What is wrong with the name of a document; "" if nothing is. */
+/** Returns why a document name is invalid, or "" if it is valid. */
 export function nameFault(name: string): string {
   // oxlint-disable-next-line no-control-regex -- names with these characters are refused
   const isValid = name !== "" && name.length <= NAME_UNITS && !/[\u0000-\u001f\u007f]/.test(name);
@@ -68,17 +78,19 @@ export function nameFault(name: string): string {
 
 export class Connection {
   private readonly options: ConnectionOptions;
-  /** By address: "" for y-websocket. */
+  /** The open sessions by address. A y-websocket connection has one, with the address "". */
   private readonly sessions = new Map<string, Session>();
-  /** Addresses of which messages are ignored, since their token or an edit was refused. */
+  /** The addresses whose messages are ignored, because their token or one of their edits was refused. */
   private readonly refused = new Set<string>();
   private refusedBytes = 0;
   private readonly early = new EarlyMessages();
   private readonly inbox: Inbox;
-  /** The functions that cancel the timers of addresses that are opened again. */
+  /** For each address whose opening waits to be retried, the function that cancels the timer. */
   private readonly retries = new Map<string, () => void>();
   private readonly pace: Pace;
-  /** Set while the client is not read because it sends too much. */
+  /**
+   * Cancels the timer that resumes reading. It is set while the socket is paused because the client exceeded its rate.
+   */
   private cancelPause: (() => void) | undefined;
 
   constructor(options: ConnectionOptions) {
@@ -104,7 +116,10 @@ export class Connection {
     for (const address of this.sessions.keys()) this.leave(address);
   }
 
-  /** Closes the connection if its user was revoked. The client connects again, and the application decides anew. */
+  /**
+   * Closes the connection if its user's access was revoked. The client then reconnects, and the application decides
+   * again.
+   */
   checkRevoked(revocations: Revocations): void {
     for (const { permission } of this.sessions.values()) {
       if (!revocations.isRevoked(permission.author)) continue;
@@ -112,18 +127,22 @@ export class Connection {
     }
   }
 
-  /** Called every few seconds. */
+  /**
+   * Checks that the sessions' tokens have not expired, and keeps a quiet connection alive. The gateway calls it every
+   * few seconds.
+   */
   tick(): void {
     const { socket, clock } = this.options;
     for (const each of this.sessions.values()) if (!each.checkToken()) return;
     if (clock.now() - socket.wroteMs <= QUIET_MS) return;
     const [session] = this.sessions.values();
     if (session !== undefined) session.keepAlive();
-    // To none of the documents: a client closes a connection without messages, and would send all again.
+    // Even with no open session, send a keep-alive to the empty address. A client would otherwise close the silent
+    // connection and send everything again.
     else if (this.refused.size > 0) socket.send([QUERY_AWARENESS], addressOf(""));
   }
 
-  /** Stops reading for a while if the client sends more than it may. */
+  /** Counts a message towards the rate limit, and pauses reading from the socket if the client has exceeded it. */
   private limit(bytes: number): void {
     const { socket, clock } = this.options;
     const pauseMs = this.pace.count(bytes, clock.now(), this.sessions.size);
@@ -160,7 +179,10 @@ export class Connection {
     }
   }
 
-  /** Remembers that a message was ignored, of a client without permission: so the memory is limited. */
+  /**
+   * Remembers that an address's messages are being ignored. The client has no permission for it, so this memory is
+   * limited, and the connection is closed beyond the limit.
+   */
   private ignore(address: string): void {
     if (this.refused.has(address)) return;
     this.refused.add(address);
@@ -169,7 +191,7 @@ export class Connection {
     this.options.socket.close(CLOSE.malformed, "too many documents without a valid token");
   }
 
-  /** Returns whether messages of the address were ignored. */
+  /** Stops ignoring an address. Returns whether its messages were being ignored. */
   private forget(address: string): boolean {
     const wasRefused = this.refused.delete(address);
     if (wasRefused) this.refusedBytes -= ADDRESS_BYTES + address.length;
@@ -181,7 +203,8 @@ export class Connection {
     if (uint.read(reader) !== AUTH.token)
       throw new MalformedInput("the authentication message has no token");
     const token = text.read(reader);
-    // Several copies of a document on one connection have the name and an id as their address.
+    // When a client opens one document several times on a connection, the address is the name, a NUL character and an
+    // id.
     const [name = ""] = address.split("\0", 1);
     const fault = nameFault(name);
     if (fault !== "") throw new MalformedInput(fault);
@@ -195,13 +218,13 @@ export class Connection {
       );
   }
 
-  /** Later messages of the address wait until the client is admitted or refused. */
+  /** Starts to open a document. Later messages for this address wait until the client is admitted or refused. */
   private open(name: string, address: string, token: string): void {
     const { socket, admission, headers, parameters, clock } = this.options;
     let failures = 0;
     const attempt = (): void => admission.admit(name, { token, headers, parameters }, onAdmitted);
     const onAdmitted = (admitted: Admitted): void => {
-      // Also a socket that is closing must be read again.
+      // Resume even if the socket is closing, because it must still be read.
       if (!socket.isOpen) return this.inbox.resume(address);
       if (admitted.type === "failed") {
         const giveUp = (): void => onAdmitted({ ...admitted, type: "unavailable" });
@@ -225,11 +248,15 @@ export class Connection {
     attempt();
   }
 
-  /** Whether a hook is called again on this connection. Otherwise the client connects again, with its current token. */
+  /**
+   * Whether to retry a failed hook on this connection. If not, the connection is closed, and the client reconnects with
+   * its current token.
+   */
   private mayRetry(address: string, failures: number): boolean {
-    // All other messages would wait, or the session would go on reading with its earlier token.
+    // Do not retry if that would block all other messages, or would let an existing session go on reading with its old
+    // token.
     if (this.inbox.isFull || this.sessions.has(address)) return false;
-    // The open documents of a connection are not interrupted.
+    // Keep retrying as long as other documents are open, so that they are not interrupted.
     return failures < ATTEMPTS || this.sessions.size > 0;
   }
 
@@ -241,7 +268,8 @@ export class Connection {
     const isLate = this.forget(address);
     const known = this.sessions.get(address);
     if (known !== undefined) {
-      // The client has renewed its token. A new session would lack the edits that wait for the next write.
+      // The client has renewed its token. Keep the session, because a new one would miss the edits that wait for the
+      // room's next write.
       known.permission = permission;
       return;
     }
@@ -267,8 +295,9 @@ export class Connection {
   }
 
   /**
-   * Ends a session because of its token, or an edit that cannot be stored. The provider of hocuspocus ignores close codes: it
-   * would connect again at once, and send the same.
+   * Ends a session because of its token, or because an edit cannot be stored. A Hocuspocus client gets a "denied"
+   * message instead of a close code, because its provider ignores close codes and would reconnect at once to send the
+   * same again.
    */
   private refuse(address: string, reason: string, code: number): void {
     const { socket } = this.options;

@@ -1,4 +1,4 @@
-/** Checkpoints of documents, which come early since their log is slow to replay. */
+/** Tests that the documents service takes checkpoints early, because its log is slow to replay. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,7 +28,7 @@ test("a checkpoint is written long before the log has --checkpoint-bytes", async
   const { group, machine, stop } = await startService(service, ({ node, group: own }) => {
     const replicate = t.mock.method(node, "replicate");
     const host = { node, group: { ...own, replica: { checkpointBytes } }, fail: rethrow };
-    // The service uses the other parts only after errors.
+    // The cast is safe, because the service uses the rest of the host only after errors.
     const prepared = prepare(host as unknown as ThreadHost, defaultsOf(settings));
     const {
       result,

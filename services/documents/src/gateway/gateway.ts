@@ -1,6 +1,6 @@
 /**
- * Connects the replicated store on one node with clients. It has no sockets, and takes time and random numbers from its
- * options, so that the simulator runs it too.
+ * The gateway connects clients to the replicated document store on one node. It opens no sockets itself, and gets time
+ * and random numbers from its options, so that the simulator can run it too.
  */
 
 import { ValueLost } from "@quorate/consensus";
@@ -38,24 +38,29 @@ export interface GatewayOptions
   readonly documents: DocumentStore;
   /** Maximum size of all documents with their versions. */
   readonly quotaBytes: number;
-  /** The same for what stays in memory while they are closed. Default: no other limit. */
+  /**
+   * Maximum size of the data that stays in memory even for closed documents. Default: no limit besides `quotaBytes`.
+   */
   readonly memoryQuotaBytes?: number;
-  /** Called for each edit of a client. */
+  /** Called with the outcome of each client edit, for metrics. */
   readonly onOutcome: (outcome: EditOutcome["type"]) => void;
 }
 
 const TICK_MS = 5000;
-/** Successive ticks without a leader after which clients are disconnected. An election takes less time. */
+/** Clients are disconnected after this many consecutive ticks without a leader. A normal election takes less time. */
 const LEADERLESS_TICKS = 2;
-/** Time without an edit after which a document is written to the disk, and closed unless it has a client. */
+/** After this long without an edit, a document is written to disk. It is also closed, unless a client has it open. */
 const IDLE_MS = 30_000;
-/** Time for that in one step. */
+/** Time budget for one pass of writing and closing idle documents, so that the event loop is not blocked for long. */
 const UNLOADING_MS = 10;
-/** A restart may read this many bytes of idle documents from the log, or as many as their list has. */
+/**
+ * How many bytes of idle documents a restart may have to replay from the log before the gateway asks for a checkpoint.
+ * If the list of documents is larger, its size is the limit instead.
+ */
 const REREAD_BYTES = 8 << 20;
 
 export class DocumentGateway {
-  /** For operators. */
+  /** The operator's commands. */
   readonly administration: Administration;
   readonly rooms: Rooms;
   readonly editing: Editing;
@@ -70,7 +75,7 @@ export class DocumentGateway {
   private nodes = 1;
   /** Number of successive ticks without a leader. */
   private leaderless = 0;
-  /** Bytes that the state had written to the disk when this gateway last asked for a checkpoint. */
+  /** The value of `documents.values.appendedBytes` when this gateway last asked for a checkpoint. */
   private checkpointedBytes = 0;
   private cancelUnloading: (() => void) | undefined;
 
@@ -98,7 +103,8 @@ export class DocumentGateway {
     const stopListening = group.listen(({ type }) => {
       if (type === "fault" && group.fault !== "") this.sendAway(group.fault);
       if (type === "role" || type === "restored" || type === "caughtUp") {
-        // While it replays its log, a restarted leader would deliver older content than it has delivered before.
+        // Deliver changes only after catching up. A restarted leader that still replays its log would deliver older
+        // content than it has delivered before.
         const { role, hasCaughtUp } = group.status();
         this.feed.lead(role === "leader" && hasCaughtUp);
       }
@@ -107,7 +113,7 @@ export class DocumentGateway {
     this.stops = [stopListening, clock.every(TICK_MS, () => this.tick())];
   }
 
-  /** For the status of the node. */
+  /** Returns the statistics for the node's status and metrics. */
   stats(): DocumentStats {
     const { rooms, connections, options } = this;
     const { size: documents, storedBytes: bytes, memoryBytes, openBytes } = options.documents;
@@ -123,7 +129,10 @@ export class DocumentGateway {
     };
   }
 
-  /** Serves a client until {@link onClose}. The caller passes its messages to the result. */
+  /**
+   * Serves a client until {@link onClose} is called. The caller must pass the socket's messages to the returned
+   * connection.
+   */
   accept(socket: Channel, handshake: Handshake): Connection {
     const { rooms, editing, admission, options } = this;
     const connection = new Connection({
@@ -146,7 +155,7 @@ export class DocumentGateway {
     this.connections.delete(socket);
   }
 
-  /** Sends the clients to other nodes. */
+  /** Shuts the gateway down, and disconnects its clients so that they move to other nodes. */
   close(): void {
     for (const socket of this.connections.keys())
       socket.close(CLOSE.restart, "this node is stopping");
@@ -166,7 +175,10 @@ export class DocumentGateway {
     for (const connection of this.connections.values()) connection.tick();
   }
 
-  /** Sends the clients to other nodes if this one is cut off: readers would miss all edits without an error. */
+  /**
+   * Disconnects all clients if this node has had no leader for a while, so that they try other nodes. Readers here
+   * would otherwise miss all edits without any error.
+   */
   private checkLeader(): void {
     this.leaderless = this.options.group.status().leader === undefined ? this.leaderless + 1 : 0;
     if (this.leaderless >= LEADERLESS_TICKS) this.sendAway("this node has no leader");
@@ -181,7 +193,7 @@ export class DocumentGateway {
     for (const socket of this.connections.keys()) socket.close(CLOSE.tryLater, reason);
   }
 
-  /** Stores and closes idle documents. Those that are left follow after a pause. */
+  /** Writes idle documents to disk and closes them. If the time budget runs out, it continues after a pause. */
   private unload(): void {
     const { documents, group, clock } = this.options;
     const beforeMs = group.nowMs - IDLE_MS;
@@ -196,7 +208,7 @@ export class DocumentGateway {
         if (this.rooms.isOpen(document.name)) documents.store(document);
         else documents.close(document);
       } catch (error) {
-        // The replica fetches the state from another member.
+        // A lost value needs no handling here, because the replica fetches the state from another member.
         if (!(error instanceof ValueLost)) throw error;
       }
       if (clock.now() <= deadline) continue;
@@ -207,14 +219,17 @@ export class DocumentGateway {
     if (changedBytes < REREAD_BYTES) this.shortenLog();
   }
 
-  /** Without further edits no checkpoint would become due, and the log would keep the documents that are on disk by now. */
+  /**
+   * Asks for a checkpoint once enough idle documents have been written to disk. Without further edits none would become
+   * due, and the log would keep those documents forever.
+   */
   private shortenLog(): void {
     const { documents, group } = this.options;
     const { appendedBytes } = documents.values;
     const leastBytes = Math.max(REREAD_BYTES, documents.memoryBytes);
     if (appendedBytes - this.checkpointedBytes < leastBytes) return;
     this.checkpointedBytes = appendedBytes;
-    // A failure only leaves the log as it is.
+    // Ignore a failure, which only means that the log stays long.
     group.checkpoint().catch(() => {});
   }
 }

@@ -65,7 +65,7 @@ test(
   },
 );
 
-/** Makes 300 edits of 10 kB before the connection is open: more than a node reads or stores at once. */
+/** Makes 300 edits of 10 kB each before the connection opens, which is more than a node reads or stores at once. */
 function editOffline(t: TestContext, url: string) {
   const socket = new HocuspocusProviderWebsocket({
     url,
@@ -168,7 +168,7 @@ test("a client neither writes nor reads after its renewed token was refused", li
   let token = good;
   const both = { name: "a", sessionAwareness: true, socket: socketTo(t, url) };
   const ann = open(t, url, { ...both, token: () => Promise.resolve(token) });
-  // On the same connection, so that the messages of both have one order.
+  // Use the same connection, so that the messages of both providers stay in order.
   const bob = open(t, url, { ...both, token: () => Promise.resolve(good) });
   const cid = openWithYWebsocket(t, url, "a", { token });
   await until(() => ann.provider.synced && bob.provider.synced);

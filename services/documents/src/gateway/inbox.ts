@@ -1,12 +1,12 @@
 /**
- * The messages of a connection that wait while their documents are being opened. Other documents go on meanwhile, until too
- * much waits: then the socket is not read.
+ * Buffers a connection's messages for documents that are still being opened. Messages for other documents are handled
+ * meanwhile. If too much is buffered, the socket is no longer read.
  */
 
 import type { Channel } from "../wire/channel.ts";
 
 const WAITING_BYTES = 1 << 20;
-/** Approximate memory of a message, besides its bytes. */
+/** Approximate memory overhead of one buffered message, in addition to its bytes. */
 const MESSAGE_BYTES = 200;
 
 export class Inbox {
@@ -15,19 +15,22 @@ export class Inbox {
   /** The messages of each address that is being opened. */
   private readonly byAddress = new Map<string, Uint8Array[]>();
   private bytes = 0;
-  /** Messages that were read from the socket before it was held. */
+  /** Messages that are not handled yet because the inbox is full. They were read before the socket was paused. */
   private backlog: Uint8Array[] = [];
   private isHeld = false;
   private readonly openings: number;
 
-  /** @param openings - Maximum number of addresses that are opened at the same time. */
+  /**
+   * Creates the inbox of one socket.
+   * @param openings - Maximum number of addresses that are opened at the same time.
+   */
   constructor(socket: Channel, openings: number, handle: (message: Uint8Array) => void) {
     this.socket = socket;
     this.openings = openings;
     this.handle = handle;
   }
 
-  /** Whether the messages of all addresses wait. */
+  /** Whether a limit is reached, so that the messages for all addresses have to wait. */
   get isFull(): boolean {
     return this.byAddress.size >= this.openings || this.bytes > WAITING_BYTES;
   }
@@ -51,7 +54,7 @@ export class Inbox {
     this.holdIfFull();
   }
 
-  /** Handles the messages of the address, in their order. */
+  /** Handles the buffered messages of an address in order, now that its opening has finished. */
   resume(address: string): void {
     const waiting = this.byAddress.get(address) ?? [];
     this.byAddress.delete(address);

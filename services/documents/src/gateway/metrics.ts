@@ -22,7 +22,7 @@ export class DocumentMetrics {
   constructor(registry: Registry, stats: () => DocumentStats) {
     this.sampled = new SampledMetrics(registry);
     for (const [stat, help] of Object.entries(HELP)) {
-      // The keys of HELP are those of the stats.
+      // The cast is safe, because `DocumentStats` has exactly the keys of `HELP`.
       const read = (): number => stats()[stat as keyof DocumentStats];
       this.sampled.gauge(`quorate_documents_${stat}`, help, read);
     }

@@ -8,7 +8,7 @@ import { startDocuments } from "../service.fixture.ts";
 test("an invalid frame after a refusal ends only its connection", async (t) => {
   const { url } = await startDocuments(t);
   const socket = new WebSocket(`${url}/notes?schema=none`);
-  // Before the client reads the refusal.
+  // Send an invalid, unmasked frame before the client has read the server's refusal.
   socket.once("open", () => socket.send("x", { mask: false }));
   await once(socket, "close");
 });

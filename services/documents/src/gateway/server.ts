@@ -1,6 +1,6 @@
 /**
- * The documents on one node: connects the replicated store with clients. Plain requests and y-websocket clients use
- * `/documents/NAME`, hocuspocus clients `/documents`.
+ * The network side of the documents service on one node. It hands HTTP requests and WebSockets to the gateway. Plain
+ * requests and y-websocket clients use `/documents/NAME`, and Hocuspocus clients use `/documents`.
  */
 
 import { randomInt } from "node:crypto";
@@ -36,24 +36,26 @@ export interface DocumentServerOptions extends Application, Pick<GatewayOptions,
   readonly node: ServiceNode;
   readonly group: Group<DocumentResult>;
   readonly documents: DocumentStore;
-  /** Id of a process on the node, for awareness states. */
+  /** The id under which the node runs the process that exchanges awareness states with other nodes. */
   readonly presenceId: number;
   readonly clock: Clock;
-  /** Memory for messages of all clients that have arrived in part. Default: 256 MiB. */
+  /** Memory limit for partly received messages, across all clients. Default: 256 MiB. */
   readonly partialBytes?: number;
   readonly onError: (error: unknown) => void;
 }
 
 const PATH = "/documents";
 
-/** Longer messages are not received. Other servers for Yjs have the same limit, the default of `ws`. */
+/** Maximum length of a message. Other Yjs servers have the same limit, which is the default of the `ws` package. */
 const MESSAGE_BYTES = 100 << 20;
-/** The quota on memory that this member asks for: the part of the heap for the list of documents and versions. */
+/**
+ * The memory quota that this member asks for: the share of the heap that the list of documents and versions may take.
+ */
 export const LIST_BYTES: number = Math.floor(getHeapStatistics().heap_size_limit / 4);
-/** Time between pings: a client that sends nothing between two is gone. */
+/** Interval between pings. A client that sends nothing between two pings is considered gone. */
 const PING_MS = 30_000;
 
-/** Nothing is stored. */
+/** The record codec of the awareness process, which never persists anything. */
 const NO_RECORDS: Codec<never> = {
   write: () => {},
   read: () => {
@@ -62,13 +64,13 @@ const NO_RECORDS: Codec<never> = {
 };
 
 export class DocumentServer {
-  /** Takes over connections, by the beginning of their path. */
+  /** The handlers for WebSocket upgrades, by path prefix. */
   readonly upgrades: ReadonlyMap<string, AcceptUpgrade>;
   readonly routes: ReadonlyMap<string, Route>;
-  /** For operators. */
+  /** The operator's commands. */
   readonly administration: Administration;
   private readonly sockets: WebSocketPort;
-  /** The address of each request, after the path at which it was accepted. */
+  /** For each upgrade request, the part of its URL after the service's path. */
   private readonly targets = new WeakMap<IncomingMessage, string>();
   private readonly clients = new Set<ClientSocket>();
   private readonly gateway: DocumentGateway;
@@ -132,7 +134,7 @@ export class DocumentServer {
     this.metrics = new DocumentMetrics(node.metrics.registry, () => this.stats());
   }
 
-  /** For the status of the node. */
+  /** Returns the statistics for the node's status. */
   stats(): DocumentStats {
     return this.gateway.stats();
   }
@@ -143,15 +145,18 @@ export class DocumentServer {
   }
 
   /**
-   * Takes over a connection.
-   * @param target - The address of the request, without the path of the service.
+   * Takes over a connection that asks for a WebSocket upgrade.
+   * @param target - The request's URL without the service's path.
    */
   upgrade(target: string, request: IncomingMessage, socket: Socket, head: Buffer): void {
     this.targets.set(request, target);
     this.sockets.accept(request, socket, head);
   }
 
-  /** Answers a plain request to the server of the application. @param target - As for {@link upgrade}. */
+  /**
+   * Answers a plain HTTP request that arrived at the application's own server.
+   * @param target - The request's URL without the service's path.
+   */
   handle(target: string, request: IncomingMessage, response: ServerResponse): void {
     void answerOverHttp(request, target, this.route)
       .catch((error: unknown) => json(500, { error: String(error) }))
@@ -159,7 +164,10 @@ export class DocumentServer {
       .catch(() => response.destroy());
   }
 
-  /** Answers the requests of the application itself. @param user - The author of its edits. */
+  /**
+   * Returns a function through which the application itself reads and edits documents, without authentication.
+   * @param user - The author recorded for its edits.
+   */
   trusted(user?: string): Send {
     return this.route.requests.trusted(user);
   }
@@ -183,7 +191,10 @@ export class DocumentServer {
     this.serve(client, { schema, only, parameters, headers: request.headers });
   }
 
-  /** Waits for edits that are being stored and for pending changes, then sends the clients to other nodes. */
+  /**
+   * Shuts down gracefully. It waits up to `graceMs` for edits to be stored and for pending changes to reach the
+   * `change` hook, then disconnects the clients so that they move to other nodes.
+   */
   async close(graceMs: number): Promise<void> {
     this.isClosing = true;
     const { editing, feed } = this.gateway;
@@ -207,7 +218,7 @@ export class DocumentServer {
   }
 }
 
-/** The hooks as the gateway calls them. */
+/** Wraps the application's hooks in the callback style that the gateway uses. */
 function hooksOf(options: DocumentServerOptions) {
   const { access, hooks, settings, node, onHookFailure } = options;
   return {

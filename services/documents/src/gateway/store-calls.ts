@@ -1,4 +1,7 @@
-/** Commands and reads of the replicated store. A command may have any length: a long one takes several entries of the log. */
+/**
+ * Sends commands and reads to the replicated store. A command may have any length, because a long one is split over
+ * several log entries.
+ */
 
 import { encode } from "@quorate/kernel";
 import {
@@ -23,8 +26,8 @@ export interface StoreCallsOptions {
 
 const PART_BYTES = 1 << 20;
 /**
- * Time for which a call waits for a leader. Then its client connects again, which costs more than to wait; after 30 s
- * without a message it would do so by itself.
+ * How long a call waits for a leader. After that its client has to reconnect, which costs more than waiting. The
+ * timeout stays below 30 s, after which a client that hears nothing reconnects anyway.
  */
 const TIMEOUT_MS = 20_000;
 const NOT_EXECUTED = { type: "refused", reason: "unavailable" } as const;
@@ -40,17 +43,20 @@ export class StoreCalls {
     this.randomId = randomId;
   }
 
-  /** Calls without an outcome yet. */
+  /** Number of calls that have no outcome yet. */
   get size(): number {
     return this.calls.size;
   }
 
-  /** Replies with true when this node has all edits that were stored before the call; with false if it reaches no majority. */
+  /**
+   * Makes a linearizable read. It replies with true once this node has all edits that were stored before the call, and
+   * with false if it cannot reach a majority.
+   */
   catchUp(reply: (isCurrent: boolean) => void): void {
     this.calls.read("linearizable", ({ type }) => reply(type === "done"));
   }
 
-  /** Executes a command at most once, as a whole. Later commands may overtake one with several parts. */
+  /** Executes a command atomically and at most once. If it is split into parts, later commands may overtake it. */
   execute(command: DocumentCommand, reply: Reply<DocumentResult>): void {
     const bytes = encode(commandCodec, command);
     if (bytes.length <= this.partBytes) this.calls.execute(bytes, reply);
@@ -61,7 +67,7 @@ export class StoreCalls {
     this.calls.close();
   }
 
-  /** One part at a time, so that the edits of other clients do not wait behind all. */
+  /** Submits a long command one part at a time, so that other clients' edits do not have to wait behind all of it. */
   private executeParts(
     id: number,
     index: number,

@@ -1,13 +1,16 @@
-/** JSON Web Tokens (RFC 7519), signed with a key that the nodes share with the application, or with one of a JWKS address. */
+/**
+ * Verifies JSON Web Tokens (RFC 7519). A token is signed either with a key that the nodes share with the application,
+ * or with a key that is published at a JWKS URL.
+ */
 
 import { createRemoteJWKSet, errors, type JWTPayload, jwtVerify, type JWTVerifyGetKey } from "jose";
 
 export interface TokenKeys {
-  /** For HS256. At least 32 bytes. */
+  /** The shared key for HS256 tokens. It must have at least 32 bytes. */
   readonly key?: Uint8Array | undefined;
-  /** Address of public keys (RFC 7517). */
+  /** The URL of a JSON Web Key Set with public keys (RFC 7517). */
   readonly jwksUrl?: string;
-  /** The required claims `iss` and `aud`; empty for any. */
+  /** The value that a token's `iss` claim must have, and likewise `audience` for `aud`. An empty value accepts any. */
   readonly issuer?: string;
   readonly audience?: string;
 }
@@ -23,10 +26,16 @@ const KEY_BYTES = 32;
 const PUBLIC_KEY_ALGORITHMS = ["RS", "PS", "ES"]
   .flatMap((family) => [256, 384, 512].map((bits) => `${family}${bits}`))
   .concat("EdDSA", "Ed25519");
-/** Minimum time between two requests for keys. A token with a new key is refused for at most this long. */
+/**
+ * Minimum time between two fetches of the JWKS. A token signed with a newly published key is refused for at most this
+ * long.
+ */
 const COOLDOWN_MS = 1000;
 
-/** @throws RangeError for a key that is too short. */
+/**
+ * Creates a function that verifies tokens with these keys.
+ * @throws RangeError for a key that is too short.
+ */
 export function tokenVerifier(keys: TokenKeys): VerifyToken {
   const { key, jwksUrl = "", issuer = "", audience = "" } = keys;
   if (key !== undefined && key.length < KEY_BYTES) {
@@ -36,7 +45,8 @@ export function tokenVerifier(keys: TokenKeys): VerifyToken {
   }
   const published = jwksUrl === "" ? undefined : publishedKeys(jwksUrl);
   const algorithms = [...(key ? ["HS256"] : []), ...(published ? PUBLIC_KEY_ALGORITHMS : [])];
-  // The algorithm is checked before this is called.
+  // The `!` assertions are safe, because `jwtVerify` checks the token's algorithm against `algorithms` before it calls
+  // this.
   const keyOf: JWTVerifyGetKey = (header, token) =>
     header.alg === "HS256" ? key! : published!(header, token);
   const rules = { algorithms, ...(issuer && { issuer }), ...(audience && { audience }) };

@@ -1,7 +1,10 @@
 /**
- * Delivers changes to the application, on the leader. The replicated state has what is unconfirmed (`state/changes.ts`); this
- * class has only timers. A document goes through four steps: it waits for a pause in its edits, waits for a free call,
- * is delivered, and its receipt is written to the log. A leader that fails before the last step leaves it to the next one.
+ * Calls the application's `change` hook, on the leader only. The replicated state records which changes are unconfirmed
+ * (`state/changes.ts`), and this class holds only the timers.
+ *
+ * A changed document goes through four steps. It waits for a pause in its edits, waits for a free call slot, is
+ * delivered, and then a receipt is written to the log. If the leader fails before the last step, the next leader
+ * delivers the change again.
  */
 
 import type { StoreCalls } from "../gateway/store-calls.ts";
@@ -18,24 +21,27 @@ export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "onE
   readonly changeMs: number;
 }
 
-/** A document in one of the steps. */
+/** The progress of one changed document through the four steps of delivery. */
 interface Delivery {
   readonly name: string;
-  /** Times of the first and the last edit that no call contains. */
+  /** When the first and the last edit arrived that no hook call has included yet. */
   firstMs: number | undefined;
   lastMs: number;
   failures: number;
-  /** Set while it waits for a timer. */
+  /** Cancels the timer that the delivery is waiting for, if there is one. */
   cancel: (() => void) | undefined;
 }
 
-/** A document that keeps changing is delivered after this multiple of `changeMs`. */
+/** A document that keeps changing is delivered anyway after this many times `changeMs`. */
 const MOST_DELAY = 5;
-/** Calls at the same time. */
+/** Maximum number of concurrent calls of the `change` hook. */
 const CALLS = 8;
-/** A failed call counts as running for this long: a receiver that is down gets few calls, however many documents wait. */
+/**
+ * A failed call keeps its slot for this long, so that a receiver that is down gets few calls, however many documents
+ * are waiting.
+ */
 const FAILED_MS = 250;
-/** Time for which receipts are gathered for one entry of the log. */
+/** Receipts are collected for this long and then written as one log entry. */
 const RECEIPT_MS = 100;
 
 export class ChangeFeed {
@@ -43,7 +49,7 @@ export class ChangeFeed {
   private readonly hooks: HookCalls;
   private readonly calls: StoreCalls;
   private readonly deliveries = new Map<string, Delivery>();
-  /** Those that wait for a free call, oldest first. */
+  /** The deliveries that wait for a free call slot, oldest first. */
   private readonly due = new Set<Delivery>();
   private readonly receipts: Receipt[] = [];
   private running = 0;
@@ -61,7 +67,7 @@ export class ChangeFeed {
     return this.isLeading && this.deliveries.size > 0;
   }
 
-  /** Called when the role of this node has changed, or a snapshot has replaced the state. */
+  /** Starts or stops delivering. Call it when this node's role changes, or when a snapshot has replaced the state. */
   lead(isLeader: boolean): void {
     this.isLeading = isLeader && this.options.change !== undefined;
     if (this.isLeading) {
@@ -83,7 +89,7 @@ export class ChangeFeed {
     this.wait(delivery, this.delayOf(delivery));
   }
 
-  /** Delivers without delay from now on, since the node stops. */
+  /** From now on, delivers changes without waiting for a pause in the edits. It is called when the node shuts down. */
   flush(): void {
     this.isFlushing = true;
     this.skipWaiting();
@@ -154,7 +160,10 @@ export class ChangeFeed {
     this.hooks.call("change", hook!, change, { reply, onFailure });
   }
 
-  /** @throws ValueLost */
+  /**
+   * Builds the argument of the `change` hook for a document.
+   * @throws ValueLost if this node's disk has lost the document.
+   */
   private changeOf(name: string): DocumentChange {
     const { documents } = this.options;
     const { version, users } = documents.changes.pending.get(name)!;

@@ -1,8 +1,14 @@
-/** Calls of hooks, each of which ends once and within a time limit, whatever the application does. */
+/**
+ * Calls the application's hooks, and guarantees that each call finishes exactly once and within a timeout, whatever the
+ * application does.
+ */
 
 import type { Clock } from "@quorate/service";
 
-/** A hook as the gateway calls it: without promises, so that the simulator can supply one. */
+/**
+ * A hook in the form in which the gateway calls it. It uses callbacks instead of promises, so that the simulator can
+ * supply one.
+ */
 export type HookCall<Request, Answer> = (
   request: Request,
   reply: (answer: Answer) => void,
@@ -11,7 +17,7 @@ export type HookCall<Request, Answer> = (
 
 export interface HookCallsOptions {
   readonly clock: Clock;
-  /** Time limit of a call. */
+  /** Timeout for one call of a hook. */
   readonly hookMs: number;
   readonly onHookFailure: (hook: string, error: unknown) => void;
   readonly onError: (error: unknown) => void;
@@ -19,7 +25,7 @@ export interface HookCallsOptions {
 
 export class HookCalls {
   private readonly options: HookCallsOptions;
-  /** The functions that end the running calls. */
+  /** For each running call, a function that aborts it. */
   private readonly running = new Set<() => void>();
   private isClosed = false;
 
@@ -27,7 +33,10 @@ export class HookCalls {
     this.options = options;
   }
 
-  /** Calls either `reply` or `onFailure`. */
+  /**
+   * Calls a hook, and then exactly one of the handlers: `reply` with its answer, or `onFailure` if it fails or times
+   * out.
+   */
   call<Request, Answer>(
     name: string,
     hook: HookCall<Request, Answer>,
@@ -56,18 +65,19 @@ export class HookCalls {
     hook(request, (answer) => end(() => handlers.reply(answer)), fail);
   }
 
-  /** Lets running and later calls fail. */
+  /** Fails all running calls, and every later one. */
   close(): void {
     this.isClosed = true;
     for (const abort of this.running) abort();
   }
 }
 
-/** A function of the application as a {@link HookCall}. */
+/** Adapts one of the application's hook functions to a {@link HookCall}. */
 export function hookCall<Request, Answer>(
   hook: (request: Request) => Answer | PromiseLike<Answer>,
 ): HookCall<Request, Answer> {
-  // Not within the step of the gateway, which the function may call.
+  // Call the hook in a later microtask, because it may call back into the gateway, which is in the middle of an
+  // operation.
   return (request, reply, fail) => void Promise.resolve(request).then(hook).then(reply, fail);
 }
 

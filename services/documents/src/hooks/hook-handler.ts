@@ -1,4 +1,4 @@
-/** Serves the hooks of an application to nodes that call them by HTTP. `http-hooks.ts` is the other end. */
+/** The application's side of HTTP hooks: a request handler that nodes call. The node's side is in `http-hooks.ts`. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 
@@ -24,9 +24,8 @@ const BYTES = "application/octet-stream";
 const NOTHING: HttpResponse = { status: 204, type: BYTES, body: "" };
 
 /**
- * A handler of HTTP requests that checks their signature and calls the hooks. It must come before any parser of bodies. A
- * hook's error becomes status 500, with its message for the log of the node.
- *
+ * Creates an HTTP request handler that checks each request's signature and calls your hooks. Mount it before any body
+ * parser. If a hook throws, the response has status 500 and the error's message, which the node logs.
  * @param key - The text of `--documents-hook-key-file`.
  * @throws RangeError if the key has less than 24 bytes
  * @example
@@ -43,13 +42,13 @@ export function hookHandler(
       throw new Error("the body was read before hookHandler: mount it before any body parser");
     const body = await readText(request, BODY_BYTES);
     if (typeof body !== "string") return json(body.status, { error: body.error });
-    // Not 401 or 403, which would refuse the user for good.
+    // Answer a bad signature with 400. The node would take 401 or 403 as a permanent refusal of the user.
     if (!isSigned(bytes, body, request.headers, Date.now())) {
       return json(400, {
         error: "the signature is wrong, or the clocks differ by more than five minutes",
       });
     }
-    // A node has signed it.
+    // The body can be trusted to be a `Call`, because a node has signed it.
     return run(hooks, JSON.parse(body) as Call);
   };
   return (request, response) => {

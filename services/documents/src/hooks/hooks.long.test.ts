@@ -145,7 +145,7 @@ test("only the agreed answers of a receiver count", async (t) => {
 });
 
 test("a signature is that of Standard Webhooks, and valid for five minutes", () => {
-  // The example of the specification's libraries.
+  // This is the test vector that the Standard Webhooks libraries use.
   const key = hookKey("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw");
   const headers = {
     "webhook-id": "msg_p5jXN8AQM9LWM0D4loKWxJek",

@@ -1,19 +1,22 @@
-/** What a node asks of the application, and tells it. */
+/** The hooks through which a node consults and notifies the application, and their arguments. */
 
 import type { ReadableContent } from "./readable.ts";
 
-/** A client wants to open a document, or has renewed its token. */
+/**
+ * The argument of the `authenticate` hook, which is called when a client wants to open a document or has renewed its
+ * token.
+ */
 export interface AuthenticateRequest {
   readonly document: string;
-  /** Empty if the client has sent none. */
+  /** The client's token, or "" if it sent none. */
   readonly token: string;
-  /** Of the token, if the node has a key or a JWKS address by which it is valid. */
+  /** The token's claims. They are present only if the node has verified the token with its key or its JWKS URL. */
   readonly claims?: Readonly<Record<string, unknown>> | undefined;
-  /** Decoded, by name. */
+  /** The request's cookies by name, with decoded values. */
   readonly cookies: Readonly<Record<string, string>>;
-  /** Of the request that opened the connection, with names in lower case. */
+  /** The headers of the request that opened the connection, with names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Of the query in its address. */
+  /** The query parameters of the request's URL. */
   readonly parameters: Readonly<Record<string, string>>;
 }
 
@@ -23,45 +26,52 @@ export interface Grant {
   readonly access: "read" | "write";
 }
 
-/** A client opens a document that the cluster has never had. */
+/** The argument of the `load` hook, which is called when a client opens a document that the cluster has never had. */
 export interface LoadRequest {
   readonly document: string;
 }
 
-/** A document was edited, restored or deleted. */
+/** The argument of the `change` hook, which is called after a document was edited, restored or deleted. */
 export interface DocumentChange extends ReadableContent {
   readonly document: string;
   /** The users that have edited since the last change that the hook has confirmed. */
   readonly users: readonly string[];
-  /** A safe integer that grows with each change. A call with a lower one than an earlier call for the document is outdated. */
+  /**
+   * A safe integer that grows with each change. If a call has a lower version than an earlier call for the same
+   * document, it is outdated.
+   */
   readonly version: number;
   /** The whole document, as an update for Yjs. */
   readonly update: Uint8Array;
   readonly isDeleted: boolean;
 }
 
-/** A client has called `sendStateless`. */
+/** The argument of the `stateless` hook, which is called when a client has called `sendStateless`. */
 export interface StatelessMessage {
   readonly document: string;
   readonly payload: string;
-  /** Undefined if neither a hook nor a token names one. */
+  /** The sender's user. It is undefined if neither the `authenticate` hook nor a token has named one. */
   readonly user: string | undefined;
   readonly access: Grant["access"];
 }
 
-/** The stateless messages that follow from one. */
+/** The stateless messages to send in response to one that a client has sent. */
 export interface StatelessAnswer {
-  /** For the other clients of the document, on all nodes. */
+  /** A message for the document's other clients, on all nodes. */
   readonly toOthers?: string;
   readonly toSender?: string;
 }
 
 type Awaitable<T> = T | PromiseLike<T>;
 
-/** A hook that throws, or takes longer than `--documents-hook-ms`, is called again after a pause. */
+/**
+ * The application's hooks. A hook that throws, or takes longer than `--documents-hook-ms`, is called again after a
+ * pause, except for `stateless`.
+ */
 export interface Hooks {
   /**
-   * Returns the user and the access; nothing to refuse the client. Without this hook, tokens decide, if the node has a key.
+   * Decides who may open a document. Return the user and their access, or nothing to refuse the client. Without this
+   * hook, tokens decide, provided that the node has a key to verify them.
    * @example
    * authenticate: ({ cookies }) => sessions.get(cookies.session) // { user: "ann", access: "write" }
    */
@@ -69,8 +79,8 @@ export interface Hooks {
     | ((request: AuthenticateRequest) => Awaitable<Grant | null | undefined>)
     | undefined;
   /**
-   * Returns the first content of a document, as an update for Yjs; nothing for an empty one. Several nodes may call it, but
-   * only one result is applied. Clients wait for it.
+   * Returns a new document's initial content as a Yjs update, or nothing for an empty document. Clients wait for the
+   * result. Several nodes may call the hook for one document, but only one result is applied.
    * @example
    * load: ({ document }) => (document.startsWith("letters/") ? template : undefined)
    */
@@ -83,7 +93,8 @@ export interface Hooks {
    */
   readonly change?: ((change: DocumentChange) => unknown) | undefined;
   /**
-   * Receives the stateless messages of clients. Without this hook, the other clients get them. A failed call is not repeated.
+   * Receives the clients' stateless messages, and decides what to send on. Without this hook, each message goes to the
+   * document's other clients. A failed call is not retried.
    * @example
    * stateless: ({ payload, user }) => ({ toOthers: `${user}: ${payload}` })
    */

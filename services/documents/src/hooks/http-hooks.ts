@@ -1,20 +1,23 @@
 /**
- * Hooks as signed POST requests. The body is the hook's argument as JSON, with its name as `type` and `update` in base64.
- * `hook-handler.ts` is the other end.
+ * The node's side of HTTP hooks: each call is a signed POST request. Its body is the hook's argument as JSON, with the
+ * hook's name in `type` and any `update` in base64. The application's side is in `hook-handler.ts`.
  */
 
 import type { Grant, Hooks, StatelessAnswer } from "./hooks.ts";
 import { signedHeaders } from "./signature.ts";
 
 export interface HttpHooksOptions {
-  /** The address of each hook; empty for none. */
+  /** The URL of each hook, or "" if that hook is not used. */
   readonly urls: { readonly [Name in keyof Hooks]-?: string };
   readonly key: Uint8Array;
   readonly timeoutMs: number;
 }
 
 export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
-  /** Rejects for other statuses: neither a wrong address nor a proxy's page may pass for an answer. */
+  /**
+   * Calls one hook. It rejects unless the response has one of the `statuses`, so that a wrong URL or a proxy's error
+   * page is not mistaken for an answer.
+   */
   const post = async (type: keyof Hooks, request: object, statuses: readonly number[]) => {
     const body = JSON.stringify({ type, ...request });
     const response = await fetch(urls[type], {
@@ -24,7 +27,7 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
       redirect: "manual",
       signal: AbortSignal.timeout(timeoutMs),
     }).catch((error: Error) => {
-      // Its own message is always "fetch failed".
+      // Throw the cause, because `fetch`'s own message is always just "fetch failed".
       throw error.cause instanceof Error ? error.cause : error;
     });
     const { status } = response;
@@ -35,7 +38,7 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
   const all: Hooks = {
     authenticate: async (request) => {
       const { status, bytes } = await post("authenticate", request, [200, 401, 403]);
-      // The caller checks the results of all hooks.
+      // The cast is safe, because the gateway validates the result of every hook.
       return status === 200 ? (JSON.parse(bytes.toString()) as Grant) : undefined;
     },
     load: async (request) => {
@@ -51,7 +54,7 @@ export function httpHooks({ urls, key, timeoutMs }: HttpHooksOptions): Hooks {
       return status === 200 ? (JSON.parse(bytes.toString()) as StatelessAnswer) : undefined;
     },
   };
-  // The keys are those of `all`.
+  // The cast is safe, because the keys of `all` are the names of hooks.
   const given = Object.entries(all).filter(([name]) => urls[name as keyof Hooks] !== "");
   return Object.fromEntries(given);
 }

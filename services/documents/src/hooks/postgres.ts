@@ -1,4 +1,7 @@
-/** Loads documents from a table of PostgreSQL and stores them in it, in the form of Hocuspocus' database extension. */
+/**
+ * Hooks that load documents from a PostgreSQL table and store them there, in the same format as Hocuspocus's database
+ * extension.
+ */
 
 import { includes } from "@quorate/crdt/document";
 
@@ -6,16 +9,21 @@ import type { DocumentChange, LoadRequest } from "./hooks.ts";
 import { copyOf, type ReadableContent, withContent } from "./readable.ts";
 
 export interface PostgresHooksOptions {
-  /** Also `schema.table`. Names are quoted, so their case counts. Default `documents`. */
+  /**
+   * The table's name, optionally as `schema.table`. Names are quoted, so they are case-sensitive. Default: `documents`.
+   */
   readonly table?: string;
   readonly columns?: {
-    /** The name of the document; unique. Default `name`. */
+    /** The column with the document's name, which must be unique. Default: `name`. */
     readonly name?: string;
-    /** `bytea`: the whole document as an update for Yjs. Default `data`. */
+    /** The `bytea` column with the whole document as a Yjs update. Default: `data`. */
     readonly data?: string;
-    /** `jsonb`, for queries: the roots by name, with ProseMirror's JSON. Default: none. */
+    /**
+     * A `jsonb` column for queries, which gets the document's roots by name, with XML as ProseMirror's JSON. Default:
+     * none.
+     */
     readonly json?: string;
-    /** `text`, for searching. Default: none. */
+    /** A `text` column for searching, which gets the document's plain text. Default: none. */
     readonly text?: string;
   };
 }
@@ -25,7 +33,10 @@ interface Database {
   query(sql: string, values: unknown[]): Promise<{ rows: unknown[]; rowCount: number | null }>;
 }
 
-/** Of a write that another one has overtaken. Then the hook fails, and is called again later. */
+/**
+ * How often a write is tried if concurrent writes keep changing the row. After that the hook fails, and the node calls
+ * it again later.
+ */
 const ATTEMPTS = 10;
 
 /**
@@ -49,7 +60,7 @@ export function postgresHooks(
   const forms = (["json", "text"] as const).filter((form) => columns[form] !== undefined);
   const written = [data, ...forms.map((form) => quoted(columns[form]!))];
   const places = written.map((_, index) => `$${index + 2}`).join();
-  // `xmin` changes with each write of a row.
+  // `xmin` changes with each write of a row, so it serves as the version for a compare-and-swap.
   const select = `SELECT NULLIF(${data}, '') AS data, xmin::text FROM ${table} WHERE ${name} = $1`;
   const insert = `INSERT INTO ${table} (${name}, ${written.join()}) VALUES ($1, ${places})
     ON CONFLICT (${name}) DO NOTHING`;
@@ -79,13 +90,16 @@ export function postgresHooks(
 
 function merged(update: Uint8Array, stored: Uint8Array): Uint8Array {
   if (includes(copyOf(update), stored)) return update;
-  // In this order, a late call does not bring back the bytes of deleted content.
+  // Apply the update on top of the stored state, so that a late call does not bring back the bytes of deleted content.
   const doc = copyOf(stored);
   doc.apply(update);
   return doc.encode();
 }
 
-/** PostgreSQL rejects U+0000 and halves of surrogate pairs. They must not keep a document from being stored. */
+/**
+ * Returns the value for the `json` or `text` column. U+0000 and unpaired surrogates become U+FFFD, because PostgreSQL
+ * rejects them and the document could then not be stored.
+ */
 function columnOf(content: ReadableContent, form: keyof ReadableContent): string | null {
   if (form === "text") return content.text?.replaceAll("\0", "\ufffd") ?? null;
   return JSON.stringify(content.json).replaceAll(/\\(?:u0000|ud[89a-f]..|.)/g, (escape) => {

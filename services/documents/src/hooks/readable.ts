@@ -1,8 +1,8 @@
-/** The content of a change in the forms that need no Yjs. */
+/** Gives the `change` hook a document's content as JSON and as text, so that the application needs no Yjs. */
 
 import { contentOf, Doc, DocumentError, type Json, textOf } from "@quorate/crdt/document";
 
-/** Both are null for a document that is nested more than 500 levels deep. */
+/** A document's content as JSON and as text. Both are null if the document is nested more than 500 levels deep. */
 export interface ReadableContent {
   /** The roots that have content, by name. XML is ProseMirror's JSON, and a text a string. */
   readonly json: Readonly<Record<string, Json>> | null;
@@ -10,7 +10,9 @@ export interface ReadableContent {
   readonly text: string | null;
 }
 
-/** A copy that loses nothing of an update: neither deleted content, nor edits that wait for others. */
+/**
+ * Loads an update into a document that discards nothing: neither deleted content, nor edits that wait for missing ones.
+ */
 export function copyOf(update: Uint8Array): Doc {
   const doc = new Doc({
     client: 0,
@@ -22,7 +24,10 @@ export function copyOf(update: Uint8Array): Doc {
   return doc;
 }
 
-/** The forms are computed when they are read, from the update: the document may have changed by then. */
+/**
+ * Adds the `json` and `text` properties to a change. They are computed on access, and from the change's own update,
+ * because the live document may have changed by then.
+ */
 export function withContent<T extends { readonly update: Uint8Array }>(
   change: T,
 ): T & ReadableContent {

@@ -4,13 +4,13 @@ import { createHmac, randomUUID, timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 
 const PREFIX = "whsec_";
-/** The minimum of the specification. */
+/** Minimum key length, as required by the Standard Webhooks specification. */
 const KEY_BYTES = 24;
-/** An older signature is refused, so that a recorded call cannot be repeated later. */
+/** Maximum age of a signature, so that a recorded call cannot be replayed later. */
 const TOLERANCE_MS = 300_000;
 
 /**
- * The bytes of a key: `whsec_` and base64, or any other text as it is.
+ * Parses a signing key. A text that starts with `whsec_` is decoded as base64, and any other text is used as it is.
  * @throws RangeError if it is too short
  */
 export function hookKey(text: string): Uint8Array {

@@ -1,4 +1,7 @@
-/** Answers requests for the content of a document, of HTTP clients and of the application in which the node runs. */
+/**
+ * Answers plain requests to read or edit a document. They come from HTTP clients, or from the application that embeds
+ * the node.
+ */
 
 import { ValueLost } from "@quorate/consensus";
 import { contentOf, type Doc, textOf } from "@quorate/crdt/document";
@@ -18,7 +21,7 @@ import type { Author } from "../state/revocations.ts";
 export interface ContentRequest {
   readonly name: string;
   readonly query: URLSearchParams;
-  /** Undefined for a read. */
+  /** The update to apply, or undefined for a read. */
   readonly update?: Uint8Array | undefined;
   readonly author?: Author | undefined;
 }
@@ -51,7 +54,7 @@ const FORMS: Readonly<Record<string, (doc: Doc, root: string | undefined) => Ans
 export class ContentRequests {
   private readonly documents: DocumentStore;
   private readonly gateway: DocumentGateway;
-  /** The requests that wait for their admission; undefined after {@link close}. */
+  /** The callbacks of the requests that wait for admission. It is undefined after {@link close}. */
   private waiting: Set<(hindrance: Hindrance) => void> | undefined = new Set();
 
   constructor(documents: DocumentStore, gateway: DocumentGateway) {
@@ -59,7 +62,10 @@ export class ContentRequests {
     this.gateway = gateway;
   }
 
-  /** Answers the application itself, which may use every document. @param user - The author of its edits. */
+  /**
+   * Returns a function that answers the application's own requests, which may use every document.
+   * @param user - The author recorded for its edits.
+   */
   trusted(user: string | undefined): Send {
     const { admission } = this.gateway;
     const author = user === undefined ? undefined : admission.authorOf(user);
@@ -80,7 +86,7 @@ export class ContentRequests {
     );
   }
 
-  /** For a request without a {@link faultOf fault}, of a client that is admitted. */
+  /** Answers a request. The client must have been admitted, and the request checked with {@link faultOf}. */
   async answer(request: ContentRequest): Promise<Answer> {
     try {
       return request.update === undefined
@@ -129,7 +135,7 @@ export class ContentRequests {
     update: Uint8Array,
   ): Promise<Answer> {
     const { editing } = this.gateway;
-    // The update may have taken long to arrive.
+    // Check for shutdown again, because uploading the update may have taken a long time.
     if (this.waiting === undefined) return refusal("unavailable", STOPPING.reason);
     if (editing.includes(name, update)) return jsonAnswer(200, { isWaiting: false });
     const edit = { name, schema: Number(query.get("schema")), isFirst: true, update, author };
@@ -147,7 +153,10 @@ export class ContentRequests {
   }
 }
 
-/** What is wrong with a request; "" if nothing is. Other parameters are for the hook that authenticates. */
+/**
+ * Returns why a request is invalid, or "" if it is valid. Unknown query parameters are allowed, because they are meant
+ * for the `authenticate` hook.
+ */
 export function faultOf(name: string, query: URLSearchParams): string {
   const form = query.get("as") ?? "update";
   if (form !== "versions" && !Object.hasOwn(FORMS, form)) {
@@ -163,6 +172,6 @@ export function refusal(code: keyof typeof STATUS, error: string): Answer {
 }
 
 function jsonAnswer(status: number, value: unknown): Answer {
-  // Its body is a string.
+  // The cast is safe, because `json` always returns a string as the body.
   return json(status, value) as Answer;
 }

@@ -1,4 +1,4 @@
-/** Plain requests, with our client and without it. */
+/** Tests plain HTTP requests for documents, both through `DocumentClient` and directly. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -22,7 +22,7 @@ async function start(t: TestContext, hooks: Hooks = {}) {
   return { ...service, http, as: (token: string) => new DocumentClient({ endpoints, token }) };
 }
 
-/** Appends to the text of a copy, and returns only that edit. */
+/** Appends to a local document's text, and returns an update with only that edit. */
 function typed(doc: Y.Doc, letters: string): Uint8Array {
   const before = Y.encodeStateVector(doc);
   doc.getText("text").insert(doc.getText("text").length, letters);

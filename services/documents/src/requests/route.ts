@@ -1,4 +1,7 @@
-/** `GET` and `PATCH /documents/NAME`. The pages and users that may open a document by WebSocket may use them. */
+/**
+ * The HTTP routes `GET` and `PATCH /documents/NAME`. They allow the same web origins and users as the WebSocket
+ * endpoint.
+ */
 
 import type { IncomingMessage } from "node:http";
 
@@ -15,10 +18,13 @@ export interface RouteOptions {
 }
 
 const METHODS = ["GET", "HEAD", "PATCH"];
-/** Time for a writer to send an update. */
+/** Timeout for uploading an update. */
 const UPLOAD_MS = 600_000;
 
-/** @param end - The part of the URL after `/documents`. */
+/**
+ * Answers one HTTP request for a document, including its CORS headers.
+ * @param end - The part of the URL after `/documents`.
+ */
 export async function answerOverHttp(
   request: IncomingMessage,
   end: string,
@@ -30,7 +36,8 @@ export async function answerOverHttp(
   const answer = await answerAllowed(request, end, options);
   const headers = {
     ...answer.headers,
-    // Also within the server of an application: the content comes from users, and may be private.
+    // Set these headers here, so that they also apply inside an application's server. The content comes from users and
+    // may be private.
     "Cache-Control": "no-store",
     "X-Content-Type-Options": "nosniff",
     ...(origin !== undefined && {

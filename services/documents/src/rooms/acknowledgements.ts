@@ -1,17 +1,17 @@
 /**
- * Determines when the edits of a hocuspocus client are acknowledged.
+ * Decides when to acknowledge a Hocuspocus client's edits.
  *
- * An acknowledgement names no edit: the client counts down, and reports everything as stored at zero. It sets the count
- * to one when it synchronises, and then sends the edits that it has queued without a connection. The acknowledgement of
- * the first would stand for all. So acknowledgements are withheld from SyncStep1 of this node until the client has
- * answered it and none of its edits is in progress.
+ * An acknowledgement does not name an edit. The client just counts down, and reports everything as stored at zero. When
+ * it synchronises, it resets the count to one and then sends all edits that it queued while offline, so the first
+ * acknowledgement would seem to cover them all. To prevent that, this node withholds acknowledgements from its
+ * SyncStep1 until the client has answered with SyncStep2 and none of its edits is still being stored.
  */
 
-/** Maximum number of withheld acknowledgements: a client may never answer. */
+/** Maximum number of acknowledgements to withhold, because a client may never answer the SyncStep1. */
 const WITHHELD = 10_000;
 
 export class Acknowledgements {
-  /** Messages with SyncStep1 that the client has not answered. */
+  /** Number of our SyncStep1 messages that the client has not answered yet. */
   private unanswered = 0;
   private isWithholding = false;
   private due = 0;
@@ -25,17 +25,23 @@ export class Acknowledgements {
     if (this.unanswered > 0) this.unanswered--;
   }
 
-  /** The document has an edit of the client. */
+  /** Records that one of the client's edits is in the document, and so deserves an acknowledgement. */
   onStored(): void {
     this.due++;
   }
 
-  /** An edit was refused: withheld acknowledgements must not count for it. */
+  /**
+   * Drops the withheld acknowledgements after an edit was refused, because the client would count one of them for that
+   * edit.
+   */
   onRefused(): void {
     this.due = 0;
   }
 
-  /** Returns the number of acknowledgements to send now, while `storing` edits are in progress. */
+  /**
+   * Returns how many acknowledgements to send now. `storing` is the number of the client's edits that are still being
+   * stored.
+   */
   take(storing: number): number {
     if (this.unanswered === 0 && storing === 0) this.isWithholding = false;
     if (this.isWithholding && this.due < WITHHELD) return 0;

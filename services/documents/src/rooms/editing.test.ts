@@ -16,7 +16,7 @@ test(
     const EDITS = 200;
     for (let i = 0; i < EDITS; i++) {
       ann.text.insert(0, "x");
-      // Each arrives in a turn of its own.
+      // Yield, so that each edit arrives in a separate turn of the event loop.
       await new Promise(setImmediate);
     }
     await until(() => documents.documents.get("a")?.edits === EDITS);
@@ -27,7 +27,7 @@ test(
 test("concurrent edits exceed the quota by at most one of them", { timeout: 60_000 }, async (t) => {
   const [documentsBytes, EDIT_BYTES] = [1 << 20, 100_000];
   const { url, documents } = await startDocuments(t, { documentsBytes });
-  // Each provider listens for the exit of the process.
+  // Raise the limit, because each provider adds a listener for the process's exit.
   process.setMaxListeners(100);
   const editors = Array.from({ length: 64 }, (_, i) => openWithYWebsocket(t, url, `d${i}`));
   await until(() => editors.every(({ provider }) => provider.synced));

@@ -1,4 +1,7 @@
-/** Documents as connections see them: reading on this node, and edits that are stored on a majority. */
+/**
+ * The connections' access to documents. Reads use this node's replica. Edits are checked, batched and submitted to the
+ * log, and count as stored once a majority has them.
+ */
 
 import {
   checkCost,
@@ -23,31 +26,32 @@ export type EditOutcome =
   | { readonly type: "full" }
   /** The update can never be applied. */
   | { readonly type: "invalid"; readonly reason: string }
-  /** The edit may be stored, now or later. */
+  /** The outcome is unknown: the edit may have been stored, or may still be. */
   | { readonly type: "unknown"; readonly reason: string };
 
 export type Unrefused = Exclude<EditOutcome, { type: "refused" }>;
 
-/** An update up to this length is always decoded, and may be longer than the quota. */
+/** An update up to this length is always decoded and examined, even if it is longer than the storage quota. */
 const SHORT_BYTES = 8 << 20;
-/** Maximum size of a client's copy, in relation to the stored form. */
+/** How many times larger than its stored form a document can be when a client sends it back as an update. */
 const COPY_RATIO = 8;
 const TOO_LARGE =
   "the document would not fit into the memory of the server: split it, or give the nodes more memory";
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
 /**
- * Concurrent insertions that an edit may pass on its way to its place. Edits that might pass more are tried on a copy of
- * the document, which takes over a second for a large one: so this must be more than ordinary edits can reach.
+ * How many concurrent insertions an edit may be compared with while it is merged. An edit that might exceed this is
+ * first tried on a copy of the document, which takes over a second for a large one. So the limit must be well above
+ * what ordinary edits can reach.
  */
 const PASSES = 200_000_000;
 
 /**
- * Time between two submissions of edits: all edits in one are one entry of the log, and one sync of the disk. An edit
- * after a pause is submitted at once.
+ * Minimum interval between two submissions to the log. All edits of one submission share a log entry and a disk sync.
+ * An edit after a pause is submitted at once.
  */
 const SUBMIT_MS = 20;
 
-/** Size from which edits are submitted with several commands. */
+/** A batch of edits that is larger than this is split into several commands. */
 export const COMMAND_BYTES: number = 256 << 10;
 
 export interface Submitted {
@@ -62,7 +66,7 @@ export class Editing {
   private readonly clock: Clock;
   /** Called for each outcome, for metrics. */
   private readonly count: (outcome: EditOutcome["type"]) => void;
-  /** Edits since the last submission, in groups that stay in one command. */
+  /** The edits collected since the last submission. Each inner array must stay together in one command. */
   private readonly gathered: Submitted[][] = [];
   private submittedMs = -Infinity;
   private readonly submission: NextRun;
@@ -83,12 +87,15 @@ export class Editing {
     this.submission = new NextRun(schedule, () => this.submit());
   }
 
-  /** The document, only for reading; empty if there is none. */
+  /**
+   * Returns this node's replica of a document, which the caller must not change. It is empty if the document does not
+   * exist.
+   */
   read(name: string): Doc {
     return this.documents.read(name);
   }
 
-  /** Whether edits have no outcome yet. */
+  /** Whether any edit is still waiting for its outcome. */
   get isBusy(): boolean {
     return this.gathered.length + this.calls.size > 0;
   }
@@ -103,7 +110,7 @@ export class Editing {
     return this.mayBeCopy(name, update) ? effectOf(this.read(name), update) : "content";
   }
 
-  /** The outcome of an edit of this length, if there is no room for it. */
+  /** Checks an edit of this length against the storage quota. Returns the failure, or undefined if there is room. */
   refusalOf(bytes: number): Unrefused | undefined {
     if (bytes <= Math.max(SHORT_BYTES, this.quota.bytes)) {
       return this.quota.exceeded ? { type: "full" } : undefined;
@@ -115,7 +122,10 @@ export class Editing {
     this.storeAll([{ edit, onOutcome }]);
   }
 
-  /** Stores edits with one command, so that none is stored without those before it. Those behind a refused one get no outcome. */
+  /**
+   * Stores edits in one command, so that none is stored without the ones before it. If a check rejects an edit, the
+   * edits after it are dropped and get no outcome.
+   */
   storeAll(edits: readonly Submitted[]): void {
     const accepted: Submitted[] = [];
     try {
@@ -137,7 +147,10 @@ export class Editing {
     }
   }
 
-  /** A much longer update than the document is not decoded. */
+  /**
+   * Whether an update is short enough to be a client's copy of the document. A much longer one is not worth decoding to
+   * compare.
+   */
   private mayBeCopy(name: string, update: Uint8Array): boolean {
     const bytes = this.documents.documents.get(name)?.bytes ?? 0;
     return update.length <= SHORT_BYTES + COPY_RATIO * bytes;
@@ -164,11 +177,12 @@ export class Editing {
     let bytes = bytesOf(edits);
     this.calls.execute(command, (outcome) => {
       this.quota.release(bytes);
-      // This function is called again if it throws.
+      // Reset `bytes`, so that the quota is not released twice. This callback is called again if it throws.
       bytes = 0;
       const results = resultsOf(outcome);
       let at = 0;
-      // After an error in one of these calls, the rest gets another outcome.
+      // Remove each edit before its callback. If a callback throws, only the remaining edits get an outcome from the
+      // repeated call.
       while (edits.length > 0) {
         const { onOutcome } = edits.shift()!;
         const result = results[at++];
@@ -177,7 +191,10 @@ export class Editing {
     });
   }
 
-  /** Why an edit must not be in the log, where it takes its time and memory on every node, and again after each restart. */
+  /**
+   * Rejects an edit that would take too much memory or time. It must be kept out of the log, where it would cost that
+   * on every node, and again after each restart.
+   */
   private faultOf({ name, update }: Edit): EditOutcome | undefined {
     try {
       if (!this.documents.hasRoomFor(name, update)) return { type: "invalid", reason: TOO_LARGE };

@@ -1,4 +1,4 @@
-/** Calls a function once for several requests, so that the work of all is done together. */
+/** Coalesces several requests to run a function into one call, so that their work is done together. */
 
 import type { Clock } from "@quorate/service";
 
@@ -11,7 +11,7 @@ export interface Schedule {
 export class NextRun {
   private readonly run: () => void;
   private readonly schedule: Schedule;
-  /** Infinity without a request. */
+  /** When the next call is due, or Infinity if none has been requested. */
   private dueMs = Infinity;
   private cancelTimer: (() => void) | undefined;
 
@@ -20,7 +20,10 @@ export class NextRun {
     this.run = run;
   }
 
-  /** Calls the function at this time, or in this turn if that has passed, unless a call is due before. */
+  /**
+   * Requests a call at the time `ms`, or at the end of this event-loop turn if that time has passed. It does nothing if
+   * an earlier call is already due.
+   */
   at(ms: number): void {
     const nowMs = this.schedule.clock.now();
     const dueMs = Math.max(ms, nowMs);

@@ -1,5 +1,6 @@
 /**
- * Exchanges awareness states and stateless messages between nodes. They may be lost: clients renew their states every 15 s.
+ * Exchanges awareness states and stateless messages between nodes. Delivery is best effort, which is enough for
+ * awareness because clients renew their states every 15 s.
  */
 
 import {
@@ -20,7 +21,7 @@ export type PresenceMessage =
       readonly type: "states";
       readonly document: string;
       readonly update: Uint8Array;
-      /** Whether a client has connected with it. */
+      /** Whether this is the first state from a client that has just connected. */
       readonly isFirst: boolean;
     }
   /** Asks for the states of the other node's clients. */

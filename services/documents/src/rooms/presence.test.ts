@@ -13,7 +13,7 @@ test("beyond the limits of a document, clients stay invisible and harm no others
   assert.ok(shown.length > 200 && shown.length < 400);
   assert.ok(presence.encode(presence.present()).length <= 17 << 20);
   assert.equal(presence.count, shown.length);
-  // The states of clients that have gone give their room to others.
+  // Removing the states of departed clients makes room for new ones.
   presence.remove("another node", 1);
   const own = { client: 1000, clock: 1, state };
   assert.deepEqual(presence.apply([own], { owner: "own", nowMs: 1 }), [1000]);

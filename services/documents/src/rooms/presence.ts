@@ -1,10 +1,10 @@
 /**
- * The awareness states of a document: for each client its cursor and name, with a clock. Not replicated by the log, and
- * lost when all clients have gone.
+ * A document's awareness states: each client's cursor and name, with a clock. They are not replicated through the log,
+ * and are lost when all clients have left.
  *
- * The clocks follow y-protocols, so that clients accept what this node passes on: a state counts if its clock is
- * higher, or equal and the state is null. A client that is removed keeps its clock: with a higher one, the client's own
- * next state would be ignored.
+ * The clocks follow y-protocols, so that clients accept what this node forwards. A received state wins if its clock is
+ * higher, or if the clock is equal and the state is null. Removing a client does not increase its clock, because the
+ * client's own next state would then be ignored.
  */
 
 import {
@@ -21,7 +21,7 @@ import {
 interface ClientState {
   readonly client: number;
   readonly clock: number;
-  /** JSON. */
+  /** The client's state as JSON text in UTF-8. It is `null` for a client that has left. */
   readonly state: Uint8Array;
 }
 
@@ -35,37 +35,46 @@ const stateCodec: Codec<ClientState> = struct<ClientState>({
 const updateCodec: Codec<readonly ClientState[]> = list(stateCodec);
 
 const ABSENT: Uint8Array = Buffer.from("null");
-/** Clients renew their states every 15 s, and count as gone after 30 s. */
+/**
+ * A state expires after this long without renewal. Clients renew their states every 15 s, and consider each other gone
+ * after 30 s.
+ */
 const EXPIRE_MS = 40_000;
 /** Maximum number of clients of a document, and maximum bytes of one state. */
 const CLIENTS = 10_000;
 const STATE_BYTES = 64 << 10;
-/** Of all states together: another node receives them in one message. */
+/**
+ * Maximum size of all of a document's states together. It is limited because another node receives them in one message.
+ */
 const TOTAL_BYTES = 16 << 20;
 
 interface Entry<Owner> extends ClientState {
-  /** The connection, or the other node, from which the state comes. */
+  /** Where the state came from: a local connection, or another node. */
   readonly owner: Owner;
   readonly atMs: number;
 }
 
 /** Reads an awareness update. @throws MalformedInput */
 export function readStates(update: Uint8Array): readonly ClientState[] {
-  // Many empty states would exhaust the memory. A client may repeat those of all others.
+  // Limit the count before decoding, because many empty states would exhaust memory. The limit is generous, since a
+  // client may repeat everyone else's states.
   if (uint.read(new Reader(update)) > 2 * CLIENTS) {
     throw new MalformedInput(`an awareness update has more than ${2 * CLIENTS} states`);
   }
   return updateCodec.read(new Reader(update));
 }
 
-/** Encodes the removal of a client's state at the client's own clock: the client answers with a higher one. */
+/**
+ * Encodes the removal of a client's state at the client's current clock. A client that receives this sends its state
+ * again with a higher clock.
+ */
 export function removalOf({ client, clock }: Pick<ClientState, "client" | "clock">): Uint8Array {
   return encode(updateCodec, [{ client, clock, state: ABSENT }]);
 }
 
 export class Presence<Owner> {
   private readonly entries = new Map<number, Entry<Owner>>();
-  /** Clients with a state. */
+  /** Number of clients that currently have a state. */
   count = 0;
   /** Bytes of all states. */
   private bytes = 0;
@@ -84,7 +93,7 @@ export class Presence<Owner> {
     return this.entries.get(client);
   }
 
-  /** Clients with a state, by default of all owners. */
+  /** Returns the clients that have a state and belong to `owner`, or to any owner if none is given. */
   present(owner?: Owner): readonly number[] {
     const all = [...this.entries.values()].filter(({ state }) => !isAbsent(state));
     const own = owner === undefined ? all : all.filter((each) => each.owner === owner);
@@ -92,10 +101,9 @@ export class Presence<Owner> {
   }
 
   /**
-   * Merges received states. Returns the clients with a new one. Beyond the limits of a document, further clients stay
-   * invisible, as do those with a state that is too long: they can edit nevertheless.
-   *
-   * @param own - The client behind the owner: others only repeat its states.
+   * Merges received states, and returns the clients whose state is new. A client stays invisible if its state is too
+   * long or the document's limits are reached, but it can still edit.
+   * @param own - The id of the client on the `owner` connection. Any other state from that connection is just a repeat.
    * @throws MalformedInput for a state that is not JSON.
    */
   apply(
@@ -104,12 +112,13 @@ export class Presence<Owner> {
   ): readonly number[] {
     const changed: number[] = [];
     for (const { client, clock, state } of states) {
-      // Clients read clocks of 31 bits, and answer a state of their own with the next clock.
+      // Skip a clock that is too high. Clients read clocks of 31 bits, and must be able to answer with the next one.
       if (clock >= MAX_CLOCK || state.length > STATE_BYTES) continue;
       const known = this.entries.get(client);
       const isRemoved = known?.clock === clock && isAbsent(state) && !isAbsent(known.state);
       if (known !== undefined && clock <= known.clock && !isRemoved) {
-        // A repeated state may have arrived before the client's own.
+        // The client's own connection takes over ownership, because another client's repeat of this state may have
+        // arrived first.
         if (client === own && known.owner !== owner) this.set({ ...known, owner });
         continue;
       }
@@ -117,7 +126,7 @@ export class Presence<Owner> {
       const added = state.length - (known?.state.length ?? 0);
       if (known === undefined && this.entries.size >= CLIENTS) continue;
       if (added > 0 && this.bytes + added > TOTAL_BYTES) continue;
-      // `slice` of a Buffer would be a view, and keep all bytes that arrived with it.
+      // Copy the state. A `Buffer`'s `slice` would be a view that keeps the whole received message in memory.
       this.set({ client, clock, state: new Uint8Array(state), owner, atMs: nowMs });
       changed.push(client);
     }
@@ -135,14 +144,14 @@ export class Presence<Owner> {
     );
   }
 
-  /** Removes the states of an owner that has gone. Returns the clients. */
+  /** Removes the states of a connection or node that has gone, and returns their client ids. */
   remove(owner: Owner, nowMs: number): readonly number[] {
     const gone = this.present(owner);
     for (const client of gone) this.clear(client, nowMs);
     return gone;
   }
 
-  /** Removes states that were not renewed. Returns the clients. */
+  /** Removes the states that were not renewed in time, and returns their client ids. */
   expire(nowMs: number): readonly number[] {
     const expired: number[] = [];
     for (const { client, state, atMs } of this.entries.values()) {
@@ -174,13 +183,15 @@ function isAbsent(state: Uint8Array): boolean {
   return state.length === 4 && state[0] === ABSENT[0];
 }
 
-/** Clients that receive anything else than JSON end with an error. */
+/**
+ * Throws unless a state is a JSON object or null. Forwarding invalid JSON would make the clients that receive it fail.
+ */
 function checkState(state: Uint8Array): void {
   try {
     const value: unknown = JSON.parse(Buffer.from(state).toString("utf8"));
     if (typeof value === "object" && !Array.isArray(value)) return;
   } catch {
-    // Falls through: invalid JSON is no state either.
+    // Invalid JSON gets the same error as any other invalid state, below.
   }
   throw new MalformedInput("an awareness state must be a JSON object or null");
 }

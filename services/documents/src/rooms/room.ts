@@ -1,4 +1,7 @@
-/** A document that clients of this node have open: their connections, and their awareness states. */
+/**
+ * A _room_ is one document that clients of this node have open. It holds their sessions and awareness states, and
+ * batches the messages that go to all of them.
+ */
 
 import { framesOf } from "@quorate/http";
 
@@ -6,36 +9,47 @@ import { awarenessMessage, MESSAGE, QUERY_AWARENESS, statelessMessage } from "..
 import { NextRun, type Schedule } from "./next-run.ts";
 import { Presence, readStates, removalOf } from "./presence.ts";
 
-/** A session, as its room uses it. */
+/** The part of a session that its room uses. */
 export interface Member {
-  /** Empty for y-websocket; the document's name, and more, for hocuspocus. */
+  /**
+   * The address that starts each of the session's messages. It is empty for y-websocket. For Hocuspocus it is the
+   * document's name, possibly followed by an id.
+   */
   readonly address: string;
-  /** The address as the beginning of a message. */
+  /** The encoded address, ready to put in front of a message. */
   readonly prefix: Uint8Array;
-  /** Id of the client in awareness states. */
+  /** The client's id in awareness states, once it is known. */
   readonly client: number | undefined;
-  /** Whether it waits for the document: an update must not arrive before the earlier ones in that. */
+  /**
+   * Whether the client is still waiting for the document. It gets no updates until then, because they must not arrive
+   * before the content that they build on.
+   */
   readonly isLoading: boolean;
   send(messages: readonly Uint8Array[]): void;
   /** Writes complete WebSocket frames. */
   write(frames: Uint8Array): void;
 }
 
-/** The name of another node, or a connection of this one. */
+/** The source of an awareness state: a session on this node, or the name of another node. */
 export type Owner = Member | string;
 
 /**
- * Maximum number of clients that repeat their states after one has returned: each gets the answers of all. In a larger
- * document they see each other after the next renewal, within 15 s.
+ * Maximum number of sessions that are asked to resend their awareness states when a client reconnects. It is limited
+ * because each gets everyone's answers. In a larger room, clients see each other again after their next renewal, within
+ * 15 s.
  */
 const REPEATING = 100;
-/** Up to this number of users, each new connection counts as a return. The traffic of one grows with their square. */
+/**
+ * In a room with fewer users than this, every new connection is treated as a reconnect. It is limited because the
+ * resulting traffic grows with the square of the number of users.
+ */
 const FEW_USERS = 20;
 const REFRESH_MS = 50;
 
 /**
- * Time between two writes to the clients of a document, for each of them: the cost of an edit grows with their number,
- * and one write takes all edits since the last. Up to the maximum, a document causes at most 50 writes a second.
+ * The pause between two writes to a room's clients, per client, up to `MAX_WRITE_MS`. Each write carries all edits
+ * since the last one, and its cost grows with the number of clients. Below the maximum, a document thus causes at most
+ * 50 socket writes a second.
  */
 const WRITE_MS = 20;
 const MAX_WRITE_MS = 200;
@@ -53,7 +67,7 @@ export class Room {
   private readonly options: RoomOptions;
   /** Messages since the last write, for all connections. */
   private readonly messages: Uint8Array[] = [];
-  /** Clients with a new state since then. */
+  /** The clients whose awareness state has changed since the last write. */
   private readonly changed = new Set<number>();
   private wroteMs = -Infinity;
   private readonly write: NextRun;
@@ -65,13 +79,19 @@ export class Room {
     this.write = new NextRun(options, () => this.flush());
   }
 
-  /** Sends a message to all connections at the end of this turn, or after a pause if the last write was recent. */
+  /**
+   * Queues a message for all sessions. It is sent at the end of this event-loop turn, or after a pause if the last
+   * write was recent.
+   */
   broadcast(message: Uint8Array): void {
     this.messages.push(message);
     this.write.at(this.wroteMs + this.pauseMs);
   }
 
-  /** Sends a stateless message at once. y-websocket does not have them. */
+  /**
+   * Sends a stateless message at once to all sessions but the sender's. y-websocket clients are skipped, because their
+   * protocol has no such messages.
+   */
   announce(payload: string, sender?: Member): void {
     const messages = [statelessMessage(payload)];
     for (const session of this.sessions) {
@@ -80,8 +100,9 @@ export class Room {
   }
 
   /**
-   * Sends the states of clients to all connections, their own included: clients count on an answer. A cursor usually
-   * moves with an edit, which takes a moment to be stored: both are sent with one write.
+   * Queues these clients' awareness states for all sessions, including their own, because clients rely on getting an
+   * answer. The write is delayed, since a cursor usually moves with an edit that takes a moment to be stored, and both
+   * can then go out together.
    */
   show(clients: readonly number[]): void {
     if (clients.length === 0) return;
@@ -111,14 +132,18 @@ export class Room {
     return gone;
   }
 
-  /** For a new connection. A node cannot tell a client that returns from a new one if it had no client of the document. */
+  /**
+   * Whether a newly connected client may have been connected before. In a small room the answer is always yes, because
+   * a node that had no client of the document cannot tell.
+   */
   mayHaveReturned(client: number): boolean {
     return this.presence.knows(client) || this.presence.count < FEW_USERS;
   }
 
   /**
-   * Lets the clients repeat their states with higher clocks. After a short absence a client has removed the states of
-   * the others, and they have removed its state. All would ignore the same states until the next renewal.
+   * Asks all clients to resend their awareness states with higher clocks. After a short disconnect, a client has
+   * removed the others' states and they have removed its state. Without higher clocks, all would ignore each other
+   * until the next renewal.
    */
   refresh(): void {
     this.cancelRefresh ??= this.options.clock.after(REFRESH_MS, () => {
@@ -128,7 +153,7 @@ export class Room {
     });
   }
 
-  /** Lets one client repeat its state with a higher clock. */
+  /** Makes one client resend its awareness state with a higher clock, by telling it that its state was removed. */
   renew(session: Member): void {
     const state = session.client === undefined ? undefined : this.presence.get(session.client);
     if (state === undefined) return;
@@ -140,7 +165,10 @@ export class Room {
     this.write.cancel();
   }
 
-  /** Lets removed clients repeat their states if they are connected: the end of an earlier connection has removed them. */
+  /**
+   * Asks those removed clients that are still connected to resend their states. They were removed because an earlier
+   * connection of theirs closed.
+   */
   private recall(removed: readonly number[]): void {
     if (removed.length === 0) return;
     const clients = new Set<number | undefined>(removed);
@@ -149,7 +177,8 @@ export class Room {
 
   private get pauseMs(): number {
     const { sessions, presence, options } = this;
-    // Clients without awareness states are spread evenly over the nodes, probably.
+    // Estimate the document's clients in the whole cluster. Without awareness states, assume that they are spread
+    // evenly over the nodes.
     const others = presence.count > 0 ? presence.count : sessions.size * options.nodes();
     return Math.min(MAX_WRITE_MS, WRITE_MS * Math.max(sessions.size, others));
   }
@@ -160,7 +189,7 @@ export class Room {
     const messages = this.messages.splice(0);
     if (changed.size > 0) messages.push(awarenessMessage(this.presence.encode([...changed])));
     changed.clear();
-    /** Clients with the same address get the same bytes. */
+    /** The encoded frames by address. Sessions with the same address share the same bytes. */
     const frames = new Map<string, Uint8Array>();
     for (const session of this.sessions) {
       if (session.isLoading) {

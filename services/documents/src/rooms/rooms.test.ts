@@ -13,7 +13,7 @@ import { Session, type SessionOptions } from "./session.ts";
 
 const clock = { ...systemClock, now: () => 0 };
 
-/** Nodes by name, and a function that delivers all messages and runs all timers. */
+/** Creates the rooms of several nodes by name, and a function that delivers all messages and runs all timers. */
 function startNodes(t: TestContext) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const nodes = new Map<string, Rooms>();
@@ -45,7 +45,10 @@ function startNodes(t: TestContext) {
   return { connect, settle };
 }
 
-/** As hocuspocus: the client sends its state when it connects and when it is asked, and removes the others at the end. */
+/**
+ * Connects a client that behaves like Hocuspocus. It sends its state on connecting and when asked, and removes the
+ * others' states when the connection closes.
+ */
 function connectTo(rooms: Rooms, user: Awareness, later: (step: () => void) => void) {
   let isOpen = true;
   const own = (): Uint8Array => awarenessMessage(user.encode([user.client]));
@@ -57,7 +60,7 @@ function connectTo(rooms: Rooms, user: Awareness, later: (step: () => void) => v
   };
   const socket = {
     send: (messages: readonly Uint8Array[]) => later(() => messages.forEach(receive)),
-    // One short frame: a header of two bytes, and the message.
+    // A short frame has a header of two bytes, which the message follows.
     write: (frame: Uint8Array) => later(() => receive(frame.subarray(2))),
   };
   const room = rooms.open("a");
@@ -73,13 +76,16 @@ function connectTo(rooms: Rooms, user: Awareness, later: (step: () => void) => v
     permission,
     onShown,
   };
-  // The options that awareness states need.
+  // The cast is safe, because the test passes all options that awareness needs.
   const session = new Session(options as unknown as SessionOptions);
   room.sessions.add(session);
   session.receive(new Reader(Uint8Array.of(MESSAGE.queryAwareness)));
   session.receive(new Reader(own()));
   return {
-    /** The client gives the connection up. Returns a function that lets a last state arrive late. */
+    /**
+     * Makes the client drop the connection without the node noticing. Returns a function that delivers one last, late
+     * state.
+     */
     lose: (): (() => void) => {
       isOpen = false;
       user.remove(
@@ -89,7 +95,7 @@ function connectTo(rooms: Rooms, user: Awareness, later: (step: () => void) => v
       const late = own();
       return () => session.receive(new Reader(late));
     },
-    /** The node notices the end of the connection. */
+    /** Makes the node notice that the connection has closed. */
     end: () => rooms.leave(session),
   };
 }

@@ -1,4 +1,7 @@
-/** The documents that clients of this node have open, and their link to those of the other nodes. */
+/**
+ * All rooms of this node, one for each document that its clients have open. It also exchanges awareness states and
+ * stateless messages with the other nodes' rooms.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -15,7 +18,10 @@ export interface RoomsOptions extends Omit<RoomOptions, "name"> {
 export class Rooms {
   private readonly options: RoomsOptions;
   private readonly rooms = new Map<string, Room>();
-  /** Rooms that wait for the whole document, which includes all updates until then. */
+  /**
+   * The rooms that are about to be sent the whole document by `resend`. They skip single updates, which the whole
+   * document will include.
+   */
   private readonly outdated = new Set<Room>();
 
   constructor(options: RoomsOptions) {
@@ -30,7 +36,7 @@ export class Rooms {
     return this.rooms.has(name);
   }
 
-  /** The room of a document, which is open until its last session has left. */
+  /** Returns a document's room, and creates it if needed. The room stays open until its last session has left. */
   open(name: string): Room {
     const known = this.rooms.get(name);
     if (known !== undefined) return known;
@@ -68,7 +74,10 @@ export class Rooms {
     room.broadcast(syncMessage(SYNC.update, update));
   }
 
-  /** A snapshot has replaced all documents: clients may lack edits in it. */
+  /**
+   * Sends every room its whole document. It is called after a snapshot has replaced the state, because clients may lack
+   * edits that the snapshot contains.
+   */
   resend(read: (name: string) => Uint8Array, onError: (error: unknown) => void): void {
     const { outdated } = this;
     for (const room of this.rooms.values()) outdated.add(room);
@@ -76,7 +85,7 @@ export class Rooms {
       const [room] = outdated;
       if (room === undefined) return;
       outdated.delete(room);
-      // One document in a turn, since each is loaded and encoded as a whole.
+      // Handle one document per event-loop turn, because each has to be loaded and encoded in full.
       this.options.clock.soon(resendOne);
       try {
         if (room.sessions.size > 0) room.broadcast(syncMessage(SYNC.update, read(room.name)));
@@ -87,7 +96,10 @@ export class Rooms {
     this.options.clock.soon(resendOne);
   }
 
-  /** @throws MalformedInput */
+  /**
+   * Handles a message from another node's rooms, or the news that a node is unreachable.
+   * @throws MalformedInput
+   */
   onPeer(output: PresenceVocabulary["Output"]): void {
     if (output.type === "gone") {
       for (const room of this.rooms.values()) room.leave(output.node);
@@ -98,7 +110,8 @@ export class Rooms {
     if (room === undefined) return;
     if (message.type === "ask") {
       const { presence } = room;
-      // Other nodes are owners by name.
+      // Answer only with our own clients' states. A state from another node has that node's name, a string, as its
+      // owner.
       const own = presence.present().filter((each) => typeof presence.ownerOf(each) !== "string");
       if (own.length > 0) this.tell(room, own, false, [from]);
     } else if (message.type === "stateless") room.announce(message.payload);

@@ -1,6 +1,6 @@
 /**
- * The edits of one session on their way into the log. They are submitted with one command at a time: a command may fail,
- * and a long one may be overtaken.
+ * Submits one session's edits to the log, in order. Only one command is in flight at a time, because a command may
+ * fail, and a long one may be overtaken by a later one.
  */
 
 import type { Edit } from "../state/commands.ts";
@@ -14,7 +14,7 @@ import {
   type Unrefused,
 } from "./editing.ts";
 
-/** Edits that wait for the next command; more wait in the socket. */
+/** When this many edits wait for the next command, the socket is no longer read. */
 const QUEUED = 64;
 
 export class SessionEdits {
@@ -22,7 +22,10 @@ export class SessionEdits {
   storing = 0;
   private readonly editing: Editing;
   private readonly socket: Channel;
-  /** The beginning of an update that the client sends in several messages. It counts towards the quota. */
+  /**
+   * The parts received so far of an update that the client sends in several messages. They count towards the storage
+   * quota.
+   */
   private readonly parts: Uint8Array[] = [];
   private partsBytes = 0;
   private readonly queued: Submitted[] = [];
@@ -35,18 +38,20 @@ export class SessionEdits {
     this.socket = socket;
   }
 
-  /** Keeps a part of an update. Returns the outcome of that update if there is no room for it. */
+  /**
+   * Buffers one part of a long update. Returns the failure if the quota has no room for it, and otherwise undefined.
+   */
   addPart(part: Uint8Array): Unrefused | undefined {
     const refusal = this.editing.refusalOf(this.partsBytes + part.length);
     if (refusal !== undefined) return refusal;
-    // A copy, since a short part would keep a whole buffer of the socket.
+    // Copy the part, because a short view would keep the socket's whole buffer in memory.
     this.parts.push(new Uint8Array(part));
     this.partsBytes += part.length;
     this.editing.quota.reserve(part.length);
     return undefined;
   }
 
-  /** The update that ends with these bytes. */
+  /** Returns the whole update: the buffered parts, if any, followed by `last`. */
   complete(last: Uint8Array): Uint8Array {
     if (this.parts.length === 0) return last;
     const update = concat([...this.parts, last]);
@@ -60,7 +65,7 @@ export class SessionEdits {
     this.partsBytes = 0;
   }
 
-  /** After an edit that has failed, later ones get no outcome. */
+  /** Queues an edit for the log. Once an edit has failed, later ones are dropped and get no outcome. */
   store(edit: Edit, onOutcome: (outcome: EditOutcome) => void): void {
     if (this.hasFailed) return;
     this.storing++;

@@ -1,4 +1,4 @@
-/** What real clients send without an edit of their user, and the order of updates. */
+/** Tests the updates that real clients send without any edit by their user, and the order of updates. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -12,7 +12,7 @@ import { MESSAGE, SYNC, syncMessage } from "../wire/messages.ts";
 
 const limits = { timeout: 20_000 };
 
-/** A client without a library. Returns the function that sends a sync message, and waits until the node has read it. */
+/** Opens a raw WebSocket. Returns a function that sends a sync message and waits until the node has read it. */
 async function connect(t: TestContext, url: string) {
   const socket = new WebSocket(url);
   t.after(() => socket.terminate());
@@ -24,7 +24,10 @@ async function connect(t: TestContext, url: string) {
   };
 }
 
-/** Fails the test if the node ends the connection for good. Returns the updates that the copy makes by itself. */
+/**
+ * Fails the test if the node closes the connection permanently. Returns the updates that the client's document makes on
+ * its own.
+ */
 function watch({ doc, provider }: Editor): readonly Uint8Array[] {
   const own: Uint8Array[] = [];
   doc.on(
@@ -45,7 +48,7 @@ test(
     const sent = watch(old);
     ann.text.insert(0, "bold word");
     await until(() => old.text.length === 9);
-    // No writer is connected that would delete the marks first.
+    // Disconnect the writer, which would otherwise delete the redundant format marks first.
     ann.provider.disconnect();
     const send = await connect(t, `${url}/a?schema=2`);
     for (let i = 0; i < 2; i++) {
@@ -77,7 +80,7 @@ test("a reader reads on after its editor has filled a deleted document", limits,
   await until(() => reader.text.length === 3);
   await server.administration.delete("a");
   await until(() => reader.text.length + ann.text.length === 0);
-  // As Tiptap and Lexical do, also if they are not editable.
+  // Add an empty paragraph, as Tiptap and Lexical do even when they are not editable.
   reader.doc.getXmlFragment("default").push([new Y.XmlElement("paragraph")]);
   await until(() => warn.mock.callCount() === 1);
   ann.text.insert(0, "new");

@@ -15,7 +15,7 @@ export const MAX_CLOCK = 0x7fff_ffff;
 
 const SHORT = 12;
 const CHUNK = 4096;
-/** From this number of bytes on the host's decoder is faster. */
+/** From this many bytes on, the runtime's `TextDecoder` is faster than the loops in this file. */
 const LONG = 96;
 const units = new Uint16Array(CHUNK + 2);
 
@@ -23,10 +23,7 @@ interface TextDecoding {
   decode(bytes: Uint8Array): string;
 }
 
-/**
- * The host's decoder, if there is one: all browsers and servers have it, but it is not part of the
- * language.
- */
+/** The runtime's `TextDecoder`, or null. All browsers and servers have one, but it is not part of the language. */
 const host: TextDecoding | null = hostDecoder();
 
 function hostDecoder(): TextDecoding | null {
@@ -38,7 +35,7 @@ function hostDecoder(): TextDecoding | null {
     : new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 }
 
-/** Writes an unsigned integer. The caller has reserved ten bytes. */
+/** Writes an unsigned variable-length integer. The caller must have reserved ten bytes. */
 export function putUint(writer: Writer, value: number): void {
   const { bytes } = writer;
   let { length } = writer;
@@ -87,7 +84,9 @@ export function takeSmall(reader: Reader): number {
   return value;
 }
 
-/** Reads the number of items that take at least one byte each. */
+/**
+ * Reads a count of elements that each take at least one byte, and rejects a count that the remaining input cannot hold.
+ */
 export function takeCount(reader: Reader): number {
   const value = takeUint(reader);
   if (value > reader.left) throw new DocumentError("malformed", "more items than bytes");
@@ -103,7 +102,7 @@ export function writeBytes(writer: Writer, bytes: Uint8Array): void {
   writer.raw(bytes);
 }
 
-/** Sign and magnitude: six bits and a sign in the first byte. */
+/** Writes a signed variable-length integer. The first byte holds the sign and the lowest six bits of the magnitude. */
 export function writeInt(writer: Writer, value: number): void {
   writer.reserve(10);
   const negative = value === 0 ? 1 / value < 0 : value < 0;
@@ -260,7 +259,10 @@ function notUtf8(): DocumentError {
   return new DocumentError("malformed", "text is not UTF-8");
 }
 
-/** `apply` accepts any array-like object, but its type does not include typed arrays. */
+/**
+ * Builds a string from code units. The cast is safe because `apply` accepts any array-like object, although its type
+ * excludes typed arrays.
+ */
 function fromUnits(codes: Uint8Array | Uint16Array): string {
   return String.fromCharCode.apply(null, codes as unknown as number[]);
 }
