@@ -1,4 +1,4 @@
-/** Nodes with documents in this process, and clients as people use them. */
+/** Test support: starts nodes with the documents service in this process, and connects real providers to them. */
 
 import type { TestContext } from "node:test";
 
@@ -20,7 +20,7 @@ import type { DocumentResult } from "./state/commands.ts";
 import { DocumentStore } from "./state/document-store.ts";
 
 export interface RunningService {
-  /** `ws://HOST:PORT/documents`. */
+  /** The service's WebSocket URL, `ws://HOST:PORT/documents`. */
   readonly url: string;
   readonly documents: DocumentStore;
   readonly server: DocumentServer;
@@ -90,20 +90,23 @@ export function openWithYWebsocket(
   doc: Y.Doc = new Y.Doc(),
 ): Editor {
   const provider = new WebsocketProvider(url, name, doc, {
-    // The class of ws has the interface of a browser's.
+    // The cast is safe, because the `ws` class has the interface of a browser's WebSocket.
     WebSocketPolyfill: WebSocket as unknown as typeof globalThis.WebSocket,
     disableBc: true,
     params,
   });
   t.after(() => {
     provider.destroy();
-    // Ends the timer of the awareness states.
+    // Destroying the document stops its awareness timer.
     doc.destroy();
   });
   return { doc, text: doc.getText("text"), provider };
 }
 
-/** Waits for a change of awareness. After 15 s, the renewal of states or their expiry would hide a lost message. */
+/**
+ * Waits for a change of awareness, for at most 15 s. After that, the renewal or expiry of states would hide a lost
+ * message.
+ */
 export async function beforeRenewal(holds: () => boolean): Promise<void> {
   await until(holds.toString(), holds, 15_000);
 }

@@ -5,11 +5,11 @@ import { type DocumentsSettings, settings } from "./settings.ts";
 /** Shared documents for editors that use Yjs. */
 export const documents: Service<DocumentsSettings> = {
   name: "documents",
-  // The next id is that of the exchange of awareness states.
+  // The service uses two ids: this one for the store, and the next for the exchange of awareness states.
   groupId: 40,
   groupCount: 2,
   engines: ["raft", "paxos", "zab"],
-  // Clients use the HTTP port of the node.
+  // The service has no port of its own, because clients use the node's HTTP port.
   ports: [],
   settings,
   hasThread: true,

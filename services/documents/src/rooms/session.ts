@@ -37,24 +37,35 @@ export interface SessionOptions extends Pick<Member, "address" | "prefix"> {
   readonly socket: Channel;
   readonly editing: Editing;
   readonly permission: Granted;
-  /** Version of the editor's schema; 0 if the client states none. */
+  /** The version of the editor's schema, or 0 if the client declares none. */
   readonly schema: number;
   readonly clock: Clock;
-  /** The client has shown a state for the first time, or changed it. */
+  /**
+   * Called when this connection has set or changed awareness states, so that other nodes can be told. `isFirst` is true
+   * for the client's first state.
+   */
   readonly onShown: (clients: readonly number[], isFirst: boolean) => void;
   /** Called with the size of each SyncStep2 for the client, so that encoding it counts towards the rate limit. */
   readonly onSyncStep2Sent: (bytes: number) => void;
   readonly onStateless: (payload: string) => void;
-  /** The client has sent what can never be stored, and must not go on as if it were. */
+  /**
+   * Called when the client has sent something that can never be stored. The client must not carry on as if it had been.
+   */
   readonly onInvalid: (reason: string) => void;
 }
 
 const READ_ONLY = "this token allows only reading";
-/** A longer update may be the copy in a browser's storage, which a page sends each time it is opened. */
+/**
+ * An update up to this size is assumed to be new typing. A longer one is first compared with the document, because it
+ * may be the browser's stored copy, which a page sends each time it opens.
+ */
 const TYPED_BYTES = 256;
-/** Of a state vector: more than 400,000 clients have then written into the document. */
+/** Maximum size of a state vector. To exceed it, more than 400,000 clients must have written to the document. */
 const VECTOR_BYTES = 4 << 20;
-/** Delay before a client is disconnected because the storage is full: it connects again at once. */
+/**
+ * How long to wait before disconnecting a client because the storage is full. Without this delay, the client would
+ * reconnect at once.
+ */
 const FULL_MS = 3000;
 
 export class Session implements Member {
@@ -64,7 +75,7 @@ export class Session implements Member {
   readonly prefix: Uint8Array;
   client: number | undefined;
   isLoading = true;
-  /** A client may renew its token. */
+  /** What the client may do. It is replaced when the client renews its token. */
   permission: Granted;
   private readonly options: SessionOptions;
   private readonly acknowledgements = new Acknowledgements();
@@ -88,7 +99,9 @@ export class Session implements Member {
     this.awaitsSyncStep2 = this.isAcknowledged;
   }
 
-  /** Whether the client expects an acknowledgement of stored edits. */
+  /**
+   * Whether the client expects stored edits to be acknowledged. Hocuspocus clients do, and y-websocket clients do not.
+   */
   private get isAcknowledged(): boolean {
     return this.prefix.length > 0;
   }
@@ -109,7 +122,8 @@ export class Session implements Member {
   checkToken(): boolean {
     const { untilMs } = this.permission;
     if (untilMs === Infinity || this.options.clock.wallMs() < untilMs) return true;
-    // A hocuspocus client connects again with a new token; that of a y-websocket client is part of its address.
+    // A Hocuspocus client can reconnect with a new token. A y-websocket client has the token in its URL, so it must not
+    // retry.
     this.socket.close(
       this.isAcknowledged ? CLOSE.tryLater : CLOSE.unauthorized,
       "the token has expired",
@@ -117,7 +131,10 @@ export class Session implements Member {
     return false;
   }
 
-  /** Ignores further messages and outcomes: a later session on the same connection would count their acknowledgements. */
+  /**
+   * Ends the session, which then ignores further messages and outcomes. Otherwise, a later session on the same
+   * connection would count their acknowledgements as its own.
+   */
   end(): void {
     this.hasEnded = true;
     this.edits.dropParts();
@@ -143,12 +160,12 @@ export class Session implements Member {
     if (messages.length > 0) this.send(messages);
   }
 
-  /** Sends a message without content: clients close a connection on which they receive nothing for 30 s. */
+  /** Sends an empty awareness message, because clients close a connection on which they receive nothing for 30 s. */
   keepAlive(): void {
     this.send([awarenessMessage(this.room.presence.encode([]))]);
   }
 
-  /** Handles a message, from its type on. */
+  /** Handles one message. `reader` must be positioned at the message's type, after any address. */
   receive(reader: Reader): void {
     if (this.hasEnded || !this.checkToken()) return;
     try {
@@ -168,7 +185,7 @@ export class Session implements Member {
       const { presence } = this.room;
       this.send([awarenessMessage(presence.encode(presence.present()))]);
     }
-    // Other messages are for extensions of a server, which this one does not have.
+    // Ignore other message types. They are meant for server extensions, which this server does not have.
   }
 
   private onSync(type: number, payload: Uint8Array): void {
@@ -201,7 +218,8 @@ export class Session implements Member {
     if (this.isAcknowledged) messages.push(this.nextSyncStep1());
     this.send(messages);
     this.isLoading = false;
-    // An empty copy has no earlier edits.
+    // If the client's document is not empty, it may have edits that we lack, so wait for its SyncStep2 before accepting
+    // updates.
     if (!this.hasSyncStep2 && stateVector[0] !== 0) this.awaitsSyncStep2 = true;
   }
 
@@ -227,7 +245,8 @@ export class Session implements Member {
   private isNew(type: number, update: Uint8Array): boolean {
     if (isEmptyUpdate(update)) return false;
     const isTyped = type === SYNC.update && update.length <= TYPED_BYTES;
-    // A SyncStep2 repeats all deletions, most of which are known.
+    // Check whether the document has the update already. A SyncStep2 in particular repeats all deletions, most of which
+    // are known.
     const { room, permission, options } = this;
     return (isTyped && permission.canWrite) || !options.editing.includes(room.name, update);
   }
@@ -250,16 +269,17 @@ export class Session implements Member {
     if (outcome.type !== "stored") this.end();
     switch (outcome.type) {
       case "stored":
-        // The client has edits that this node lacks: it may have shared them with another tab only.
+        // The update depends on edits that this node lacks, perhaps made in another browser tab. Ask the client for
+        // them with a SyncStep1.
         if (outcome.isWaiting) this.send([this.nextSyncStep1()]);
         return this.acknowledge();
       case "full":
-        // The client connects again until there is room.
+        // The client keeps reconnecting until there is room.
         return this.socket.closeLater(FULL_MS, CLOSE.tryLater, "the storage is full");
       case "invalid":
         return this.options.onInvalid(outcome.reason);
       case "unknown":
-        // The client connects again and sends what is missing.
+        // After reconnecting, the client sends whatever was not stored.
         return this.socket.close(CLOSE.tryLater, outcome.reason);
     }
   }
@@ -273,8 +293,9 @@ export class Session implements Member {
   }
 
   /**
-   * Tells the client that its update was not taken. A client that only shows the document must read on, although it sends
-   * updates: Yjs deletes format marks, and editors put a paragraph into an empty document.
+   * Tells the client that its update was not stored. A client that only displays the document must be able to keep
+   * reading, because even it sends updates: Yjs deletes redundant format marks, and editors put a paragraph into an
+   * empty document.
    */
   private refuse(update: Uint8Array, reason: string): void {
     const effect = this.options.editing.effectOf(this.room.name, update);
@@ -283,7 +304,8 @@ export class Session implements Member {
     this.hasGap ||= !canWrite;
     this.acknowledgements.onRefused();
     if (this.isAcknowledged) this.send([syncStatus(false)]);
-    // Only this is an event for the application, which must not let its user edit on.
+    // Closing is the only event that a y-websocket application sees. Use it for a writer's real edit, so that the user
+    // does not keep editing in vain.
     else if (canWrite && effect === "content") this.socket.close(CLOSE.forbidden, reason);
     else this.send([authMessage(PERMISSION_DENIED, reason)]);
   }
@@ -292,7 +314,8 @@ export class Session implements Member {
     const { room, options } = this;
     const states = readStates(update);
     const [first] = states;
-    // A client begins with its own state; later it also repeats those of others.
+    // A client's first awareness message has only its own state, which tells us its id. Later it also repeats the
+    // states of others.
     const isFirst = this.client === undefined && states.length === 1;
     const isReturn = isFirst && room.mayHaveReturned(first!.client);
     if (isFirst) this.client = first!.client;
@@ -300,11 +323,11 @@ export class Session implements Member {
     const merging = { owner: this, ...own, nowMs: options.clock.now() };
     const changed = room.presence.apply(states, merging);
     room.show(changed);
-    // An ignored state also tells the other nodes that the client has returned.
+    // Forward the first state even if we ignored it, because it tells the other nodes that the client has reconnected.
     const shown = isFirst && changed.length === 0 ? [first!.client] : changed;
     if (shown.length > 0) options.onShown(shown, isFirst);
     if (isReturn) room.refresh();
-    // Other clients ignore states with the clock 0.
+    // Other clients ignore a state with clock 0, so make this client send it again with a higher clock.
     if (isFirst && first!.clock === 0) room.renew(this);
   }
 }

@@ -1,4 +1,4 @@
-/** Stateless messages of hocuspocus: texts for the clients of a document that are neither stored nor repeated. */
+/** Hocuspocus's stateless messages, which are texts for a document's clients that are neither stored nor resent. */
 
 import { MalformedInput } from "@quorate/kernel";
 import * as v from "valibot";
@@ -30,7 +30,11 @@ export class Stateless {
     this.hook = stateless;
   }
 
-  /** Passes the message of a client to the hook; without one, to the other clients. @throws MalformedInput */
+  /**
+   * Passes a client's stateless message to the `stateless` hook, or straight to the other clients if there is no such
+   * hook.
+   * @throws MalformedInput if the message is too long.
+   */
   receive(session: Session, payload: string): void {
     if (payload.length > STATELESS_UNITS) throw new MalformedInput(TOO_LONG);
     const { room, permission } = session;
@@ -43,33 +47,42 @@ export class Stateless {
     };
     const access = permission.canWrite ? "write" : "read";
     const message = { document: room.name, payload, user: permission.user, access } as const;
-    // A failure is logged. The call is not repeated, since its effect could be.
+    // A failure is only logged. The call is not retried, because its effect could then happen twice.
     this.hooks.call("stateless", this.hook, message, { reply, onFailure: () => {} });
   }
 
-  /** Sends a message of the application to all clients. @throws Error if it is no string, or too long. */
+  /**
+   * Sends a stateless message from the application to all clients of a document.
+   * @throws Error if the payload is not a string, or is too long.
+   */
   broadcast(name: string, payload: string): void {
     this.rooms.announce(name, v.parse(textSchema, payload));
   }
 }
 
-/** Memory of a connection for early messages. */
+/** How much memory one connection may use for stateless messages that arrive before their token. */
 const EARLY_BYTES = 256 << 10;
-/** Of each, besides its content. */
+/** Approximate memory overhead of one buffered message, in addition to its bytes. */
 const MESSAGE_BYTES = 200;
 
-/** Messages that wait for the token of their client: a provider first sends those that it has queued while offline. */
+/**
+ * Buffers stateless messages that arrive before the client's token. This happens because a provider first sends the
+ * messages that it queued while offline.
+ */
 export class EarlyMessages {
   private readonly byAddress = new Map<string, Uint8Array[]>();
   private bytes = 0;
 
-  /** @throws MalformedInput if there are too many. */
+  /**
+   * Buffers a message until its address is opened.
+   * @throws MalformedInput if there are too many.
+   */
   keep(address: string, message: Uint8Array): void {
     this.bytes += MESSAGE_BYTES + message.length;
     if (this.bytes > EARLY_BYTES)
       throw new MalformedInput("too many stateless messages without a token");
     const messages = this.byAddress.get(address) ?? [];
-    // A copy, since the message would keep a whole buffer of the socket.
+    // Copy the message, because a view would keep the socket's whole buffer in memory.
     messages.push(new Uint8Array(message));
     this.byAddress.set(address, messages);
   }

@@ -1,6 +1,6 @@
 /**
- * Bugs that the simulation must find. The service had the first seven. Each replaces a method of the objects of one run,
- * so the production code has no switches for them.
+ * Planted bugs that the simulation must find. The service really had the first seven. Each bug replaces a method on the
+ * objects of one run, so the production code needs no switches for them.
  */
 
 import { Doc, erasureOf, mergeUpdates } from "@quorate/crdt/document";

@@ -1,4 +1,7 @@
-/** The guarantees of documents, checked against what clients and operators have done and were told. */
+/**
+ * Checks the guarantees of the documents service against what simulated clients and operators did, and what they were
+ * told.
+ */
 
 import {
   type Doc,
@@ -31,16 +34,16 @@ export const GUARANTEES: readonly Guarantee[] = [
 
 export interface ClientEdit {
   readonly update: Uint8Array;
-  /** The letter that it inserts, or "". */
+  /** The letter that the edit inserts, or "". */
   readonly letter: string;
-  /** The letter that it deletes, or "". */
+  /** The letter that the edit deletes, or "". */
   readonly deleted: string;
 }
 
 export class Checker {
   /** Acknowledged edits, in the order of their acknowledgements. */
   readonly acknowledged: ClientEdit[] = [];
-  /** Letters that have not left their clients. */
+  /** Letters that were typed offline and have not been sent yet. */
   readonly unsent: Set<string> = new Set();
   /** Letters that were sent only without a valid token. */
   readonly forbidden: Set<string> = new Set();
@@ -49,14 +52,16 @@ export class Checker {
   private deleted = "";
   /** The edits of each client, in their order. */
   private readonly written = new Map<number, ClientEdit[]>();
-  /** For each copy, by client: the number of edits that it is known to have. */
+  /** For each replica of the document, how many of each client's edits it is known to have. */
   private readonly received = new Map<Doc, Map<number, number>>();
   private hasRestored = false;
   /** The letters of the versions that are being restored. */
   private readonly restoring = new Set<{ readonly version: string }>();
   /** Letters that earlier restores may have removed. */
   private readonly reverted = new Set<string>();
-  /** Content by the ids that a copy has received and deleted. */
+  /**
+   * The content seen for each set of received and deleted ids. Replicas with the same ids must have the same content.
+   */
   private readonly contents = new Map<string, string>();
 
   constructor(violated: (guarantee: string, text: string) => void) {
@@ -74,7 +79,10 @@ export class Checker {
     this.written.set(client, [...(this.written.get(client) ?? []), edit]);
   }
 
-  /** @param stored - The copy of the acknowledging node, unless that has crashed since. */
+  /**
+   * Records edits as acknowledged, and checks that the node has them.
+   * @param stored - The acknowledging node's replica, or undefined if that node has crashed since.
+   */
   onAcknowledged(edits: readonly ClientEdit[], stored: Doc | undefined): void {
     this.acknowledged.push(...edits);
     if (stored !== undefined && !hasAll(stored, edits)) {
@@ -83,8 +91,8 @@ export class Checker {
   }
 
   /**
-   * A node with the letters `before` begins to restore a version. Returns the function for its end, which takes the
-   * letters at that time if this restore, and no other, was executed.
+   * Records that a node whose text is `before` begins to restore a version. Returns a function to call when the restore
+   * ends. Pass it the text at that time if this restore, and no other, was executed, and otherwise undefined.
    */
   onRestore(version: string, before: string): (after: string | undefined) => void {
     const restore = { version };
@@ -108,7 +116,7 @@ export class Checker {
     };
   }
 
-  /** Checks a copy that must have the first `count` acknowledged edits. */
+  /** Checks a replica that must have the first `count` acknowledged edits. */
   checkCopy(owner: string, doc: Doc, count: number = this.acknowledged.length): void {
     const edits = this.acknowledged.slice(0, count);
     if (!hasAll(doc, edits))
@@ -130,7 +138,7 @@ export class Checker {
     this.contents.set(ids, letters);
   }
 
-  /** Checks a copy after an update: it must have all edits of each writer up to some point, and no later one. */
+  /** Checks a replica after an update. For each writer, it must have all edits up to some point, and no later one. */
   checkOrder(owner: string, doc: Doc): void {
     const counts = this.received.get(doc) ?? new Map<number, number>();
     this.received.set(doc, counts);
@@ -147,7 +155,7 @@ export class Checker {
     }
   }
 
-  /** Checks the copy of a node for edits without a valid token. */
+  /** Checks that a node's replica has no edit that was sent without a valid token. */
   checkAccess(node: string, doc: Doc): void {
     const letters = lettersOf(doc);
     for (const letter of this.forbidden) {
@@ -155,7 +163,10 @@ export class Checker {
     }
   }
 
-  /** Whether a copy can have the effect of an edit only from that edit. A deletion does not name its writer. */
+  /**
+   * Whether an edit's effect can have come only from that edit. That is not so for a letter that another client or a
+   * restore may also have deleted, because a deletion does not name its writer.
+   */
   private isUnique({ deleted: letter }: ClientEdit): boolean {
     if (letter === "") return true;
     return !this.hasRestored && this.deleted.indexOf(letter) === this.deleted.lastIndexOf(letter);
@@ -171,7 +182,7 @@ export class Checker {
   }
 }
 
-/** Equal for copies with the same updates. */
+/** Returns a string that is equal for replicas that have received the same updates. */
 export function idsOf(doc: Doc): string {
   return encodeSnapshot(snapshotOf(doc)).join();
 }

@@ -1,4 +1,4 @@
-/** A user with a copy of the document, which is edited with and without a connection. */
+/** A simulated user who edits a local replica of the document, both online and offline. */
 
 import { Doc, SharedMap } from "@quorate/crdt/document";
 import { bytes, type NodeId, type Random, Reader, text, uint } from "@quorate/kernel";
@@ -21,7 +21,7 @@ interface Visit {
   readonly store: DocumentStore | undefined;
   /** Number of edits of all clients that were acknowledged before the connection began. */
   readonly acknowledged: number;
-  /** Number of unacknowledged edits that were made before the first answer to sync step 1. */
+  /** How many unacknowledged edits the client had made when it first answered a SyncStep1 on this connection. */
   answered?: number;
   isSynced?: true;
   hasBadToken?: true;
@@ -52,7 +52,10 @@ export class Editor {
     );
   }
 
-  /** The node of its connection, unless the token on it is invalid. */
+  /**
+   * The node that the editor is connected to. It is undefined without a connection, or after the editor has sent an
+   * invalid token.
+   */
   get node(): NodeId | undefined {
     return this.visit?.hasBadToken === true ? undefined : this.visit?.node;
   }
@@ -88,7 +91,7 @@ export class Editor {
     this.visit = undefined;
   }
 
-  /** Renews the token with an invalid one. The user edits on. */
+  /** Renews the token with an invalid one. The user keeps editing. */
   sendBadToken(): void {
     if (this.visit === undefined || this.kind === "y-websocket") return;
     this.visit.hasBadToken = true;
@@ -106,7 +109,7 @@ export class Editor {
     } else this.change(() => paragraph.delete(at, 1), "", paragraph.toJSON().charAt(at));
   }
 
-  /** Inserts one value that takes several messages and entries. */
+  /** Inserts one value that is so large that it takes several messages and log entries. */
   paste(random: Random): void {
     const picture = new Uint8Array((1 + random.below(3)) * this.run.settings["partBytes"]!).fill(
       random.below(256),
@@ -164,7 +167,8 @@ export class Editor {
     const { run, provider, unacknowledged } = this;
     provider.onAnswer();
     if (!provider.isAnswered) return;
-    // hocuspocus may count the acknowledgement of a queued edit for one that it has made after its answer.
+    // For Hocuspocus, count only the edits made before its SyncStep2. It may mistake the acknowledgement of a queued
+    // edit for that of a later one.
     const edits = unacknowledged.splice(
       0,
       this.kind === "hocuspocus" ? (visit.answered ?? Infinity) : Infinity,

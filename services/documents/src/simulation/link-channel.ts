@@ -1,4 +1,4 @@
-/** A connection of the simulator in the place of a WebSocket. */
+/** Makes a simulated link look like a WebSocket to the gateway. */
 
 import { framesOf } from "@quorate/http";
 import type { Clock } from "@quorate/service";
@@ -7,14 +7,17 @@ import type { Link, ServiceRun } from "@quorate/simulation";
 import type { DocumentStore } from "../state/document-store.ts";
 import type { Channel } from "../wire/channel.ts";
 
-/** A WebSocket message; the address of a y-websocket client; or the request of an operator. */
+/**
+ * What a client sends to a node: a WebSocket message, the document name and token from a y-websocket URL, or an
+ * operator's request.
+ */
 export type Up =
   | Uint8Array
   | { readonly type: "open"; readonly name: string; readonly token: string }
   | { readonly type: "keep" }
   | { readonly type: "restore"; readonly choice: number };
 
-/** WebSocket frames, or the code with which the node closes the connection. */
+/** What a node sends to a client: WebSocket frames, or the code with which it closes the connection. */
 export type Down = Uint8Array | number;
 
 export type Run = ServiceRun<DocumentStore, Up, Down>;
@@ -35,7 +38,10 @@ export class LinkChannel implements Channel {
     this.onClose = onClose;
   }
 
-  /** Delivers a message when the gateway reads. As with `ws`, those that arrived together are read despite a hold. */
+  /**
+   * Delivers a message now, or when the gateway resumes reading. As with `ws`, messages that arrived at the same moment
+   * as the pause are still delivered.
+   */
   receive(deliver: () => void): void {
     const isRead = this.holds === 0 || this.heldMs === this.clock.now();
     if (isRead && this.unread.length === 0) deliver();
@@ -76,7 +82,7 @@ export class LinkChannel implements Channel {
   }
 }
 
-/** The messages in frames of a server (RFC 6455, §5.2). */
+/** Extracts the messages from a server's WebSocket frames (RFC 6455, §5.2). */
 export function* messagesIn(frames: Uint8Array): Iterable<Uint8Array> {
   for (let at = 0; at < frames.length;) {
     const first = frames[at + 1]!;

@@ -11,7 +11,7 @@ import { type Down, LinkChannel, type Up } from "./link-channel.ts";
 
 type Host = GatewayHost<DocumentStore>;
 
-/** Ids of restores and of long commands are above those of the editors. */
+/** The lowest random id for restores and long commands. It is above the editors' client ids. */
 const FIRST_RANDOM_ID = 1000;
 
 export function simulatedGateway(
@@ -31,7 +31,7 @@ export function simulatedGateway(
     onHookFailure: () => {},
     atEnd: (task) => turn.atEnd(task),
     nodes: () => nodes.length,
-    // The clients have no awareness states.
+    // Nothing needs to reach other nodes, because the simulated clients have no awareness states.
     tell: () => {},
     onOutcome: () => {},
     onError: rethrow,
@@ -62,7 +62,10 @@ export function acceptLink(
   };
 }
 
-/** Undefined if the disk has lost a value: the replica then fetches the state. */
+/**
+ * Runs `read`, and returns undefined if the disk has lost a value. The replica then fetches the state from another
+ * member.
+ */
 export function unlessLost<T>(read: () => T): T | undefined {
   try {
     return read();

@@ -1,4 +1,6 @@
-/** The simulated document: some paragraphs, into which each letter is typed only once. */
+/**
+ * The simulated document, which has a few paragraphs. Each letter is typed only once, so a letter identifies its edit.
+ */
 
 import { Doc, type Nested, SharedArray, SharedText } from "@quorate/crdt/document";
 
@@ -7,7 +9,7 @@ const ROOT = "paragraphs";
 /** Id of the client that has created the paragraphs. */
 export const FIRST_CLIENT = 1;
 
-/** The update with which every copy begins. */
+/** Returns the update with which every replica begins: two empty paragraphs. */
 export function emptyNotes(): Uint8Array {
   const doc = new Doc({ client: FIRST_CLIENT });
   doc.root(ROOT, SharedArray).push(SharedText.draft(), SharedText.draft());
@@ -15,7 +17,7 @@ export function emptyNotes(): Uint8Array {
 }
 
 export function paragraphsOf(doc: Doc): readonly SharedText[] {
-  // The root has only texts.
+  // The cast is safe, because the root array contains only texts.
   return doc
     .root(ROOT, SharedArray)
     .toArray()
@@ -28,7 +30,7 @@ export function lettersOf(doc: Doc): string {
     .join("");
 }
 
-/** A letter for each number below 35,000, of one UTF-16 unit. */
+/** Returns a distinct letter, one UTF-16 unit long, for each number below 35,000. */
 export function letterOf(number: number): string {
   return String.fromCharCode(0x4e00 + number);
 }

@@ -26,7 +26,10 @@ class YjsProvider implements Provider {
   private readonly doc: Doc;
   private readonly send: Send;
   private readonly isHocuspocus: boolean;
-  /** hocuspocus sends the edits that it has made without a connection one by one, and does not count them. */
+  /**
+   * The edits made while offline. Hocuspocus sends them one by one after reconnecting, and does not count them as
+   * unsynced.
+   */
   private readonly queued: Uint8Array[] = [];
   private unsynced = 0;
 

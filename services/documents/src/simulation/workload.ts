@@ -30,7 +30,10 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
   private readonly bug: PlantedBug | undefined;
   private readonly checker: Checker;
   private readonly editors: readonly Editor[];
-  /** For each node, the functions that end its restores when it has crashed. */
+  /**
+   * For each node, the functions that tell the checker that its running restores have ended. They are called if the
+   * node crashes.
+   */
   private readonly restores = new Map<NodeId, ((after: undefined) => void)[]>();
   private nextMs = 0;
   /** The nodes that must serve, once the faults have ended. */
@@ -85,7 +88,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     if (this.nextMs === 0) {
       for (const [i, each] of editors.entries()) each.connect(run.nodes[i % run.nodes.length]!);
     }
-    // Bursts of three actions on average, so that few actions cause many races.
+    // Act in bursts of three actions on average, so that few actions cause many races.
     this.nextMs =
       run.now + 1 + random.below(random.chance(2, 3) ? BURST_MS : 6 * run.settings["pauseMs"]!);
     const editor = editors[random.below(editors.length)]!;
@@ -112,7 +115,10 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     invariant(refs.size === machine.values.count, "each value belongs to a document or a version");
   }
 
-  /** Eventual delivery: clients that stay connected get all updates without a new sync. */
+  /**
+   * The liveness check: clients that stay connected must get all updates without syncing again. Returns what is still
+   * missing.
+   */
   missing(core: readonly NodeId[]): string | undefined {
     const { editors } = this;
     if (this.core === undefined) editors[0]!.edit(new Random(0));
@@ -156,7 +162,7 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     return {
       onMessage: (up) => {
         if (up instanceof Uint8Array || up.type === "open") handler.onMessage(up);
-        // The command is submitted within the call; nothing depends on its answer.
+        // No need to await: the call submits the command at once, and nothing depends on the answer.
         else if (up.type === "keep") void gateway.administration.keep(NAME, "kept");
         else this.restore(host, gateway, up.choice);
       },

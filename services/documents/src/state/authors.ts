@@ -1,18 +1,21 @@
 /** Which users have edited a document between two of its versions. */
 
-/** A user has edited at this time. One edit stands for all of that user before the next version. */
+/**
+ * Records that a user edited the document at this time. One record stands for all of that user's edits before the next
+ * version.
+ */
 export interface Authorship {
   readonly user: string;
   readonly timeMs: number;
 }
 
-/** Oldest first. */
+/** The times of a document's versions, oldest first. */
 type Versions = readonly { readonly timeMs: number }[];
 
 /** Approximate memory of an {@link Authorship}. */
 export const AUTHORSHIP_BYTES = 100;
 
-/** Adds an edit that is later than all versions. */
+/** Returns `authors` with a new edit added. The edit must be later than all versions. */
 export function withAuthor(
   authors: readonly Authorship[],
   versions: Versions,
@@ -20,7 +23,7 @@ export function withAuthor(
 ): readonly Authorship[] {
   const sinceMs = versions.at(-1)?.timeMs ?? -1;
   if (authors.some(({ user, timeMs }) => timeMs > sinceMs && user === edit.user)) return authors;
-  // After a version was removed, a user can have two edits between the same versions.
+  // Keep one record per user between any two versions. Removing a version can have left two.
   const kept = new Map<string, Authorship>();
   for (const each of [...authors, edit]) {
     kept.set(`${versions.findIndex(({ timeMs }) => timeMs >= each.timeMs)} ${each.user}`, each);
@@ -28,7 +31,7 @@ export function withAuthor(
   return [...kept.values()];
 }
 
-/** The users that have edited between the version of this time and the one before it. */
+/** Returns the users who edited between the version at `versionMs` and the version before it. */
 export function authorsOf(
   { authors, versions }: { readonly authors: readonly Authorship[]; readonly versions: Versions },
   versionMs: number,

@@ -14,7 +14,7 @@ function newStore() {
   let timeMs = 0;
   const apply = (command: DocumentCommand) =>
     store.apply(encode(commandCodec, command), { timeMs: ++timeMs });
-  /** Each edit inserts a letter. */
+  /** Makes an edit by `user` that inserts one letter. */
   const edit = (user: string, more: Partial<Edit> = {}) => {
     const doc = new Y.Doc();
     doc.getText("text").insert(0, "x");

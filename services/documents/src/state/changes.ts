@@ -1,35 +1,39 @@
 /**
- * The changes that the application has not confirmed yet: one entry for each document, however often it was edited. An
- * entry stays until a delivery with its version is confirmed through the log, so a new leader continues where the last one
- * has stopped.
+ * The changes that the application's `change` hook has not confirmed yet. There is one entry per document, however
+ * often it was edited. An entry stays until the log has a receipt for its version, so a new leader continues where the
+ * last one stopped.
  */
 
-/** Entries are never modified, so that snapshots can share them. */
+/** One document's unconfirmed changes. An entry is never modified, so that snapshots can share it. */
 export interface PendingChange {
   readonly name: string;
-  /** Of the last change. */
+  /** The version number of the document's last change. */
   readonly version: number;
-  /** Each with the version of the user's last edit. */
+  /** The users whose edits are unconfirmed, each with the version number of their last edit. */
   readonly users: readonly { readonly user: string; readonly version: number }[];
 }
 
-/** The application has the changes of a document up to this version. */
+/** Confirms that the application has received a document's changes up to this version. */
 export type Receipt = Omit<PendingChange, "users">;
 
 /** Approximate memory of an entry, and of each user in it. */
 const ENTRY_BYTES = 100;
 
 export class Changes {
-  /** By the name of the document. */
+  /** The unconfirmed changes, by document name. */
   readonly pending: Map<string, PendingChange> = new Map();
-  /** Of the last change of any document. */
+  /** The version number of the last change to any document. */
   version = 0;
-  /** Estimated memory. */
+  /** Estimated memory of all entries, in bytes. */
   bytes = 0;
 
-  /** @param user - Empty if there is none. */
+  /**
+   * Records a change to a document under a new version number.
+   * @param user - The author, or "" if there is none.
+   */
   add(name: string, user: string, timeMs: number): void {
-    // Microseconds, so that versions still grow for a receiver when a cluster is restored from a backup, or begins anew.
+    // Base the version on the time in microseconds. A receiver then sees versions grow even if the cluster is restored
+    // from a backup or set up anew.
     const version = (this.version = Math.max(this.version + 1, timeMs * 1000));
     const users = this.pending.get(name)?.users.filter((each) => each.user !== user) ?? [];
     if (user !== "") users.push({ user, version });

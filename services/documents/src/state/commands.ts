@@ -1,4 +1,7 @@
-/** Commands of the document store and their results. Tags are on disks: append, never renumber. */
+/**
+ * The document store's commands and their results. Their tags are stored on disk, so append new ones and never
+ * renumber.
+ */
 
 import {
   bool,
@@ -20,36 +23,45 @@ import type { Author } from "./revocations.ts";
 
 interface AnonymousEdit {
   readonly name: string;
-  /** Version of the editor's schema; 0 for clients that state none. */
+  /** The version of the editor's schema, or 0 if the client declares none. */
   readonly schema: number;
-  /** Whether it is the first edit of a connection: before that, a version of the document is kept. */
+  /**
+   * Whether this is a connection's first edit. A version of the document is kept before such an edit, at most once a
+   * minute.
+   */
   readonly isFirst: boolean;
-  /** In the Yjs v1 format. */
+  /** The edit as a Yjs v1 update. */
   readonly update: Uint8Array;
 }
 
 export interface Edit extends AnonymousEdit {
   readonly author?: Author | undefined;
-  /** Whether it is the first content of the document. It has no effect if there has ever been one of that name. */
+  /**
+   * Whether this is the initial content from the `load` hook. It has no effect if a document of that name has ever
+   * existed.
+   */
   readonly isLoad?: boolean | undefined;
 }
 
 /** Gives a document the content of a version. */
 export interface Restore {
   readonly name: string;
-  /** Time of the version. */
+  /** The time that identifies the version to restore. */
   readonly versionMs: number;
-  /** Number of restores of the document when the update was computed. */
+  /**
+   * How often the document had been restored when `update` was computed. The command is refused if the count has
+   * changed since.
+   */
   readonly restores: number;
-  /** The difference between the content of that moment and the version. In the Yjs v1 format. */
+  /** A Yjs v1 update that turns the content at the time of computing into the version's content. */
   readonly update: Uint8Array;
 }
 
-/** Some bytes of a long command. */
+/** One part of a command that is too long for a single log entry. */
 export interface Part {
-  /** Random; the same in all parts of the command. */
+  /** A random id that all parts of one command share. */
   readonly id: number;
-  /** From 0. */
+  /** The part's position in the command, counted from 0. */
   readonly index: number;
   readonly bytes: Uint8Array;
 }
@@ -57,19 +69,19 @@ export interface Part {
 export type DocumentCommand =
   /** Merges an update. Creates the document if necessary. */
   | ({ readonly type: "edit" } & AnonymousEdit)
-  /** Makes edits in this order, each with a result of its own. */
+  /** Applies several edits in order. Each has its own result. */
   | { readonly type: "edits"; readonly edits: readonly Edit[] }
-  /** Refuses further edits of a user's present sessions. */
+  /** Refuses all further edits from a user's current sessions. */
   | { readonly type: "revoke"; readonly user: string }
   /** The application has confirmed these changes. */
   | { readonly type: "delivered"; readonly receipts: readonly Receipt[] }
-  /** Deletes the content for good, also from copies that connect later. */
+  /** Deletes the content permanently, also from clients that reconnect later with an old copy. */
   | { readonly type: "delete"; readonly name: string }
   /** Keeps the current state as a version with a label. */
   | { readonly type: "keep"; readonly name: string; readonly label: string }
   /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
   | ({ readonly type: "restore" } & Restore)
-  /** The last part executes the command, and has its result. */
+  /** One part of a long command. The last part executes the whole command and returns its result. */
   | ({ readonly type: "part"; readonly isLast: boolean } & Part);
 
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
@@ -89,7 +101,10 @@ const COMMANDS = {
 
 export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);
 
-/** Whether this release knows a command. The first part of a long one begins with its tag. */
+/**
+ * Whether this release understands a command. A long command is judged by its first part, which begins with the
+ * command's tag.
+ */
 export function isKnown(command: Uint8Array): boolean {
   if (!decodes(commandCodec, command)) return false;
   const part = command[0] === COMMANDS.part[0] ? decode(commandCodec, command) : undefined;
@@ -108,7 +123,7 @@ const REFUSALS = [
   "conflict",
   /** Earlier parts of the command are missing. */
   "incomplete",
-  /** The access of the author was ended. */
+  /** The author's access was revoked. */
   "revoked",
 ] as const;
 
@@ -121,7 +136,7 @@ export type EditResult =
   | {
       readonly type: "refused";
       readonly reason: (typeof REFUSALS)[number];
-      /** For people. */
+      /** A human-readable explanation. */
       readonly text: string;
     };
 

@@ -1,27 +1,34 @@
-/** The stored forms of documents (`save` of `@quorate/crdt/document`) and the deltas of their versions. They are values on disk. */
+/**
+ * The data of the document store that lives on disk: each document's _stored form_, which is the output of `save` in
+ * `@quorate/crdt/document`, and the reverse deltas of its versions.
+ */
 
 import { type ValueRef, Values } from "@quorate/consensus";
 import type { DocOptions } from "@quorate/crdt/document";
 
-/** A stored form, or a delta. */
+/** A reference to a stored form or a reverse delta on disk, with its length in bytes. */
 export interface Content {
   readonly ref: ValueRef;
   readonly length: number;
 }
 
-/** The contents of one state of the store, and the totals that its documents keep current. */
+/** The on-disk values of one store, and the size totals that its documents keep up to date. */
 export class Contents {
   readonly values: Values = new Values();
-  /** The sum of the documents' `bytes`. */
+  /** The size on disk of all documents and their versions. */
   bytes = 0;
   /** Estimated memory of all documents while they are closed. */
   indexBytes = 0;
-  /** For opening documents. */
+  /** The options with which the store opens its documents. */
   readonly options: DocOptions;
 
-  /** @param keepsDeleted - Whether deleted content stays in documents. No result of a command depends on it. */
+  /**
+   * Creates an empty set of contents.
+   * @param keepsDeleted - Whether deleted content stays in documents. No command's result depends on this.
+   */
   constructor(keepsDeleted: boolean) {
-    // The store never writes, so the id does not matter. Each client deletes redundant marks itself.
+    // The store makes no edits of its own, so its client id does not matter. It leaves deleting redundant format marks
+    // to the clients.
     const pendingBytes = Number.MAX_SAFE_INTEGER;
     this.options = { client: 0, cleansUp: false, collects: !keepsDeleted, pendingBytes };
   }

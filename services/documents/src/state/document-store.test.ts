@@ -12,7 +12,7 @@ import { restoring } from "./restoring.ts";
 
 const MINUTE_MS = 60_000;
 
-/** A store with an editor of the document `a`. */
+/** Creates a store, and a Yjs editor for its document `a`. */
 function edited(store = new DocumentStore()) {
   const editor = new Y.Doc();
   let timeMs = MINUTE_MS;
@@ -26,7 +26,7 @@ function edited(store = new DocumentStore()) {
     text: editor.getText("text"),
     apply,
     pass: (ms: number) => (timeMs += ms),
-    /** Sends what the editor has done. */
+    /** Applies the editor's new edits to the store. */
     send: (isFirst: boolean = false) => {
       const known = store.documents.get("a")?.open().stateVector();
       return apply({ ...edit, isFirst, update: Y.encodeStateAsUpdate(editor, known) });
@@ -245,7 +245,7 @@ test("edits that wait for a missing one are deleted with the document", () => {
   assert.ok(hasText());
   apply({ type: "delete", name: "a" });
   assert.ok(!hasText());
-  // An old copy brings nothing back.
+  // Updates from an old copy must not bring the content back.
   for (const update of [updates[2]!, updates[1]!]) send(update);
   assert.equal(textIn(store), "");
   assert.ok(!hasText());
@@ -292,7 +292,7 @@ test("open documents count by their structure, and one that could not be opened 
     doc.getArray("rows").push(Array.from({ length: count }, () => new Y.Map(entries)));
     return Y.encodeStateAsUpdate(doc);
   };
-  // A hundred such maps have 14 kB, and take 450 kB when open.
+  // A hundred such maps take 14 kB when stored, and 450 kB when open.
   const store = new DocumentStore(1_000_000);
   const update = maps(100);
   for (const name of ["a", "b", "c"]) {

@@ -1,10 +1,10 @@
 /**
- * The documents of a cluster as a replicated state machine. Its commands are updates of Yjs clients, in one order on
- * every node.
+ * A cluster's documents as a replicated state machine. Its main commands are the updates of Yjs clients, which every
+ * node applies in the same order.
  *
- * Updates commute, so the log would not be needed to make replicas equal. It is what makes them durable: an edit that
- * was acknowledged is on a majority of the disks. Repeating an update has no effect, so a client that does not know
- * whether an edit was stored sends it again.
+ * Updates commute, so the replicas would converge without a log. The log is there for durability: an acknowledged edit
+ * is on a majority of the disks. Applying an update twice has no effect, so a client that does not know whether an edit
+ * was stored simply sends it again.
  */
 
 import {
@@ -49,19 +49,19 @@ const DOCUMENT_BYTES = 350;
 
 export class DocumentStore implements StateMachine<DocumentResult> {
   readonly results: Codec<DocumentResult> = resultCodec;
-  /** Also those that were deleted. */
+  /** All documents by name, including deleted ones. */
   documents: Map<string, StoredDocument> = new Map();
   /** Number of documents, without deleted ones. */
   size = 0;
   changes: Changes = new Changes();
   revocations: Revocations = new Revocations();
-  /** Called for each revocation on this node. Not part of the state. */
+  /** Called whenever this node applies a revocation. It is not part of the replicated state. */
   onRevoked: () => void = () => {};
-  /** Called for each change on this node. Not part of the state. */
+  /** Called whenever this node applies a change to a document. It is not part of the replicated state. */
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
   /** Called when a snapshot has replaced all documents, before any later change. */
   onInstall: () => void = () => {};
-  /** Open snapshots. */
+  /** The snapshots that are being written. They must capture a document before it changes. */
   private readonly snapshots = new Set<DocumentRows>();
   private readonly keepsDeleted: boolean;
   private contents: Contents;
@@ -71,8 +71,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   private checksum = 0;
 
   /**
-   * @param openBytes - Memory for the open documents, and so for the largest one.
-   * @param keepsDeleted - Whether deleted content stays in documents, as snapshots of Yjs need.
+   * Creates an empty store.
+   * @param openBytes - Memory limit for all open documents together, which also limits the largest document.
+   * @param keepsDeleted - Whether deleted content stays in documents, as Yjs snapshots require.
    */
   constructor(
     openBytes: number = 2 ** 30,
@@ -111,21 +112,27 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.contents.indexBytes + this.changes.bytes;
   }
 
-  /** A document, only for reading; empty if there is none. @throws ValueLost */
+  /**
+   * Opens a document, which the caller must not change. Returns an empty one if it does not exist.
+   * @throws ValueLost if this node's disk has lost the document.
+   */
   read(name: string): Doc {
     const document = this.documents.get(name);
     if (document === undefined) return new StoredDocument(this.contents, name).open();
     return this.opened.open(document);
   }
 
-  /** One of the current `versions` of a document, as a new document. @throws ValueLost */
+  /**
+   * Rebuilds one of a document's `versions` as a new document.
+   * @throws ValueLost if this node's disk has lost the data.
+   */
   readVersion(name: string, version: Version): Doc {
     const document = this.documents.get(name)!;
     this.opened.open(document);
     return document.read(version);
   }
 
-  /** The documents of which the structure is in memory. */
+  /** Returns the documents that are currently decoded in memory. */
   openDocuments(): Iterable<StoredDocument> {
     return this.opened.all();
   }
@@ -149,7 +156,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     document.store();
   }
 
-  /** Keeps only the stored form of a document, on disk. @throws ValueLost */
+  /**
+   * Writes a document to disk and frees its memory.
+   * @throws ValueLost if this node's disk has lost the document.
+   */
   close(document: StoredDocument): void {
     this.opened.close(document);
   }
@@ -167,7 +177,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   install(state: SnapshotSink): void {
-    // `receive` created it.
+    // The cast is safe, because `receive` created this sink.
     const { rows } = state as RowSnapshotSink<DocumentReader>;
     this.documents = rows.documents;
     this.partial = rows.partial;
@@ -245,8 +255,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /**
-   * The update of a restore inserts what was missing when it was computed: after another restore, that would be there
-   * twice. Edits since then are no conflict, or a document in use could never be restored.
+   * Applies a restore, unless another restore came first. Its update inserts what was missing when it was computed, so
+   * after another restore that content would appear twice. Ordinary edits since then are no conflict, or a document in
+   * use could never be restored.
    */
   private restore(document: StoredDocument, restore: Restore, timeMs: number): EditResult {
     const { name, versionMs, restores, update } = restore;
@@ -258,7 +269,8 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       return refused("conflict", `${name} was restored by another request meanwhile: try again`);
     }
     document.restores++;
-    // Without a label, since those with one are few, and the operator's own.
+    // Keep the current state without a label, because labelled versions are limited in number and belong to the
+    // operator.
     document.keep("");
     return this.edit({ name, schema: document.schema, isFirst: false, update }, timeMs);
   }
@@ -273,20 +285,21 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       return refused("schema", text);
     }
     this.capture(document);
-    // Before the `try`: a disk that has lost the document must not give the edit another result on this node.
+    // Open the document outside the `try`. If this node's disk has lost it, that must not become a refusal that other
+    // nodes do not give.
     if (this.documents.has(name)) this.opened.open(document);
     document.beforeEdit(timeMs, isFirst);
     try {
-      // A copy of deleted content does not create the document again.
+      // An old copy of a deleted document's content must not create the document again.
       if (!document.exists && includes(document.open(), update)) return DONE;
       document.apply(update, timeMs);
     } catch (error) {
-      // Whatever the error is, the same update causes it on every node, and must not stop them all.
+      // Turn any error into a refusal. The same update causes it on every node, and must not stop them all.
       return refused("malformed", error instanceof Error ? error.message : String(error));
     }
     document.schema = schema;
     this.documents.set(name, document);
-    // The application has the first content already.
+    // Do not report the initial content as a change, because it came from the application.
     if (!isLoad) this.record(document, author?.user ?? "", timeMs);
     this.onUpdate(name, update);
     return isIncomplete(this.opened.open(document), update) ? WAITING : DONE;

@@ -1,6 +1,6 @@
 /**
- * The documents of which the structure is in memory, which takes up to forty times the bytes of the stored form. Those that
- * were not used for longest are closed when all together take too much.
+ * An LRU cache of the documents that are decoded in memory, where they take up to forty times their stored size. When
+ * they exceed the limit together, the least recently used ones are closed.
  */
 
 import { type Doc, memoryOf } from "@quorate/crdt/document";
@@ -10,13 +10,16 @@ import type { StoredDocument } from "./stored-document.ts";
 export class OpenDocuments {
   /** Bytes of memory for all open documents. */
   readonly limit: number;
-  /** The estimated memory of each, in the order of their last use. */
+  /** The estimated memory of each open document, least recently used first. */
   private readonly uses = new Map<StoredDocument, number>();
   private readonly beforeClose: (document: StoredDocument) => void;
-  /** Their estimated memory. */
+  /** The estimated memory of all open documents. */
   bytes = 0;
 
-  /** @param beforeClose - Called for each document that is about to be closed. */
+  /**
+   * Creates an empty cache of at most `limit` bytes.
+   * @param beforeClose - Called for each document that is about to be closed.
+   */
   constructor(limit: number, beforeClose: (document: StoredDocument) => void) {
     this.limit = limit;
     this.beforeClose = beforeClose;
@@ -26,7 +29,9 @@ export class OpenDocuments {
     return this.uses.keys();
   }
 
-  /** The document, only for reading. Others are closed if all together are too large. */
+  /**
+   * Opens a document, which the caller must not change, and marks it as recently used. This may close other documents.
+   */
   open(document: StoredDocument): Doc {
     const doc = document.open();
     const bytes = memoryOf(doc, document.size);
@@ -37,7 +42,7 @@ export class OpenDocuments {
     return doc;
   }
 
-  /** Keeps only the stored form, on disk. */
+  /** Writes a document to disk and frees its memory. */
   close(document: StoredDocument): void {
     this.beforeClose(document);
     document.close();
@@ -46,8 +51,8 @@ export class OpenDocuments {
   }
 
   /**
-   * Closes the documents that were not used for longest, and no more than necessary: their stored forms wait for the disk
-   * in memory that the allocator of the process does not return.
+   * Closes the least recently used documents, but no more than necessary. Their stored forms wait for the disk in
+   * memory that the process's allocator does not give back.
    */
   private closeOthers(current: StoredDocument): void {
     for (const document of this.uses.keys()) {

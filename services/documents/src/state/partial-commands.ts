@@ -1,15 +1,19 @@
 /**
- * Commands that are too long for one entry of the log, while their parts arrive. They are cut as bytes, since one value
- * of an update, such as a picture, cannot be divided into updates. A command has no effect before its last part.
+ * Collects the parts of commands that are too long for one log entry. A command has no effect until its last part
+ * arrives. Commands are split as raw bytes, because a single value in an update, such as a picture, cannot be divided
+ * into smaller updates.
  */
 
 import { concat } from "../wire/messages.ts";
 import type { Part } from "./commands.ts";
 
-/** Time after its latest part at which a command is dropped: its node has failed. Longer than the timeout of a part. */
+/**
+ * An incomplete command is dropped this long after its latest part, because the node that sent it must have failed.
+ * This is longer than the timeout for one part.
+ */
 const ABANDONED_MS = 60_000;
 
-/** A part, with the time of its entry. */
+/** A part of a command, with the timestamp of its log entry. */
 export interface StoredPart extends Part {
   readonly timeMs: number;
 }
@@ -17,7 +21,7 @@ export interface StoredPart extends Part {
 export class PartialCommands {
   private readonly commands = new Map<number, StoredPart[]>();
 
-  /** All parts, those of a command in their order. */
+  /** Returns the parts of all incomplete commands, with each command's parts in order. */
   all(): StoredPart[] {
     return [...this.commands.values()].flat();
   }

@@ -1,6 +1,7 @@
 /**
- * The users of which the access was ended. Revocations are numbered, and each edit carries the number of the last one that
- * its node had applied when the user was authenticated. So the log refuses the edit, also if its node lags behind.
+ * The users whose access was revoked. Revocations are numbered, and that number is called the _epoch_. Each edit
+ * carries the epoch that its node had reached when the user was authenticated. The state machine can therefore refuse a
+ * revoked user's edit, even if it comes from a node that lags behind.
  */
 
 /** The user of a session. */
@@ -12,7 +13,7 @@ export interface Author {
 
 /** The last revocation of a user. */
 export interface Revocation extends Author {
-  /** Milliseconds since 1970. */
+  /** When the revocation was applied, in milliseconds since 1970. */
   readonly timeMs: number;
 }
 

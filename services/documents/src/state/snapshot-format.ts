@@ -1,7 +1,8 @@
 /**
- * Snapshots of a document store. Opening one copies no content: a document is encoded when its row is written, or
- * before it changes or is stored if that comes first. Rows have references in place of stored forms, except those of
- * open documents with changes that are not on disk.
+ * The snapshot format of the document store. Opening a snapshot copies no content. Each document is encoded when its
+ * row is written, or earlier if it is about to change or be stored (copy on write). A row normally has only a reference
+ * to the document's stored form on disk. It has the bytes themselves only for an open document with changes that are
+ * not on disk yet.
  */
 
 import { type RowSink, type RowSource, unknownRow, type Values } from "@quorate/consensus";
@@ -27,19 +28,22 @@ import type { Version } from "./versions.ts";
 const FORMAT = 1;
 /** Kinds of rows; 3 is retired, and 4 is the end of every snapshot. They are stored on disks, so never renumber them. */
 const CHANGED_DOCUMENT = 2;
-/** The number of restores of the document before it. Absent for 0. */
+/** A row with how often the preceding document was restored. It is omitted for 0. */
 const RESTORES = 5;
-/** A part of a command that is not complete. */
+/** A row with one part of an incomplete command. */
 const PART = 6;
 const DOCUMENT = 7;
-/** A version of the document before it. */
+/** A row with one version of the preceding document. */
 const VERSION = 8;
-/** The stored form at which the versions of the document before it start, if that has changed since. */
+/**
+ * A row with the outdated stored form at which the preceding document's chain of versions starts. It is present only if
+ * the document has changed since.
+ */
 const BASE = 9;
-/** The authors of the document before it. Absent without any. */
+/** A row with the preceding document's authors. It is omitted if there are none. */
 const AUTHORS = 20;
 const PENDING_CHANGE = 21;
-/** The version of the last change. */
+/** A row with the version number of the last change to any document. */
 const LAST_CHANGE = 22;
 const REVOCATION = 23;
 
@@ -55,7 +59,7 @@ const partCodec = struct<StoredPart>({ id: uint, index: uint, timeMs: uint, byte
 
 const contentCodec = struct<Content>({ ref: uint, length: uint });
 
-/** The fields of rows, before their content. */
+/** The fields that come before the content in a document's row. `versionCodec` has those of a version's row. */
 const documentCodec = struct<Omit<DocumentState, "content">>({
   name: text,
   schema: uint,
@@ -76,23 +80,26 @@ interface Row {
 export class DocumentRows implements RowSource {
   readonly format: number = FORMAT;
   private readonly count: number;
-  /** Documents without a row so far that have not changed since the snapshot was opened. */
+  /** The documents that still need a row and have not changed since the snapshot was opened. */
   private readonly unchanged: Set<StoredDocument>;
-  /** One iterator for all rows: a new one would pass all deleted entries again. */
+  /**
+   * One iterator over `unchanged` for the whole snapshot. A new iterator for each row would have to skip all deleted
+   * entries again.
+   */
   private readonly rest: IterableIterator<StoredDocument>;
-  /** The earlier states of those that have. */
+  /** The saved states of the documents that changed before their row was written. */
   private readonly captured: Row[] = [];
-  /** Versions of the last document that are still to be written. */
+  /** The versions of the current document that still need a row. */
   private versions: readonly Version[] = [];
-  /** Restores of the last document, until their row is written. */
+  /** The current document's number of restores, or 0 once that row is written. */
   private restores = 0;
-  /** The same for its authors. */
+  /** The current document's authors, or empty once that row is written. */
   private authors: readonly Authorship[] = [];
-  /** The same for its base. */
+  /** The current document's `base`, or undefined once that row is written. */
   private base: Content | undefined;
   private readonly parts: StoredPart[];
   private readonly changes: PendingChange[];
-  /** 0 once its row is written. */
+  /** The version number of the last change, or 0 once its row is written. */
   private lastChange: number;
   private readonly revocations: Revocation[];
   private readonly onClose: (rows: DocumentRows) => void;
@@ -113,13 +120,13 @@ export class DocumentRows implements RowSource {
     this.onClose = onClose;
   }
 
-  /** Must be called before the document changes or is stored. */
+  /** Saves a document's current state for this snapshot. It must be called before the document changes or is stored. */
   capture(document: StoredDocument): void {
     if (this.unchanged.delete(document)) this.captured.push(rowOf(document));
   }
 
   writeHeader(): void {
-    // Everything is in rows.
+    // The header is empty, because all data is in rows.
   }
 
   writeRow(writer: Writer): number | undefined {
@@ -174,7 +181,9 @@ export class DocumentRows implements RowSource {
     this.onClose(this);
   }
 
-  /** The rows after the documents. */
+  /**
+   * Writes the next of the rows that follow the documents: pending changes, revocations, and the last change's version.
+   */
   private writeOther(writer: Writer): number | undefined {
     if (this.changes.length > 0) {
       changeCodec.write(writer, this.changes.pop()!);
@@ -220,7 +229,7 @@ export class DocumentReader implements RowSink {
   }
 
   readHeader(): void {
-    // Empty.
+    // The header is empty, because all data is in rows.
   }
 
   readRow(kind: number, reader: Reader): void {
@@ -247,7 +256,7 @@ export class DocumentReader implements RowSink {
       last.base = contentCodec.read(reader);
     } else if (kind === PART) {
       const part = partCodec.read(reader);
-      // The reader's bytes are overwritten later.
+      // Copy the bytes, because the reader's buffer is overwritten later.
       this.partial.add({ ...part, bytes: part.bytes.slice() });
     } else throw unknownRow(kind);
   }

@@ -1,8 +1,10 @@
 /**
- * A document and its versions. While it is read or edited, its structure is in memory; otherwise only a
- * reference to its stored form is. That form, on disk, takes about half of the bytes of a Yjs update.
+ * One document in the store, with its versions. While it is being read or edited, the document is _open_, or decoded in
+ * memory. Otherwise only a reference to its _stored form_ on disk remains, which is about half the size of a Yjs
+ * update.
  *
- * Versions are a chain of reverse deltas that begins at the stored form, so they take room only for deleted content.
+ * Versions are a chain of reverse deltas that leads back from the stored form, so they take space only for deleted
+ * content.
  */
 
 import {
@@ -27,38 +29,41 @@ const VERSION_MS = 600_000;
 /** Approximate memory of a version, besides its label. */
 const VERSION_BYTES = 200;
 
-/** What a snapshot has of a document, besides its versions and the number of its restores. */
+/** What a snapshot's main row holds about a document. Versions and the number of restores have rows of their own. */
 export interface DocumentState {
   readonly name: string;
   readonly schema: number;
   readonly edits: number;
   readonly checksum: number;
   readonly changedMs: number;
-  /** The bytes of the stored form, if the document has changed since it was last on disk. */
+  /** A reference to the stored form, or its bytes if the document has changed since it was last written to disk. */
   readonly content: Content | Uint8Array;
 }
 
 export class StoredDocument {
   readonly name: string;
-  /** The highest schema version of an edit. */
+  /** The highest schema version with which the document has been edited. */
   schema = 0;
-  /** Number of applied edits since it was created, or deleted. */
+  /** Number of edits applied since the document was created or last deleted. */
   edits = 0;
-  /** Of all applied updates, in their order. */
+  /** A running checksum of all applied updates, in order. */
   checksum = 0;
   /** Time of the last edit, in milliseconds since 1970. */
   changedMs = 0;
-  /** Oldest first. */
+  /** The kept versions, oldest first. */
   versions: readonly Version[] = [];
   authors: readonly Authorship[] = [];
-  /** Number of restores. A deletion does not reset it. */
+  /** How often the document has been restored. A deletion does not reset this count. */
   restores = 0;
-  /** Bytes of the stored form when it was last written, and of the updates since. */
+  /** The estimated size in bytes: the stored form when it was last written, plus the updates since. */
   size = 0;
-  /** An outdated stored form, while the delta of the newest version starts there. */
+  /**
+   * The stored form from before the latest edits. It is kept as long as the newest version's reverse delta starts from
+   * it.
+   */
   base: Content | undefined;
   private readonly contents: Contents;
-  /** Undefined if the document has changed since it was stored. */
+  /** The current stored form on disk, or undefined if the document has changed since it was stored. */
   private content: Content | undefined;
   private doc: Doc | undefined;
 
@@ -80,7 +85,10 @@ export class StoredDocument {
     return this.versions.reduce((sum, { content }) => sum + content.length, this.size);
   }
 
-  /** A deleted document keeps the ids of its content: otherwise, any old copy would bring it back. */
+  /**
+   * False once the document is deleted. The object then stays to keep the ids of the deleted content, because otherwise
+   * any old copy would bring it back.
+   */
   get exists(): boolean {
     return this.edits > 0;
   }
@@ -98,14 +106,20 @@ export class StoredDocument {
     return this.versions.find((version) => version.timeMs === timeMs);
   }
 
-  /** The document, only for reading. @throws ValueLost */
+  /**
+   * Returns the decoded document, and loads it from disk if needed. The caller must not change it.
+   * @throws ValueLost if this node's disk has lost it.
+   */
   open(): Doc {
     this.doc ??=
       this.content === undefined ? new Doc(this.contents.options) : this.load(this.content);
     return this.doc;
   }
 
-  /** One of {@link versions}, as a new document. @throws ValueLost */
+  /**
+   * Rebuilds one of the {@link versions} as a new document.
+   * @throws ValueLost if this node's disk has lost the data.
+   */
   read(version: Version): Doc {
     const { contents, versions, base } = this;
     const delta = versions
@@ -115,7 +129,10 @@ export class StoredDocument {
     return docBefore(base === undefined ? this.open() : this.load(base), delta, contents.options);
   }
 
-  /** @throws DocumentError if the update is invalid; the document is unchanged then. */
+  /**
+   * Merges an update into the document.
+   * @throws DocumentError if the update is invalid; the document is unchanged then.
+   */
   apply(update: Uint8Array, timeMs: number): void {
     this.open().apply(update);
     const { content } = this;
@@ -126,20 +143,21 @@ export class StoredDocument {
     this.resize(this.size + update.length);
     this.edits++;
     this.checksum = crc32c(update, 0, update.length, this.checksum);
-    // A version is identified by its time. That of the log is the same for a batch, and stands still after a clock was ahead.
+    // A version is identified by its time, so make this edit later than the last version. The log's time does not
+    // ensure that: it is the same for a whole batch, and stands still after a clock was ahead.
     this.changedMs = Math.max(timeMs, (this.versions.at(-1)?.timeMs ?? -1) + 1);
   }
 
-  /** Deletes the content and all versions. Returns the update for copies. */
+  /** Deletes the content and all versions. Returns the update that empties the clients' replicas. */
   delete(timeMs: number): Uint8Array {
     const update = erasureOf(this.open());
     for (const version of this.versions) this.removeVersion(version);
     this.dropBase();
     this.apply(update, timeMs);
     this.open().freeWaiting();
-    // Frees the content, also if other deleted content is kept.
+    // Save and reload the document to free the content, even if the store normally keeps deleted content.
     this.doc = load(save(this.open()), { ...this.contents.options, collects: true });
-    // Measures the size again: a deletion makes room at once.
+    // Store it now, so that the size is measured again and the deletion frees quota at once.
     this.store();
     this.edits = 0;
     this.schema = 0;
@@ -147,7 +165,7 @@ export class StoredDocument {
     return update;
   }
 
-  /** Keeps a version before an edit, if it is time for one. */
+  /** Keeps an automatic version before an edit, if the document has changed and the last version is old enough. */
   beforeEdit(timeMs: number, isFirst: boolean): void {
     if (!this.exists) return;
     const last = this.versions.at(-1)?.timeMs ?? 0;
@@ -160,7 +178,8 @@ export class StoredDocument {
     this.store();
     const content = this.contents.add(reverseDelta(this.open(), this.open()));
     this.addVersion({ timeMs: this.changedMs, label, content });
-    // Oldest first, so that no version is replaced before its removal.
+    // Remove surplus versions oldest first. Each removal replaces the older neighbour's object, which must not still be
+    // waiting for its own removal.
     const surplus = surplusOf(this.versions);
     for (const version of this.versions.filter((each) => surplus.includes(each))) {
       const at = this.versions.indexOf(version);
@@ -184,13 +203,19 @@ export class StoredDocument {
     return this.content;
   }
 
-  /** Keeps only the stored form, on disk. @throws ValueLost */
+  /**
+   * Writes the document to disk and frees its memory.
+   * @throws ValueLost if this node's disk has lost it.
+   */
   close(): void {
     this.store();
     this.doc = undefined;
   }
 
-  /** Adds no value, since a snapshot has only those that existed when it was opened. */
+  /**
+   * Returns the document's state for a snapshot. It writes nothing to disk, because a snapshot can refer only to values
+   * that existed when it was opened.
+   */
   state(): DocumentState {
     const { name, schema, edits, checksum, changedMs } = this;
     return { name, schema, edits, checksum, changedMs, content: this.content ?? this.pack() };
@@ -200,7 +225,10 @@ export class StoredDocument {
     return load(this.contents.read(content), this.contents.options);
   }
 
-  /** Lets the delta of a version start at a later state, from which `step` leads to its start so far. */
+  /**
+   * Extends the reverse delta of the version at index `at`, so that it starts from a later state. `step` leads from
+   * that state back to where the delta has started so far.
+   */
   private extend(at: number, step: Uint8Array): void {
     const { contents } = this;
     const version = this.versions[at]!;

@@ -1,22 +1,28 @@
-/** Which versions of a document are kept: the older they are, the fewer. */
+/** Decides which versions of a document are kept. Older versions are thinned out more than recent ones. */
 
 import type { Content } from "./contents.ts";
 
 /** A state of a document that can be restored. */
 export interface Version {
   readonly timeMs: number;
-  /** Empty for those that are kept automatically. */
+  /** The operator's label, or "" for a version that was kept automatically. */
   readonly label: string;
-  /** The reverse delta from the next version; for the newest, from the stored form of the document. */
+  /**
+   * The reverse delta that leads to this version from the next newer one. For the newest version, it leads from the
+   * document's stored form.
+   */
   readonly content: Content;
 }
 
 /** Maximum number of versions without a label. */
 const UNLABELLED = 20;
-/** Maximum number of versions with one: the oldest is removed first. */
+/** Maximum number of versions with a label. Beyond that, the oldest is removed. */
 const LABELLED = 20;
 
-/** The versions that are to be removed. @param versions - Oldest first. */
+/**
+ * Returns the versions to remove in order to stay within the limits.
+ * @param versions - All versions, oldest first.
+ */
 export function surplusOf(versions: readonly Version[]): readonly Version[] {
   const labelled = versions.filter(({ label }) => label !== "");
   const others = versions.filter(({ label }) => label === "");
@@ -24,7 +30,10 @@ export function surplusOf(versions: readonly Version[]): readonly Version[] {
   return others.length > UNLABELLED ? [...surplus, mostDispensable(others)] : surplus;
 }
 
-/** The version that leaves the shortest gap when it is removed, in proportion to its age. The oldest and the newest stay. */
+/**
+ * Returns the version whose removal leaves the shortest gap in proportion to its age. It is never the oldest or the
+ * newest.
+ */
 function mostDispensable(versions: readonly Version[]): Version {
   const newest = versions.at(-1)!.timeMs;
   let found = versions[1]!;

@@ -1,8 +1,8 @@
-/** The connection of a client, as the gateway uses it: a WebSocket, or a link of the simulator. */
+/** A client's connection as the gateway sees it: a WebSocket, or a link in the simulator. */
 
 /**
- * Reasons for which this end closes a connection. Clients of y-websocket reconnect, except after codes from 4400 to
- * 4499, which mean that another attempt fails as well. Those of hocuspocus always reconnect.
+ * The WebSocket close codes that the server uses. y-websocket clients reconnect unless the code is from 4400 to 4499,
+ * which means that another attempt would fail too. Hocuspocus clients always reconnect.
  */
 export const CLOSE = {
   restart: 1012,
@@ -21,10 +21,10 @@ export interface Channel {
   /** Writes messages, each with `prefix` before it. */
   send(messages: readonly Uint8Array[], prefix: Uint8Array): void;
   close(code: number, reason: string): void;
-  /** Closes the connection after a while, for which the client is not read. */
+  /** Stops reading from the client, and closes the connection after `ms`. */
   closeLater(ms: number, code: number, reason: string): void;
-  /** Stops reading, to limit what a client has in progress. Messages that were read before still arrive. */
+  /** Pauses reading from the socket, as backpressure. Messages that have already been read still arrive. */
   hold(): void;
-  /** Ends one {@link hold}; reading continues after the last. */
+  /** Undoes one {@link hold}. Reading resumes when all holds are released. */
   release(): void;
 }

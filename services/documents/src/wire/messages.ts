@@ -1,6 +1,6 @@
 /**
- * Messages of y-websocket and hocuspocus clients (y-protocols 1.0.7, hocuspocus 4.8.0). A message begins with its type;
- * those of hocuspocus have an address before it, the name of the document.
+ * The messages of y-websocket and Hocuspocus clients (y-protocols 1.0.7, Hocuspocus 4.8.0). A message begins with its
+ * type. Hocuspocus puts an _address_ before that, which is the document's name.
  */
 
 import { bytes, encode, struct, text, uint } from "@quorate/kernel";
@@ -15,15 +15,18 @@ export const MESSAGE = {
   syncStatus: 8,
 } as const;
 
-/** Types of sync messages. Only our client sends `part`: bytes that precede those of its next update or step 2. */
+/**
+ * The types of sync messages. Only our own client sends `part`, which carries the leading bytes of its next update or
+ * SyncStep2.
+ */
 export const SYNC = { step1: 0, step2: 1, update: 2, part: 100 } as const;
 
 /** Types of authentication messages. */
 export const AUTH = { token: 0, denied: 1, granted: 2 } as const;
-/** The only one of y-websocket, which prints its reason as a warning. */
+/** The only type of authentication message in y-websocket. Its client prints the reason as a warning. */
 export const PERMISSION_DENIED = 0;
 
-/** An update without structs and deletions. */
+/** The length of an empty update, which has no structs and no deletions. */
 const EMPTY_UPDATE_BYTES = 2;
 
 export function isEmptyUpdate(update: Uint8Array): boolean {
@@ -45,7 +48,10 @@ const authCodec = struct<{
   readonly reason: string;
 }>({ message: uint, type: uint, reason: text });
 
-/** @param payload - A state vector for step 1, otherwise an update. */
+/**
+ * Encodes a sync message.
+ * @param payload - A state vector for a SyncStep1, and an update otherwise.
+ */
 export function syncMessage(type: number, payload: Uint8Array): Uint8Array {
   return encode(syncCodec, { message: MESSAGE.sync, type, payload });
 }
@@ -69,7 +75,11 @@ export function syncStatus(isStored: boolean): Uint8Array {
   return Uint8Array.of(MESSAGE.syncStatus, isStored ? 1 : 0);
 }
 
-/** @param reason - Or the scope: `readonly` or `read-write`. */
+/**
+ * Encodes an authentication message.
+ * @param reason - The token, the reason for a denial, or the granted scope (`readonly` or `read-write`), depending on
+ *   `type`.
+ */
 export function authMessage(type: number, reason: string): Uint8Array {
   return encode(authCodec, { message: MESSAGE.auth, type, reason });
 }

@@ -1,16 +1,19 @@
 /**
- * The rate at which a client may send. Beyond it the client is read more slowly, and nothing is refused: editors have no
- * message that makes them repeat an edit later.
+ * Rate limiting for a client's messages. A client that exceeds the rate is read more slowly, but nothing is refused,
+ * because the protocol has no message that makes an editor resend an edit later.
  */
 
-/** A longer message counts as several. */
+/** A message counts once more towards the rate for each this many bytes. */
 const MESSAGE_BYTES = 4096;
-/** Seconds of the rate that a client may use at once: when it connects, it sends a few messages for each document. */
+/**
+ * The allowed burst, in seconds' worth of the rate. A client needs it when it connects and sends a few messages for
+ * each document.
+ */
 const BURST_SECONDS = 10;
 
 export class Pace {
   private readonly perSecond: number;
-  /** Messages above the rate. */
+  /** How many messages the client has sent in excess of the rate. */
   private surplus = 0;
   private countedMs = 0;
 
@@ -19,8 +22,9 @@ export class Pace {
   }
 
   /**
-   * Counts a message. Returns the time in milliseconds for which no other should be read.
-   * @param documents - Open ones. Each further one adds a message in a second, since a client renews its presence in each.
+   * Counts a message, and returns for how many milliseconds reading should pause.
+   * @param documents - The number of open documents. Each one after the first raises the rate by one message a second,
+   *   because a client renews its awareness state in each.
    */
   count(bytes: number, nowMs: number, documents: number = 1): number {
     const perSecond = this.perSecond + Math.max(0, documents - 1);

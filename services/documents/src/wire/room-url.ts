@@ -1,11 +1,15 @@
-/** y-websocket appends the name of a room to its address without encoding it, and then the encoded parameters. */
+/**
+ * Parses the URLs of y-websocket clients, which append the room's name without encoding it, followed by the encoded
+ * parameters.
+ */
 
-/** One character in UTF-8, as URLs escape it. */
+/** Matches the percent-encoded UTF-8 bytes of one character. */
 const ESCAPE = /%[0-7][\da-f]|%[c-f][\da-f](?:%[89ab][\da-f]){1,3}/gi;
 
 /**
- * The room and the parameters in the end of a URL, such as `/50%%20off?token=x`; the name is empty without a slash. A
- * percent sign that begins no escape is part of the name, and so is a question mark that no parameter follows.
+ * Extracts the room's name and the parameters from the end of a URL, such as `/50%%20off?token=x`. Without a slash, the
+ * name is empty. A percent sign that starts no valid escape is part of the name, and so is a question mark that no
+ * parameter follows.
  */
 export function roomOf(end: string): { name: string; parameters: URLSearchParams } {
   const last = end.lastIndexOf("?");

@@ -1,4 +1,6 @@
-/** The simulated application. Its hooks are slow, fail and hang, and it checks what they are told. */
+/**
+ * The simulated application. Its hooks are slow, fail and hang, and it checks the arguments with which they are called.
+ */
 
 import { Doc, includes, SharedText } from "@quorate/crdt/document";
 import type { GatewayHost, Guarantee, ServiceRun } from "@quorate/simulation";
@@ -27,25 +29,25 @@ export const GUARANTEES: readonly Guarantee[] = [
 
 const DENIED: Permission = { type: "denied", reason: "banned" };
 const HOOK_MS = 1000;
-/** Ids of templates are above those of the visitors. */
+/** The first client id for the templates that the `load` hook returns. It is above the visitors' client ids. */
 const FIRST_TEMPLATE = 1_000_000;
 
 export class Application {
   readonly banned: Set<string> = new Set();
-  /** Banned users of which the revocation was confirmed. */
+  /** The banned users whose revocation the cluster has confirmed. */
   readonly revoked: Set<string> = new Set();
   /** Set once the faults have ended. */
   isReliable = false;
-  /** The receiver of changes is down until this time. */
+  /** The `change` hook fails until this time, as if its receiver were down. */
   downUntilMs = 0;
   private readonly run: Run;
   private loads = 0;
-  /** The user of each letter. */
+  /** The user who typed each letter. */
   private readonly users = new Map<string, string>();
   private readonly forbidden = new Set<string>();
-  /** Letters that have arrived in a change with their user. */
+  /** The letters that the `change` hook has received together with their user. */
   private readonly reported = new Set<string>();
-  /** The first content that a copy was seen with, by document. */
+  /** For each document, the initial content that its replicas have shown so far. */
   private readonly templates = new Map<string, string>();
   /** The change with the highest version, by document. */
   private readonly received = new Map<string, DocumentChange>();
@@ -61,7 +63,7 @@ export class Application {
         if (this.banned.has(user)) return DENIED;
         return { type: "granted", canWrite: true, untilMs: Infinity, user };
       }),
-      // Each result differs, as that of an application that builds it anew.
+      // Return different content each time, like an application that builds the template anew.
       load: this.unreliable(host, () => {
         const doc = new Doc({ client: FIRST_TEMPLATE + this.loads });
         doc.root("template", SharedText).insert(0, letterOf(this.loads++));
@@ -81,7 +83,7 @@ export class Application {
     return letter;
   }
 
-  /** Checks the copy of a node, or a synced one of a client. */
+  /** Checks that a node's replica, or a synced client's, has exactly one initial content, the same as all others. */
   checkTemplate(name: string, doc: Doc): void {
     const template = doc.root("template", SharedText).toString();
     if (template.length !== 1 || template !== (this.templates.get(name) ?? template)) {
@@ -90,14 +92,16 @@ export class Application {
     this.templates.set(name, template);
   }
 
-  /** Checks the copy of a node. */
+  /** Checks that a node's replica has no letter that a user typed after being revoked. */
   checkRevoked(name: string, doc: Doc): void {
     for (const letter of textOf(doc)) {
       if (this.forbidden.has(letter)) this.run.violated("revocation", `${name} has ${letter}`);
     }
   }
 
-  /** Checks the copy of a node that regards all its changes as delivered. */
+  /**
+   * Checks that the hook has received every letter of a document, once the node regards all its changes as delivered.
+   */
   checkDelivered(name: string, doc: Doc): void {
     for (const letter of textOf(doc)) {
       if (this.reported.has(letter)) continue;
@@ -119,7 +123,7 @@ export class Application {
     }
   }
 
-  /** A call may fail before or after it has run, and its answer may come too late. */
+  /** Makes a hook unreliable: a call may fail before or after the hook has run, or answer too late. */
   private unreliable<Asked, Answer>(
     { clock, random }: Host,
     hook: (request: Asked) => Answer,

@@ -71,12 +71,12 @@ function alterEdits(store: DocumentStore, alter: (edit: Edit) => Edit): void {
   store["edit"] = (given, timeMs) => edit(alter(given), timeMs);
 }
 
-/** A failure of the hook counts as an answer without a value. */
+/** Plants a bug that treats a failure of the hook as an empty answer. */
 function ignoreFailures(gateway: DocumentGateway, ignored: string): void {
   const hooks = gateway["hooks"];
   const call = hooks.call.bind(hooks);
   hooks.call = (name, hook, request, handlers) => {
-    // Both hooks may answer with nothing.
+    // The cast is safe, because both `load` and `change` may answer with undefined.
     const onFailure = (): void => handlers.reply(undefined as never);
     call(name, hook, request, name === ignored ? { ...handlers, onFailure } : handlers);
   };

@@ -1,4 +1,4 @@
-/** A user that opens a document once, with an empty copy, and types whether it is synced or not. */
+/** A simulated user who opens a document once, with an empty replica, and types whether or not it has synced. */
 
 import { Doc, SharedText } from "@quorate/crdt/document";
 import { bytes, type NodeId, Reader, text, uint } from "@quorate/kernel";
@@ -13,7 +13,7 @@ export interface Visit {
   readonly node: NodeId;
   readonly name: string;
   readonly user: string;
-  /** Even ids use hocuspocus, odd ones y-websocket. */
+  /** The visitor's client id. Even ids use Hocuspocus, and odd ones y-websocket. */
   readonly client: number;
 }
 

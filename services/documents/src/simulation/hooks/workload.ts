@@ -79,7 +79,10 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     for (const visitor of visitors) if (visitor.isOpen && random.chance(1, 3)) visitor.type();
   }
 
-  /** The nodes that serve have delivered all changes. */
+  /**
+   * The liveness check after the faults have ended. Returns what is still missing until a new document opens and the
+   * nodes in `core` have delivered all changes.
+   */
   missing(core: readonly NodeId[]): string | undefined {
     const { application, visitors, run } = this;
     if (!application.isReliable || !visitors.at(-1)!.isOpen) {
@@ -98,7 +101,10 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
     return undefined;
   }
 
-  /** Banned users are replaced by new ones. */
+  /**
+   * Returns the name of one of the current users. Each ban shifts the names, so a new user takes the banned one's
+   * place.
+   */
   private userAt(index: number): string {
     return `user ${this.application.banned.size + index}`;
   }
