@@ -3,7 +3,9 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import fs from "node:fs";
+import http2 from "node:http2";
 import path from "node:path";
+import { buffer } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 
 import { type Cluster, type NodeName, testOnEngines, withCluster } from "@quorate/testkit/cluster";
@@ -34,6 +36,23 @@ async function tryPost(target: string, request: object): Promise<string> {
   return `${response.status} ${await response.text()}`;
 }
 
+/** Calls gRPC's health check with an empty request. The last byte of the response is the status, and 1 means SERVING. */
+async function isServingGrpc(address: string): Promise<boolean> {
+  const session = http2.connect(`http://${address}`);
+  try {
+    const headers = {
+      ":method": "POST",
+      ":path": "/grpc.health.v1.Health/Check",
+      "content-type": "application/grpc",
+    };
+    const response = await buffer(session.request(headers).end(Buffer.alloc(5)));
+    assert.equal(response.length, 7);
+    return response.at(-1) === 1;
+  } finally {
+    session.close();
+  }
+}
+
 async function countAt(cluster: Cluster, name: NodeName): Promise<number> {
   return Number((await post(`${cluster.etcd(name)}/v3/kv/range`, COUNT))["count"] ?? 0);
 }
@@ -60,6 +79,7 @@ testOnEngines(
       await fill(cluster, "n1", 20, 10, "later/");
       await restartAlone(cluster);
 
+      const view = tryPost(`${http}/views/etcd/list`, { path: "" });
       const refusals = await Promise.all([
         tryPost(`${etcd}/v3/kv/range`, COUNT),
         tryPost(`${etcd}/v3/watch`, { create_request: RANGE }),
@@ -68,12 +88,10 @@ testOnEngines(
           tryPost(`${etcd}/v3/maintenance/${call}`, {}),
         ),
         ...["livez", "readyz", "health?serializable=true"].map((page) => get(`${etcd}/${page}`)),
-        tryPost(`${http}/views/etcd/list`, { path: "" }).then((answer) => {
-          assert.match(answer, /^503/);
-          return undefined;
-        }),
       ]);
-      for (const answer of refusals) if (answer !== undefined) assert.match(answer, NOT_CAUGHT_UP);
+      for (const answer of refusals) assert.match(answer, NOT_CAUGHT_UP);
+      assert.match(await view, /^503/);
+      assert.equal(await isServingGrpc(etcd), false);
       assert.match(await get(`${etcd}/livez?exclude=serializable_read`), /^200/);
       assert.deepEqual((await cluster.status("n1")).group.stats, {});
 
@@ -105,6 +123,7 @@ testOnEngines(
         async () => (await cluster.status("n1")).group.leader === null,
       );
       assert.equal(await countAt(cluster, "n1"), KEYS + 1);
+      assert.equal(await isServingGrpc(etcd), true);
       for (const page of ["livez", "health?serializable=true"]) {
         assert.match(await get(`${etcd}/${page}`), /^200/);
       }
@@ -147,10 +166,7 @@ function readOnlySession(t: TestContext, cluster: Cluster): Promise<RawClient> {
 
 test("the other services of a member that restarts alone show nothing either, except in ZooKeeper's read-only mode", (t) => {
   const services = "zookeeper,chubby,transactions,documents";
-  const flags = [
-    ...["--zookeeper-read-only", "on", "--zookeeper-local-sessions", "on"],
-    ...["--zookeeper-tick-ms", "500"],
-  ];
+  const flags = ["--zookeeper-local-sessions", "on", "--zookeeper-tick-ms", "500"];
   return withCluster({ services, flags }, async (cluster) => {
     const http = cluster.http("n1");
     const session = await zookeeperAt(t, cluster, "n1");
