@@ -16,7 +16,7 @@ import type { ReplicaRecord } from "./replica/messages.ts";
 import type { Replica } from "./replica/replica.ts";
 import type { StateSource } from "./replica/replicated-state.ts";
 import type { StateMachine } from "./replica/state-machine.ts";
-import { isValuePiece, ValueSink } from "./values/value-pieces.ts";
+import { isValuePiece, type OnLost, ValueSink } from "./values/value-pieces.ts";
 import type { Values } from "./values/values.ts";
 import type { VirtualLogVocabulary } from "./virtual-log/messages.ts";
 
@@ -29,12 +29,15 @@ export interface Foundation {
   readonly source: StateSource;
 }
 
-/** Opens the applied state of a replica. Changes nothing there. */
-export function openFoundation<L extends LogVocabulary, R>({
-  execution,
-  log,
-}: Pick<Replica<L, R>, "execution" | "log">): Foundation {
-  const source = execution.snapshotForOthers();
+/**
+ * Opens the applied state of a replica. Changes nothing there.
+ * @param onLost - Decides about each value that cannot be read, because the other cluster has no member to fetch it from.
+ */
+export function openFoundation<L extends LogVocabulary, R>(
+  { execution, log }: Pick<Replica<L, R>, "execution" | "log">,
+  onLost: OnLost,
+): Foundation {
+  const source = execution.snapshotForOthers(onLost);
   // A snapshot covers at least one entry.
   const [index, term] = [Math.max(execution.applied, 1), Math.max(log.term, 1)];
   return { index, term, timeMs: execution.timeMs, source };

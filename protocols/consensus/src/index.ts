@@ -74,6 +74,9 @@ export {
   type ValueRef,
   type ValueSizes,
 } from "./values/value-disk.ts";
+export type { ValueName } from "./replica/state-machine.ts";
+export { copyOf, restoreValue } from "./replica/value-repair.ts";
+export { isValuePiece, omittedBy, type OnLost } from "./values/value-pieces.ts";
 export { SimulatedValueDisk } from "./values/simulated-disk.ts";
 export { type Hold, LARGE_VALUE_BYTES, Values } from "./values/values.ts";
 export { copyState, receiveWithValues, snapshotWithValues } from "./values/whole-state.ts";

@@ -81,7 +81,7 @@ function describe(data: HostErrorData): string {
     case "beyondRepair":
       return `${data.entries} entries of ${data.group} are damaged, and no other member has them: restore a copy of the whole data directory, which loses the commands since that copy was made`;
     case "valueLost":
-      return `${data.group} cannot be recovered from this member, since ${data.reason}: recover another member, or restore a backup`;
+      return `${data.group} cannot be recovered from this member, since ${data.reason}: recover another member, take the value from another member's directory with --values-from, or go on without it with --omit-damaged`;
     case "halted":
       return `${data.group} has stopped: ${data.reason}`;
     case "stopped":

@@ -8,13 +8,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 import {
   ComparingReplica,
   type Configuration,
+  copyOf,
   type EngineName,
   foundingRecords,
   members,
   Replica,
   REPLICA_DEFAULTS,
+  restoreValue,
   type StateMachine,
-  ValueLost,
+  type ValueRef,
   Values,
   type VirtualLog,
   virtualLog,
@@ -125,6 +127,10 @@ export interface SurvivingGroup extends GroupState {
   readonly lost: number;
   /** Why the member had discarded this state; "" if it had not. */
   readonly discarded: string;
+  /** What the state lacks because values are damaged, such as `the value of key "a" at revision 3`. */
+  readonly omitted: readonly string[];
+  /** The state machine, only for reading. */
+  readonly machine: StateMachine<unknown>;
   /** Whether the disk has neither an entry nor a snapshot. */
   readonly isEmpty: boolean;
   /** Without voters if the log has never contained any. */
@@ -141,6 +147,14 @@ export interface Survivor {
   readonly members: readonly NodeId[];
   /** Releases the directory. The groups cannot be read afterwards. */
   readonly close: () => Promise<void>;
+}
+
+/** What {@link readSurvivor} does about damaged values. By default it throws at the first one. */
+export interface DamageOptions {
+  /** Other members of the same cluster, whose copies take the place of damaged values. */
+  readonly donors?: readonly Survivor[];
+  /** Whether to go on without the values that no donor has, and without the commands in the log that need them. */
+  readonly omitsDamaged?: boolean;
 }
 
 /** The name and an empty state machine of a group. */
@@ -164,11 +178,12 @@ export function firstState(
  * Reads the data directory of a stopped node, and applies all entries in it, committed or not.
  *
  * @param kindOf - Returns undefined for ids that are not those of a group.
- * @throws StorageError; HostError for records of another release, and for a lost value, also while the pieces are read.
+ * @throws StorageError; HostError for records of another release, and for a lost value.
  */
 export async function readSurvivor(
   dataDir: string,
   kindOf: (id: number) => GroupKind | undefined,
+  damage: DamageOptions = {},
 ): Promise<Survivor> {
   const directory = await DataDirectory.openExisting({ path: dataDir });
   const groups = new Map<number, StoredGroup | undefined>();
@@ -184,7 +199,7 @@ export async function readSurvivor(
       groups.get(id)?.recover(record);
     });
     disk.check();
-    states = [...groups.values()].flatMap((group) => group?.conclude() ?? []);
+    states = [...groups.values()].flatMap((group) => group?.conclude(damage) ?? []);
   } catch (error) {
     await close();
     throw error;
@@ -220,37 +235,73 @@ class StoredGroup {
     this.replica.recover(decodeRecord(groupRecordCodec, record, this.kind.name));
   }
 
-  conclude(): SurvivingGroup {
+  conclude(damage: DamageOptions): SurvivingGroup {
     const { id, kind, log, replica } = this;
+    const { name, machine } = kind;
     // It may be the only state that is left.
     const discarded = replica.execution.stop?.reason ?? "";
     replica.execution.stop = undefined;
-    try {
-      replica.execution.applyUnconfirmed(log.survivingEntries());
-      if (kind.machine.values?.damage) throw new ValueLost(kind.machine.values.damage);
-    } catch (error) {
-      throw this.explained(error);
-    }
+    const omitted: string[] = [];
+    replica.execution.applyUnconfirmed(log.survivingEntries(), (ref) => {
+      for (const label of this.repair(new Set([ref]), damage).values()) {
+        omitted.push(`a command in entry ${replica.applied}, which needs ${label}`);
+      }
+    });
+    const { values } = machine;
+    if (values?.damage)
+      throw new HostError({ code: "valueLost", group: name, reason: values.damage });
     const { stop } = this.replica.execution;
-    if (stop) throw new HostError({ code: "halted", group: kind.name, reason: stop.reason });
+    if (stop) throw new HostError({ code: "halted", group: name, reason: stop.reason });
+    // All values are read now, so that the operator learns of the damage before anything is changed.
+    for (const ref of values?.live.after(0, Infinity) ?? []) values!.verify(ref);
+    const labels = this.repair(new Set(values?.lost.all.keys()), damage);
+    omitted.push(...labels.values());
     const { lastIndex, knownIndex } = log;
     const configuration = namedConfiguration(log.configuration);
     const lost = lastIndex - knownIndex;
-    const state = groupState(id, kind.name, replica, log.generation);
-    const pieces = this.read(state.pieces);
-    return { ...state, pieces, lost, discarded, isEmpty: lastIndex === 0, configuration };
+    const state = groupState(id, name, replica, log.generation, (ref) => {
+      if (values!.lost.all.get(ref)?.status === "obsolete") return "";
+      return labels.get(ref) ?? this.giveUp(`value ${ref}`, {});
+    });
+    return { ...state, lost, discarded, omitted, machine, isEmpty: lastIndex === 0, configuration };
   }
 
-  private *read(pieces: Iterable<Uint8Array>): Iterable<Uint8Array> {
-    try {
-      yield* pieces;
-    } catch (error) {
-      throw this.explained(error);
+  /** Replaces lost values by the donors' copies. Returns the labels of those that are omitted. @throws HostError */
+  private repair(
+    refs: ReadonlySet<ValueRef>,
+    damage: DamageOptions,
+  ): ReadonlyMap<ValueRef, string> {
+    const labels = new Map<ValueRef, string>();
+    if (refs.size === 0) return labels;
+    const { machine } = this.kind;
+    const { all: lost, due } = machine.values!.lost;
+    const donors = (damage.donors ?? []).flatMap(({ groups }) =>
+      groups.filter(({ id }) => id === this.id),
+    );
+    due.clear();
+    const names = machine.nameValues?.(refs);
+    for (const ref of refs) {
+      const [value, name] = [lost.get(ref), names?.get(ref)];
+      if (value === undefined) continue;
+      if (names !== undefined && name === undefined) value.status = "obsolete";
+      for (const donor of donors) {
+        const bytes = name && lost.has(ref) ? copyOf(donor.machine, name.id) : undefined;
+        if (bytes !== undefined) restoreValue(machine, ref, name!.id, bytes);
+      }
+      if (!lost.has(ref) || value.status === "obsolete") continue;
+      labels.set(ref, this.giveUp(name?.label ?? `value ${ref}`, damage));
     }
+    // Naming a value may reveal further lost ones, which were computed from it.
+    return new Map([...labels, ...this.repair(new Set(due), damage)]);
   }
 
-  private explained(error: unknown): unknown {
-    if (!(error instanceof ValueLost)) return error;
-    return new HostError({ code: "valueLost", group: this.kind.name, reason: error.message });
+  /** Returns the label of a value that is omitted. @throws HostError unless that is allowed. */
+  private giveUp(label: string, { omitsDamaged = false }: DamageOptions): string {
+    if (omitsDamaged) return label;
+    throw new HostError({
+      code: "valueLost",
+      group: this.kind.name,
+      reason: `${label} is damaged`,
+    });
   }
 }

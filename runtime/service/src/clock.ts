@@ -39,7 +39,7 @@ export function guardedClock(fail: (error: unknown) => void): Clock {
     try {
       task();
     } catch (error) {
-      // The replica fetches the state again. After a restart of the service it would not know of the damage.
+      // The replica fetches the value from another member. After a restart of the service it would not know of the damage.
       if (!(error instanceof ValueLost)) fail(error);
     }
   };

@@ -17,6 +17,8 @@ export type Outcome<Result> =
   | { readonly type: "done"; readonly result: Result }
   /** The call had no effect and will never have one. */
   | { readonly type: "refused"; readonly reason: Refusal }
+  /** The same, because the command needs a value of which no reachable member has a good copy. `text` names it. */
+  | { readonly type: "refused"; readonly reason: "valueLost"; readonly text: string }
   /** There was no answer in time. The command may be executed if it has reached the log of any node. */
   | { readonly type: "timeout" }
   /** The command may be executed, now or later. */
@@ -87,7 +89,7 @@ class Call<Result> implements PendingCall {
     try {
       reply(outcome);
     } catch (error) {
-      // A member that has lost a value stops to serve, and others can answer.
+      // The value is being repaired, so the client's next attempt or another member can succeed.
       const isLost = error instanceof ValueLost && outcome.type === "done";
       if (!isLost) this.onError(error);
       if (outcome === FAILED) return;
@@ -193,6 +195,8 @@ export class GroupCalls<Result> {
 
 function commandOutcome<Result>(response: ReplicaResponse<Result>): Outcome<Result> {
   if (response.type === "executed") return { type: "done", result: response.result };
+  if (response.type === "valueLost")
+    return { type: "refused", reason: "valueLost", text: response.reason };
   if (response.type !== "rejected") return { type: "unknown", reason: "leaderLost" };
   if (response.definite) return { type: "refused", reason: refusalOf(response.reason) };
   return response.reason === "stopped" ? STOPPED : { type: "unknown", reason: "leaderLost" };

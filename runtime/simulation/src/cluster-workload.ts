@@ -1,7 +1,7 @@
 /** Joins a service's clients to a run of the lab, and checks what all services guarantee: equal replicas that never go back in time. */
 
 import { SimulatedValueDisk } from "@quorate/consensus";
-import { BoundedMap, type Broken, invariant, type NodeId, Random } from "@quorate/kernel";
+import { BoundedMap, type Broken, crc32c, invariant, type NodeId, Random } from "@quorate/kernel";
 import type { Mark, RunView, Workload } from "@quorate/lab";
 
 import { Connections } from "./connections.ts";
@@ -28,22 +28,23 @@ export const MONOTONIC_MEMBERS: Guarantee = {
 
 export const COMMON_MARKS: readonly Mark[] = [
   { name: "reset", text: "a client's connection is reset" },
+  { name: "repaired", text: "a replica fetches a damaged value from another member" },
   { name: "restored", text: "a replica installs a snapshot" },
 ];
 
 /** A digest may read the whole state, so only every n-th index is compared. */
 const DIGEST_EVERY = 16;
 
-/** The beginning of the fault of a replica that has lost a value. */
-const INCOMPLETE = "the state is incomplete";
+/** The faults of a replica that cannot apply a command because of a lost value: it needs a snapshot, or waits for a member. */
+const LACKS_VALUE = /^the state is incomplete|^entry \d+ needs/;
 
 type Setup = Pick<ServiceRun<AnyMachine, unknown, unknown>, "nodes" | "settings" | "bug">;
 
 export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   readonly service: ServiceWorkload<AnyMachine, unknown, unknown>;
   readonly disks: ReadonlyMap<NodeId, SimulatedValueDisk>;
-  /** The node on which values are damaged. */
-  private victim: NodeId | undefined;
+  /** Whether any value was damaged. */
+  private isDamaged = false;
   private readonly damagePermille: number;
   private readonly view: RunView<NodeVocabulary, ServiceNode>;
   private readonly nodes: readonly NodeId[];
@@ -89,14 +90,29 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   ask(op: number, random: Random, node: NodeId, words?: readonly string[]): undefined {
     if (words === undefined) {
       this.connections.onOperation(random.fork(0));
-      if (this.connections.hasFaults && this.nodes.length >= 3) this.mayDamage(this.victim ?? node);
+      if (this.connections.hasFaults && this.nodes.length >= 3) this.mayDamage();
     }
     this.service.operate(op, random, node, words);
   }
 
-  private mayDamage(node: NodeId): void {
-    const disk = this.disks.get(node)!;
-    if (disk.random.chance(this.damagePermille, 1000) && disk.damage()) this.victim = node;
+  /** Damages a value on every member at once. The content of a value decides on which one, so that the others keep good copies. */
+  private mayDamage(): void {
+    const { nodes, disks } = this;
+    const { random } = disks.get(nodes[0]!)!;
+    if (!random.chance(this.damagePermille, 1000)) return;
+    for (const [index, node] of nodes.entries()) {
+      const isTarget = (value: Uint8Array): boolean => crc32c(value) % nodes.length === index;
+      if (disks.get(node)!.damage(isTarget)) this.isDamaged = true;
+      if (random.chance(1, 4)) this.scrub(node);
+    }
+  }
+
+  /** Reads all values of a node, as its scrub does. Returns the number of those that wait for their repair. */
+  private scrub(node: NodeId): number {
+    const values = this.view.process(node)?.replica.machine.values;
+    if (values === undefined) return 0;
+    for (const ref of values.live.after(0, Infinity)) values.verify(ref);
+    return [...values.lost.all.values()].filter(({ status }) => status !== "obsolete").length;
   }
 
   answered(): never {
@@ -109,6 +125,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
 
   noted(_node: NodeId, note: NodeVocabulary["Note"]): void {
     if (note.type === "restored") this.view.mark("restored");
+    if (note.type === "valueRepaired") this.view.mark("repaired");
   }
 
   stopped(node: NodeId): void {
@@ -119,8 +136,8 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
 
   stepped(node: NodeId, { host, replica: { applied, fault } }: ServiceNode): Broken | undefined {
     // Such a state is not served, and may contain a part of a command. An older copy of a log refers to deleted values.
-    const hasLost = (host.machine.values?.damage ?? "") !== "" || fault.startsWith(INCOMPLETE);
-    if (hasLost && (node === this.victim || this.view.isRestored(node))) return undefined;
+    const hasLost = (host.machine.values?.damage ?? "") !== "" || LACKS_VALUE.test(fault);
+    if (hasLost && (this.isDamaged || this.view.isRestored(node))) return undefined;
     this.service.stepped?.(host);
     // The replica would hide the difference by fetching a snapshot.
     if (fault !== "") return { invariant: EQUAL_REPLICAS.name, text: `${node}: ${fault}` };
@@ -162,6 +179,8 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     if (!this.leaders().some((node) => core.includes(node))) return "there is no leader";
     const faulty = core.find((node) => this.view.process(node)?.replica.fault);
     if (faulty !== undefined) return `${faulty} has not replaced its damaged state`;
+    const damaged = this.isDamaged ? core.find((node) => this.scrub(node) > 0) : undefined;
+    if (damaged !== undefined) return `${damaged} has not repaired its damaged values`;
     const late = core.find(
       (node) => (this.view.process(node)?.replica.applied ?? -1) < this.applied,
     );

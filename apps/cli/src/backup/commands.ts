@@ -39,6 +39,7 @@ import { NEW_CHAIN, positionOf, survey } from "./survey.ts";
 
 export interface BackupFlags extends ClusterFlags {
   readonly serializable?: boolean;
+  readonly omitDamaged?: boolean;
 }
 
 /** The file has its name once it is complete and on disk. */
@@ -47,7 +48,7 @@ export async function backup(
   flags: BackupFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const { serializable = false, json = false } = flags;
+  const { serializable = false, omitDamaged = false, json = false } = flags;
   const aside = `${file}.part`;
   const progress = progressOn(terminal);
   // A backup contains all data, so only its owner may read it.
@@ -68,7 +69,7 @@ export async function backup(
     await operate(
       endpointsOf(flags, HTTP),
       "/backup",
-      { serializable },
+      { serializable, omitDamaged },
       (endpoint, path, body, options) => download(endpoint, path, body, options, save),
     );
     const { cluster, groups } = await checkBackup(aside, progress);
@@ -176,12 +177,14 @@ export interface RecoverFlags extends NewClusterFlags {
   readonly as: string;
   readonly address?: string;
   readonly dryRun?: boolean;
+  readonly valuesFrom?: readonly string[];
+  readonly omitDamaged?: boolean;
   readonly bumpRevision?: string;
 }
 
 /** @throws ServerError, StorageError, HostError */
 export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<ExitStatus> {
-  const { dataDir, as: wanted, address, dryRun = false } = flags;
+  const { dataDir, as: wanted, address, dryRun = false, valuesFrom, omitDamaged } = flags;
   const table = { name: nodeTable.name, bumpRevision: bumpSetting };
   const { values } = resolveSettings(table, { flags: { ...flags, name: wanted } });
   const { name, bumpRevision } = values;
@@ -191,13 +194,25 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
     throw new ServerError({ code: "setting", source: "--address", value: address, allowed });
   }
   const kept = await recoverMember(
-    { dataDir, name, address: place, bumpRevision, progress: progressOn(terminal) },
+    {
+      dataDir,
+      name,
+      address: place,
+      bumpRevision,
+      valuesFrom,
+      omitDamaged,
+      progress: progressOn(terminal),
+    },
     async (remains) => {
       const remedy = "run recover, before the node starts,";
       const lines =
         remains === undefined
           ? aboutInterruption(bumpRevision)
-          : [...survey(remains), ...aboutRevisions(remains.keySpaces, bumpRevision, remedy)];
+          : [
+              ...survey(remains),
+              ...remains.services.flatMap(omissionsOf),
+              ...aboutRevisions(remains.keySpaces, bumpRevision, remedy),
+            ];
       terminal.write(`${lines.join("\n")}\n`);
       if (remains !== undefined) await checkRecovery(remains, flags);
       return !dryRun;
@@ -205,10 +220,12 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
   ).catch((error: unknown) => {
     // Reading the directory has replaced some of its files, and the node may be started as it is.
     const isInUse = error instanceof StorageError && error.fault.code === "locked";
-    if (hasNodeData(dataDir) && !isInUse) keepOwner(dataDir);
+    for (const directory of isInUse ? [] : [dataDir, ...(valuesFrom ?? [])]) {
+      if (hasNodeData(directory)) keepOwner(directory);
+    }
     throw error;
   });
-  keepOwner(dataDir);
+  for (const directory of [dataDir, ...(valuesFrom ?? [])]) keepOwner(directory);
   if (kept === undefined) return EXIT.fine;
   const lines = [
     `${name} is now the only member of a new cluster. Start it with its previous settings (address, ports, certificates): quorate serve --name ${name} --data-dir ${dataDir} …`,
@@ -303,5 +320,12 @@ function aboutRevisions(
 }
 
 function described(group: SavedGroup): string {
-  return `  ${positionOf(group)}, ${(group.bytes / 1e6).toFixed(1)} MB`;
+  return [
+    `  ${positionOf(group)}, ${(group.bytes / 1e6).toFixed(1)} MB`,
+    ...omissionsOf(group),
+  ].join("\n");
+}
+
+function omissionsOf({ name, omitted }: Pick<SavedGroup, "name" | "omitted">): readonly string[] {
+  return omitted.map((label) => `  Omitted from ${name} because of damage: ${label}`);
 }

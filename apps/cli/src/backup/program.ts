@@ -24,6 +24,10 @@ export function addBackup(
       "--serializable",
       "save all that one member knows to be committed, even without a quorum; it may be stale",
     )
+    .option(
+      "--omit-damaged",
+      "go on without values of which no member has a good copy, and name them",
+    )
     .addHelpText(
       "after",
       `
@@ -62,6 +66,11 @@ Examples:
   )
     .requiredOption("--as <name>", "name of the member in the new cluster")
     .option("--address <address>", "its peer address (default: unchanged)")
+    .option(
+      "--values-from <dirs...>",
+      "take damaged values from the directories of other stopped members",
+    )
+    .option("--omit-damaged", "go on without the values that are still damaged, and name them")
     .option("--dry-run", "only show what the node has, and what may be missing")
     .addHelpText(
       "after",

@@ -1,11 +1,12 @@
 /** A backup of a cluster: the state of each replicated service, with what a new cluster must know about the old one. */
 
 import fs from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 
-import { type EngineName, isEngineName } from "@quorate/consensus";
+import { type EngineName, isEngineName, isValuePiece, omittedBy } from "@quorate/consensus";
 import { firstState, type GroupState, type SavedState } from "@quorate/host";
 import { type ImportedSnapshot, type Service } from "@quorate/service";
-import { reasonOf } from "@quorate/service/settings";
+import { reasonOf, ServerError } from "@quorate/service/settings";
 import * as v from "valibot";
 
 import { catalogue, load, USUAL_SERVICES } from "../catalogue.ts";
@@ -58,10 +59,18 @@ const groupSchema = v.object({
   timeMs: v.number(),
 });
 
-/** Encodes a backup. Releases the states at the end, and also if the reader ends early. */
+/** Interval at which a backup looks whether a damaged value has been repaired. */
+const REPAIR_POLL_MS = 10;
+
+/**
+ * Encodes a backup. Releases the states at the end, and also if the reader ends early.
+ * @param omitsDamaged - Whether to go on without a value of which no member has a good copy. Otherwise the backup ends there,
+ * with a frame that makes every reader fail and that names the value.
+ */
 export async function* writeBackup(
   cluster: SavedFrom,
   groups: readonly SavedState[],
+  omitsDamaged: boolean = false,
 ): AsyncGenerator<Uint8Array, void> {
   const writer = new FrameWriter();
   const text = (value: object): Uint8Array => Buffer.from(JSON.stringify(value));
@@ -69,11 +78,32 @@ export async function* writeBackup(
     yield writer.write(FRAME.cluster, text(cluster));
     for (const { pieces, ...group } of groups) {
       yield writer.write(FRAME.group, text(group));
-      for await (const piece of pieces) yield writer.write(FRAME.piece, piece);
+      const omissions = new Omissions();
+      for await (const piece of pieces) {
+        if (piece.length === 0) await sleep(REPAIR_POLL_MS);
+        else if (omissions.add(piece) && !omitsDamaged) {
+          const reason = `in ${group.name}, ${omissions.labels[0]} is damaged, and no member that is reachable has a good copy`;
+          return yield writer.write(FRAME.failure, Buffer.from(reason));
+        } else yield writer.write(FRAME.piece, piece);
+      }
     }
     yield writer.write(FRAME.end, text({ groups: groups.length }));
   } finally {
     for (const { pieces } of groups) await pieces.return?.();
+  }
+}
+
+/** Collects the damaged values that the pieces of one state mark as omitted. */
+class Omissions {
+  readonly labels: string[] = [];
+  /** The values precede all other pieces, whose bytes mean something else. */
+  private isAmongValues = true;
+
+  /** Takes the next piece. Returns whether it omits a value. */
+  add(piece: Uint8Array): boolean {
+    this.isAmongValues &&= isValuePiece(piece);
+    const label = this.isAmongValues ? omittedBy(piece) : "";
+    return label !== "" && this.labels.push(label) > 0;
   }
 }
 
@@ -142,6 +172,10 @@ async function* readGroups(
       throw damaged(file, `was written by a later release (${group.issues[0].message})`);
     yield { ...group.output, pieces: pieces() };
   }
+  if (next.done !== true && next.value.kind === FRAME.failure) {
+    const reason = `the backup is incomplete: ${Buffer.from(next.value.body).toString()}. Start the other members and try again, or save the rest with quorate backup --omit-damaged`;
+    throw new ServerError({ code: "settings", reason });
+  }
   if (next.done === true || next.value.kind !== FRAME.end) throw damaged(file, "is incomplete");
   if ((await frames.next()).done !== true) throw damaged(file, "has extra data after its end");
 }
@@ -153,6 +187,8 @@ function jsonOf(frame: Frame | undefined): unknown {
 /** What a backup contains of a service. */
 export interface SavedGroup extends Omit<GroupState, "pieces"> {
   readonly bytes: number;
+  /** The damaged values that it lacks, such as `the value of key "a" at revision 3`. */
+  readonly omitted: readonly string[];
 }
 
 /** Called often with the bytes of a long step so far, and with its total if that is known. */
@@ -169,8 +205,12 @@ export async function checkBackup(
   const reported = reporting(groups, (bytes) => progress?.("checked", bytes, size));
   for await (const { pieces, ...group } of reported) {
     let bytes = 0;
-    for await (const piece of pieces) bytes += piece.length;
-    found.push({ ...group, bytes });
+    const omissions = new Omissions();
+    for await (const piece of pieces) {
+      bytes += piece.length;
+      omissions.add(piece);
+    }
+    found.push({ ...group, bytes, omitted: omissions.labels });
   }
   return { cluster, groups: found };
 }

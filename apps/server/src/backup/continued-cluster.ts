@@ -126,6 +126,10 @@ export interface RecoverOptions {
   readonly address: Pick<Member, "host" | "port"> | undefined;
   /** As for {@link restore}. An interrupted recovery keeps the value with which it began. */
   readonly bumpRevision: number;
+  /** Directories of other stopped members, from which damaged values are taken. */
+  readonly valuesFrom?: readonly string[] | undefined;
+  /** Whether to go on without the damaged values that none of those has. */
+  readonly omitDamaged?: boolean | undefined;
   readonly progress?: Progress;
 }
 
@@ -162,22 +166,23 @@ export interface Remains {
  * @throws ServerError, StorageError; HostError for data of another release.
  */
 export async function recover(
-  { dataDir, name, address, bumpRevision, progress }: RecoverOptions,
+  options: RecoverOptions,
   confirm: (remains?: Remains) => boolean | Promise<boolean>,
 ): Promise<string | undefined> {
+  const { dataDir, name, address, bumpRevision, progress } = options;
   refuseIncompleteRestore(dataDir);
   if (isSwapping(dataDir)) return (await confirm()) ? swap(dataDir) : undefined;
   const kept = readKept(dataDir);
   // Holds the lock of the directory until the end.
-  const survivor = await readSurvivor(dataDir, await groupKinds(kept));
+  const survivor = await readRepaired(options);
   const saved = readSavedCluster(dataDir);
   const addressOf = (member: string) => formerAddress(member, survivor, saved?.members);
   const founder = { name, ...(address ?? addressOf(survivor.name)) };
   const others = survivor.members.map((other) => ({ name: other, ...addressOf(other) }));
   const clusterToken = recoveredToken(survivor.clusterId, saved?.clusterToken);
   const services = survivor.groups.map(
-    ({ id, name: service, engine, index, term, timeMs, lost, discarded }) => {
-      return { id, name: service, engine, index, term, timeMs, lost, discarded };
+    ({ id, name: service, engine, index, term, timeMs, lost, discarded, omitted }) => {
+      return { id, name: service, engine, index, term, timeMs, lost, discarded, omitted };
     },
   );
   const left = catalogue.filter(({ groupId }) => survivor.others.includes(groupId));
@@ -218,6 +223,24 @@ export async function recover(
     return swap(dataDir);
   } finally {
     await survivor.close();
+  }
+}
+
+/** Reads the directory that is recovered, with the values of other members in place of its damaged ones. */
+async function readRepaired({
+  dataDir,
+  valuesFrom = [],
+  omitDamaged = false,
+}: RecoverOptions): Promise<Survivor> {
+  const kindOf = await groupKinds(readKept(dataDir));
+  const donors: Survivor[] = [];
+  try {
+    // A donor may have damage of its own. Its copies are identified by their content, so no wrong one is taken.
+    for (const directory of valuesFrom)
+      donors.push(await readSurvivor(directory, kindOf, { omitsDamaged: true }));
+    return await readSurvivor(dataDir, kindOf, { donors, omitsDamaged: omitDamaged });
+  } finally {
+    for (const donor of donors) await donor.close();
   }
 }
 

@@ -9,7 +9,7 @@ import { crc32 } from "node:zlib";
 
 import { ServerError } from "@quorate/service/settings";
 
-export const FRAME = { cluster: 1, group: 2, piece: 3, end: 4 } as const;
+export const FRAME = { cluster: 1, group: 2, piece: 3, end: 4, failure: 5 } as const;
 
 export interface Frame {
   readonly kind: number;

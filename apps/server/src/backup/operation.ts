@@ -44,8 +44,11 @@ export function backupOperation(
   }
   return operation(
     "/backup",
-    v.strictObject({ serializable: v.optional(v.boolean(), false) }),
-    async ({ serializable }) => {
+    v.strictObject({
+      serializable: v.optional(v.boolean(), false),
+      omitDamaged: v.optional(v.boolean(), false),
+    }),
+    async ({ serializable, omitDamaged }) => {
       if (isRunning) {
         return refused(409, "backupRunning", "another backup is being read from this node");
       }
@@ -68,7 +71,7 @@ export function backupOperation(
       const id = randomBytes(6).toString("hex");
       const origin = { id, created, release: version(), node: name, clusterId, clusterToken };
       const cluster = { ...origin, services, accessFlags: kept.accessFlags, members: members() };
-      return { type: "stream", body: inBackground(writeBackup(cluster, states)) };
+      return { type: "stream", body: inBackground(writeBackup(cluster, states, omitDamaged)) };
     },
   );
 }

@@ -13,6 +13,7 @@ import type { Context, NodeId, RequestId } from "@quorate/kernel";
 
 import type { LogOutput, LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
 import { members } from "../membership/quorum.ts";
+import type { ValueRef } from "../values/value-disk.ts";
 import {
   areEqual,
   laterVersionText,
@@ -34,6 +35,7 @@ import type {
 import { Replica } from "./replica.ts";
 import { Reports } from "./reports.ts";
 import type { StateMachine } from "./state-machine.ts";
+import { ValueRepair } from "./value-repair.ts";
 
 type Ctx<L extends LogVocabulary, R> = Context<ReplicaVocabulary<L, R>>;
 
@@ -41,9 +43,18 @@ const REPORT_MS = 1000;
 /** Intervals for which a difference may wait for the reports that decide it. */
 const DISPUTE_INTERVALS = 3;
 
+/** A command that this replica has not proposed yet, because it needs a lost value. */
+interface HeldCommand {
+  readonly id: RequestId;
+  readonly request: Extract<ReplicaRequest, { type: "execute" }>;
+  readonly ref: ValueRef;
+}
+
 export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> {
   /** Why this replica serves no client; "" if it does. */
   fault = "";
+  readonly repair: ValueRepair = new ValueRepair();
+  private held: HeldCommand[] = [];
   private readonly quotas: Quotas;
   private readonly reports: Reports = new Reports();
   private readonly commitMark: CommitMark = new CommitMark();
@@ -95,6 +106,9 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   override onMessage(ctx: Ctx<L, R>, from: NodeId, message: ReplicaMessage<L>): void {
+    const { repair, execution } = this;
+    if (message.type === "valueRequest") return repair.onRequest(ctx, execution, from, message);
+    if (message.type === "valuePart") return repair.onPart(ctx, execution, from, message);
     if (message.type !== "report") return super.onMessage(ctx, from, message);
     const isFirst = !this.reports.has(from);
     this.reports.add(from, message);
@@ -113,6 +127,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
 
   override onTimer(ctx: Ctx<L, R>, timer: ReplicaVocabulary<L, R>["Timer"]): void {
     if (timer === "commitMark") return this.commitMark.onTimer();
+    if (timer === "retry") this.repair.repeat(ctx);
     if (timer !== "report") return super.onTimer(ctx, timer);
     ctx.setTimer("report", REPORT_MS);
     const { execution } = this;
@@ -143,10 +158,12 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     }
     const isOfClient = type === "execute" || type === "open" || type === "read";
     if (isOfClient && this.fault !== "") return this.reject(ctx, id, "stopped");
+    if (type === "execute" && this.holdsBack(ctx, id, request)) return;
     super.onRequest(ctx, id, request);
   }
 
   override onIdle(ctx: Ctx<L, R>): void {
+    this.repairValues(ctx);
     const { checkpoints } = this.compaction;
     const before = checkpoints.lastState;
     super.onIdle(ctx);
@@ -165,6 +182,50 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   override record(record: L["Record"]): ReplicaRecord<L> {
     this.commitMark.isDue = true;
     return super.record(record);
+  }
+
+  // Lost values (replica-S22).
+
+  /**
+   * Keeps a command out of the log while this member lacks a value that it needs, and returns whether it does. Every command
+   * in the log has thus had a good copy of its values on some member. Otherwise all replicas would wait at it for ever.
+   */
+  private holdsBack(ctx: Ctx<L, R>, id: RequestId, request: HeldCommand["request"]): boolean {
+    const ref = this.execution.lackOf(request.command);
+    if (ref === undefined) return false;
+    const { lost } = this.machine.values!;
+    if (lost.all.get(ref)?.status === "fetching") this.held.push({ id, request, ref });
+    else ctx.replyEagerly(id, { type: "valueLost", reason: lost.describe(ref) });
+    return true;
+  }
+
+  private repairValues(ctx: Ctx<L, R>): void {
+    const { execution, held, reports } = this;
+    const { values } = execution.machine;
+    if (values === undefined) return;
+    const others = (): readonly NodeId[] =>
+      members(this.log.configuration)
+        .filter((member) => member !== ctx.self)
+        .toSorted((a, b) => Number(reports.has(b)) - Number(reports.has(a)));
+    this.repair.onIdle(
+      ctx,
+      execution,
+      others,
+      held.map(({ ref }) => ref),
+    );
+    if (held.length === 0) return;
+    this.held = held.filter(({ ref }) => values.lost.isAwaited(ref));
+    for (const { id, request, ref } of held) {
+      if (!values.lost.isAwaited(ref)) this.onRequest(ctx, id, request);
+    }
+  }
+
+  /** Why this replica applies no entries, if a command in the log needs a value that no member has sent; "" otherwise. */
+  private get lackOfValue(): string {
+    const { awaited, machine, applied } = this.execution;
+    const value = awaited === undefined ? undefined : machine.values?.lost.all.get(awaited);
+    if (value?.status !== "unavailable") return "";
+    return `entry ${applied} needs ${value.label}, which is damaged, and no member that is reachable has a good copy: start the other members, or use quorate recover --omit-damaged`;
   }
 
   // Reports.
@@ -223,7 +284,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
 
   private showFault(ctx: Ctx<L, R>): void {
     const { stop } = this.execution;
-    let fault = stop?.reason ?? "";
+    let fault = stop?.reason ?? this.lackOfValue;
     if (stop?.type === "discarded") {
       const isAlone = members(this.log.configuration).length === 1;
       fault += isAlone ? "; restore a backup" : "; it is fetched from another member";

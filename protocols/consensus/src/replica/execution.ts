@@ -7,8 +7,8 @@
 import { type Codec, invariant, type NodeId } from "@quorate/kernel";
 
 import type { Entry, Index } from "../log/entry.ts";
-import { type ValueDisk, ValueLost } from "../values/value-disk.ts";
-import { type Omitted, ValueSource } from "../values/value-pieces.ts";
+import { type ValueDisk, ValueLost, type ValueRef } from "../values/value-disk.ts";
+import { type Omitted, type OnLost, ValueSource } from "../values/value-pieces.ts";
 import type { Values } from "../values/values.ts";
 import { type Batch, type Item, OPEN_SESSION, readBatch, WITHDRAWN } from "./batch.ts";
 import { type ClusterSettings, laterVersionText, readSettingsEntry } from "./cluster-settings.ts";
@@ -47,6 +47,8 @@ interface Running<R> {
   slices: Slices<R> | undefined;
   /** Behind that command. */
   lookahead?: Lookahead<R> | undefined;
+  /** The lost value without which the next command cannot begin. */
+  awaited?: ValueRef | undefined;
 }
 
 export class Execution<R> {
@@ -67,7 +69,7 @@ export class Execution<R> {
   private disk: ValueDisk | undefined;
   /** The values of earlier states, which a restart needs until a checkpoint of a later state is complete. */
   private replaced: Values[] = [];
-  /** Defined between steps only while a command is applied in slices. */
+  /** Defined between steps only while a command is applied in slices, or waits for a lost value. */
   private running: Running<R> | undefined;
 
   /** @param sessions - Maximum number of client sessions. */
@@ -93,7 +95,7 @@ export class Execution<R> {
     this.checkValues();
   }
 
-  /** Returns whether no value was lost. Otherwise it discards the state, with any part of a command (replica-S22). */
+  /** Returns false if only a snapshot can repair the values. It then discards the state, with any part of a command (replica-S22). */
   checkValues(): boolean {
     const reason = this.machine.values?.damage ?? "";
     if (reason === "") return true;
@@ -102,9 +104,32 @@ export class Execution<R> {
     return false;
   }
 
-  /** Whether further entries have to wait, until the disk has taken values or the machine has worked off its queue. */
+  /** Whether further entries must wait, until the disk has taken values, a lost one is repaired, or the machine has worked off its queue. */
   get isBlocked(): boolean {
-    return this.machine.isBusy === true || this.machine.values?.file?.isFull === true;
+    const { values } = this.machine;
+    const { awaited } = this;
+    if (this.machine.isBusy === true) return true;
+    return (
+      values?.file?.isFull === true || (awaited !== undefined && values!.lost.all.has(awaited))
+    );
+  }
+
+  /** The lost value that the next command waits for, if there is one. */
+  get awaited(): ValueRef | undefined {
+    return this.running?.awaited;
+  }
+
+  /** Returns a lost value that the command needs, if there is one (replica-S22). */
+  lackOf(command: Uint8Array): ValueRef | undefined {
+    const { machine } = this;
+    if (machine.checkCommand === undefined || !machine.values?.count) return undefined;
+    try {
+      machine.checkCommand(command);
+      return undefined;
+    } catch (error) {
+      if (error instanceof ValueLost) return error.ref;
+      throw error;
+    }
   }
 
   /** The last entry of the log, once it is applied. Later entries have no effect. */
@@ -219,16 +244,26 @@ export class Execution<R> {
   /**
    * Applies recovered entries that no quorum has confirmed, for a cluster that has lost it for good. The replica must
    * not be started afterwards. Check {@link stop} for whether all were applied.
+   *
+   * @param onLost - Called for a lost value that a command needs. It repairs the value, throws, or returns to skip that command.
    */
-  applyUnconfirmed(entries: readonly Entry[]): void {
+  applyUnconfirmed(entries: readonly Entry[], onLost: (ref: ValueRef) => void): void {
     this.commit(this.applied + 1, entries);
-    while (this.next !== undefined) this.applyNext();
+    while (this.next !== undefined) {
+      this.applyNext();
+      const { awaited, running } = this;
+      if (awaited === undefined) continue;
+      onLost(awaited);
+      if (this.machine.values!.lost.all.has(awaited))
+        running!.outcomes.push({ type: "sessionLost" });
+    }
   }
 
   /** Reports the outcomes that are certain although they follow an unfinished command, for about `bytes` of further entries. */
   lookAhead(bytes: number, onOutcome: OnOutcome<R>): void {
     const { running, machine, applied } = this;
     if (running === undefined || machine.preview === undefined || this.stop !== undefined) return;
+    if (running.awaited !== undefined) return;
     if (running.lookahead === undefined) {
       const nodes = this.state.nodes.withoutResults();
       running.lookahead = new Lookahead(machine.preview(), nodes, applied);
@@ -256,8 +291,12 @@ export class Execution<R> {
     this.running = undefined;
     for (let offset = outcomes.length; offset < batch.items.length; offset++) {
       const item = batch.items[offset]!;
+      running.awaited = running.slices === undefined ? this.lackOf(item.command) : undefined;
+      if (running.awaited !== undefined) {
+        this.running = running;
+        return undefined;
+      }
       const begun = this.step(running, item, offset);
-      // The state machine may have caught the error, and made it a result.
       if (!this.checkValues() || begun === undefined) return undefined;
       running.slices = begun instanceof Slices && !begun.isDone ? begun : undefined;
       if (running.slices !== undefined) {
@@ -280,12 +319,17 @@ export class Execution<R> {
     item: Item,
     offset: number,
   ): Outcome<R> | Slices<R> | undefined {
+    const { values } = this.machine;
+    if (values !== undefined) values.lastFailure = "";
     try {
       slices?.step();
       return slices ?? this.begin(item, offset, entry);
     } catch (error) {
-      if (error instanceof ValueLost && this.machine.values?.damage !== "") return undefined;
+      if (error instanceof ValueLost && values?.lastFailure) return undefined;
       throw error;
+    } finally {
+      // The state machine may also have caught the error, and made it a result.
+      if (values?.lastFailure) values.damage ||= values.lastFailure;
     }
   }
 
@@ -335,12 +379,12 @@ export class Execution<R> {
     return this.open(this.state.write(this.outcome), omitted);
   }
 
-  private open(head: Uint8Array, omitted: Omitted): StateSource {
+  private open(head: Uint8Array, omitted: Omitted, onLost?: OnLost): StateSource {
     invariant(!this.isUnfinished, "replica-S19: a snapshot contains whole entries");
     // First, since it may append and release values.
     const rows = this.machine.snapshot();
     const { values } = this.machine;
-    const source = new StateSource(values && new ValueSource(values, omitted), head, rows);
+    const source = new StateSource(values && new ValueSource(values, omitted, onLost), head, rows);
     this.replaced = this.replaced.filter(({ isDropped }) => !isDropped);
     if (values && omitted === "stored") source.forCheckpoint(values, [...this.replaced]);
     return source;
@@ -352,9 +396,9 @@ export class Execution<R> {
   }
 
   /** Opens the current state for another cluster, in which no node has proposed a batch yet. */
-  snapshotForOthers(): StateSource {
+  snapshotForOthers(onLost: OnLost): StateSource {
     const { state, outcome } = this;
-    return this.open(state.write(outcome, new Sessions(Infinity)), 0);
+    return this.open(state.write(outcome, new Sessions(Infinity)), 0, onLost);
   }
 
   /** Begins to build a state from a snapshot. */

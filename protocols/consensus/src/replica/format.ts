@@ -87,6 +87,10 @@ function messageText<L extends LogVocabulary, P extends OrderedLog<L>>(
       return `sendSnapshot to ${m.to} of ${m.atLeast} or later`;
     case "snapshotStatus":
       return `snapshotStatus ${m.to} ${m.state} ${m.index}`;
+    case "valueRequest":
+      return `valueRequest for ${m.id} at ${m.offset}`;
+    case "valuePart":
+      return `valuePart of ${m.id}: ${m.part ? `${m.part.data.length} bytes at ${m.offset}` : "no copy"}`;
     case "report":
       return `report of version ${m.supported}, digest at ${m.digests[0]?.index ?? "none"}`;
     default:
@@ -127,6 +131,8 @@ function responseText<L extends LogVocabulary, P extends OrderedLog<L>, R>(
       return "session lost";
     case "readable":
       return `readable at ${r.index}`;
+    case "valueLost":
+      return `not proposed: ${r.reason}`;
     case "noted":
       return "noted";
     case "checkpointed":
@@ -162,6 +168,12 @@ function noteText(n: ReplicaNote): string {
       return `restored at ${n.index}`;
     case "snapshotRejected":
       return `snapshot from ${n.from} rejected: ${n.reason}`;
+    case "valueDamaged":
+      return `${n.value} is damaged`;
+    case "valueRepaired":
+      return `${n.value} repaired from ${n.from}`;
+    case "valueUnavailable":
+      return `no copy of ${n.value}`;
     case "batchRejected":
       return `batch from ${n.from} rejected`;
     case "discarded":

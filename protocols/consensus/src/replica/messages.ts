@@ -6,6 +6,7 @@ import type { Context, NodeId } from "@quorate/kernel";
 
 import type { Index, SnapshotMeta } from "../log/entry.ts";
 import type { LogOutput, LogRequest, LogResponse, LogVocabulary } from "../log/ordered-log.ts";
+import type { ValueRef } from "../values/value-disk.ts";
 import type { Quotas } from "./cluster-settings.ts";
 import type { Digest } from "./digests.ts";
 
@@ -60,6 +61,8 @@ export type ReplicaResponse<Result> =
   | { readonly type: "checkpointed"; readonly index: Index }
   /** Too many requests already wait for the next checkpoint, which an incoming snapshot delays. */
   | { readonly type: "checkpointRefused"; readonly waiting: number }
+  /** The command was not proposed, because it needs a value of which no reachable member has a good copy. */
+  | { readonly type: "valueLost"; readonly reason: string }
   /** Acknowledges `health`, `arriving` and `refresh`. */
   | { readonly type: "noted" }
   | LeaderResponse;
@@ -89,6 +92,16 @@ export type ReplicaNote =
   | { readonly type: "snapshotRejected"; readonly from: string; readonly reason: string }
   /** A member forwarded bytes that are not a batch of known commands. They were dropped. */
   | { readonly type: "batchRejected"; readonly from: string }
+  /** This member cannot read a large value. Here and below, `value` is the label that the state machine has given it. */
+  | { readonly type: "valueDamaged"; readonly value: string; readonly reason: string }
+  | {
+      readonly type: "valueRepaired";
+      readonly value: string;
+      readonly from: string;
+      readonly bytes: number;
+    }
+  /** No member that has answered has a copy of a damaged value. */
+  | { readonly type: "valueUnavailable"; readonly value: string }
   | Discarded;
 
 /** The state is wrong, until a snapshot replaces it. */
@@ -164,6 +177,27 @@ export type PieceMessage = {
 } & Transfer &
   Piece;
 
+/** Asks for the bytes of a lost value from `offset` on. */
+export interface ValueRequest {
+  readonly type: "valueRequest";
+  /** The name of the value among the members. */
+  readonly id: string;
+  /** The reference of the value at the member that asks. The answer repeats it. */
+  readonly ref: ValueRef;
+  readonly offset: number;
+}
+
+/** Answers a {@link ValueRequest}. */
+export interface ValuePart extends Omit<ValueRequest, "type"> {
+  readonly type: "valuePart";
+  /** The last entry that the sender has applied completely. */
+  readonly applied: Index;
+  /** Some bytes, with the length and the CRC-32C of the whole value. Undefined if the sender has no good copy. */
+  readonly part:
+    | { readonly length: number; readonly checksum: number; readonly data: Uint8Array }
+    | undefined;
+}
+
 /** Messages between replicas, besides those of their logs. */
 export type ReplicaPeerMessage =
   /** A batch for the leader to propose. */
@@ -198,6 +232,8 @@ export type ReplicaPeerMessage =
       readonly answer: LeaderResponse;
     }
   | Report
+  | ValueRequest
+  | ValuePart
   | PieceMessage
   /**
    * Requests the pieces that start at `from` or later and before `to`; an empty range requests a {@link MARK},

@@ -7,7 +7,7 @@ import type { NodeId } from "@quorate/kernel";
 
 import type { Index, SnapshotMeta } from "../log/entry.ts";
 import type { LogVocabulary, OrderedLog } from "../log/ordered-log.ts";
-import { ValueLost, type ValueRef } from "../values/value-disk.ts";
+import type { ValueRef } from "../values/value-disk.ts";
 import { ValueReader } from "../values/value-pieces.ts";
 import type { Execution } from "./execution.ts";
 import type { Piece } from "./messages.ts";
@@ -42,6 +42,8 @@ export function beginningOf<L extends LogVocabulary, R>(
   const { applied: index, machine } = original.execution;
   const { values } = machine;
   if ((values?.lastRef ?? 0) === 0 && canOpen(original)) return openSnapshot(original, 0);
+  // The receiver may have the last good copy of a lost value, which it would drop with its old state.
+  values?.lost.retry();
   return { index, reader: values && new ValueReader(values, values.live) };
 }
 
@@ -134,22 +136,17 @@ export class Outgoing {
 
   /** Reads the requested pieces, as far as it can. */
   private read(): void {
-    try {
-      while (!this.isRead && !this.isCaughtUp && this.length < this.requested) {
-        // The receiver asks again after its next mark, since it takes the missing pieces for lost (replica-S27).
-        if (this.snapshot?.source.isReady === false) return;
-        this.readPiece();
-      }
-    } catch (error) {
-      if (!(error instanceof ValueLost)) throw error;
-      this.failure = error.message;
-      this.isRead = true;
+    while (!this.isRead && !this.isCaughtUp && this.length < this.requested) {
+      // The receiver asks again after its next mark, since it takes the missing pieces for lost (replica-S27).
+      if (this.snapshot?.source.isReady === false || !this.readPiece()) return;
     }
   }
 
-  private readPiece(): void {
+  /** Returns false if the next piece has to wait for the repair of a value. */
+  private readPiece(): boolean {
     const { length: offset, snapshot } = this;
     const data = (snapshot?.source ?? this.reader)?.next();
+    if (data?.length === 0) return false;
     if (data !== undefined) {
       this.pieces.push({ offset, data, end: undefined });
       this.length += data.length;
@@ -160,5 +157,6 @@ export class Outgoing {
       this.pieces.push({ offset, data: new Uint8Array(0), end });
       this.isRead = true;
     }
+    return true;
   }
 }

@@ -188,6 +188,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "batchLost":
         return message.epoch === this.epoch ? this.outbox.reportLoss(message.round) : undefined;
       case "report":
+      case "valueRequest":
+      case "valuePart":
         return;
       case "readIndex": {
         const { epoch, round } = message;

@@ -117,7 +117,6 @@ export class StateSource implements SnapshotSource {
     for (const values of kept?.replaced ?? []) values.drop();
   }
 
-  /** @throws ValueLost */
   next(): Uint8Array | undefined {
     const piece = this.values?.next() ?? this.head ?? this.machine?.next();
     if (piece === this.head) [this.values, this.head] = [undefined, undefined];

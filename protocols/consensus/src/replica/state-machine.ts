@@ -10,6 +10,7 @@
 
 import type { Codec } from "@quorate/kernel";
 
+import type { ValueRef } from "../values/value-disk.ts";
 import type { Values } from "../values/values.ts";
 import type { Slices } from "./slices.ts";
 
@@ -23,6 +24,14 @@ export interface Applied {
   readonly term?: number;
 }
 
+/** How the members and their operator refer to a large value. References cannot serve for that, because they differ between members. */
+export interface ValueName {
+  /** Identifies the value on every member. It must never stand for other content, so it includes a revision or a checksum. */
+  readonly id: string;
+  /** Names the value in errors and logs, such as `the value of key "a" at revision 3`. */
+  readonly label: string;
+}
+
 export interface StateMachine<Result> {
   /** Encodes results, which are kept for clients that retry and are part of snapshots. */
   readonly results: Codec<Result>;
@@ -33,6 +42,33 @@ export interface StateMachine<Result> {
    * the replica adds them for followers and backups.
    */
   readonly values?: Values;
+
+  /**
+   * Names values that the disk has lost, so that the replica can fetch them from other members (replica-S22). The result leaves
+   * out values that nothing will read again, and those that the machine has repaired by itself. Without this method and {@link copyValue}, a lost value costs a whole snapshot.
+   */
+  nameValues?(refs: ReadonlySet<ValueRef>): ReadonlyMap<ValueRef, ValueName>;
+
+  /**
+   * Returns the value that another member has named, or undefined if this state does not have it.
+   * @throws ValueLost
+   */
+  copyValue?(id: string): Uint8Array | undefined;
+
+  /**
+   * Takes another member's copy of a lost value, if that needs more than the default, `values.replace(ref, bytes)`. It does nothing
+   * if `id` is not the name of that value any more.
+   */
+  restoreValue?(ref: ValueRef, id: string, bytes: Uint8Array): void;
+
+  /**
+   * Reads the values that a command may need, without changing the replicated state. The replica calls this before it proposes
+   * a command and before it applies one, and waits for the repair of a lost value. A command that meets a lost value halfway
+   * cannot be undone, so the replica would have to fetch a whole snapshot.
+   *
+   * @throws ValueLost, and nothing else: an invalid command needs no values.
+   */
+  checkCommand?(command: Uint8Array): void;
 
   /**
    * Approximate size of the state in bytes, without its {@link values}; it may differ between replicas. While it grows, the next checkpoint is

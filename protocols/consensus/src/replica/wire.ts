@@ -151,6 +151,17 @@ export function replicaMessageCodec<L extends LogVocabulary>(
     transferEnded: [14, { ...transfer, index: uint }],
     forwarded: [20, { epoch: uint, round: uint, sequence: uint }],
     batchLost: [21, { epoch: uint, round: uint }],
+    valueRequest: [30, { id: text, ref: uint, offset: uint }],
+    valuePart: [
+      31,
+      {
+        id: text,
+        ref: uint,
+        offset: uint,
+        applied: uint,
+        part: option(struct({ length: uint, checksum: uint, data: bytes })),
+      },
+    ],
     report: [
       15,
       {

@@ -3,7 +3,12 @@
 import { type Codec, crc32c, type Reader, uint, type Writer } from "@quorate/kernel";
 
 import { RowSnapshotSink, RowSnapshotSource } from "../replica/snapshot-format.ts";
-import type { SnapshotSink, SnapshotSource, StateMachine } from "../replica/state-machine.ts";
+import type {
+  SnapshotSink,
+  SnapshotSource,
+  StateMachine,
+  ValueName,
+} from "../replica/state-machine.ts";
 import type { ValueRef } from "./value-disk.ts";
 import { Values } from "./values.ts";
 
@@ -33,6 +38,23 @@ export class Shelf implements StateMachine<number> {
   get(key: number): Uint8Array | undefined {
     const slot = this.state.keys.get(key);
     return slot && this.values.read(slot.ref);
+  }
+
+  nameValues(refs: ReadonlySet<ValueRef>): ReadonlyMap<ValueRef, ValueName> {
+    const names = new Map<ValueRef, ValueName>();
+    for (const [key, { ref, checksum }] of this.state.keys) {
+      if (refs.has(ref)) names.set(ref, { id: `${key} ${checksum}`, label: `key ${key}` });
+    }
+    return names;
+  }
+
+  copyValue(id: string): Uint8Array | undefined {
+    const [key = 0, checksum] = id.split(" ").map(Number);
+    return this.state.keys.get(key)?.checksum === checksum ? this.get(key) : undefined;
+  }
+
+  checkCommand(command: Uint8Array): void {
+    this.get(command[0] ?? 0);
   }
 
   apply(command: Uint8Array): number {

@@ -57,10 +57,15 @@ export class SimulatedValueDisk {
     this.running = undefined;
   }
 
-  /** Damages or deletes a random durable value. Returns false if there is none. */
-  damage(): boolean {
+  /**
+   * Damages or deletes a random durable value. Returns false if there is none.
+   * @param isTarget - Limits the choice, so that a test can leave a good copy of each value on another disk.
+   */
+  damage(isTarget: (value: Uint8Array) => boolean = () => true): boolean {
     const all = [...this.files.values()].flatMap((file) =>
-      [...file.keys()].map((ref) => ({ file, ref })),
+      [...file].flatMap(([ref, value]) =>
+        value !== "damaged" && isTarget(value) ? { file, ref } : [],
+      ),
     );
     if (all.length === 0) return false;
     const { file, ref } = all[this.random.below(all.length)]!;
@@ -78,6 +83,7 @@ class SimulatedFile implements ValueFile {
   private readonly disk: SimulatedValueDisk;
   private readonly isRunning: () => boolean;
   private readonly buffer = new Map<ValueRef, Uint8Array>();
+  private readonly replacements = new Map<ValueRef, Uint8Array>();
 
   constructor(disk: SimulatedValueDisk, name: string, isRunning: () => boolean) {
     this.disk = disk;
@@ -96,8 +102,17 @@ class SimulatedFile implements ValueFile {
     this.flushSometimes(16);
   }
 
+  replace(ref: ValueRef, bytes: Uint8Array): void {
+    this.replacements.set(ref, new Uint8Array(bytes));
+    this.flushSometimes(2);
+  }
+
   read(ref: ValueRef): Uint8Array {
-    const value = this.buffer.get(ref) ?? this.disk.files.get(this.name)?.get(ref) ?? "missing";
+    const value =
+      this.replacements.get(ref) ??
+      this.buffer.get(ref) ??
+      this.disk.files.get(this.name)?.get(ref) ??
+      "missing";
     if (typeof value === "string") throw new ValueLost(`value ${ref} in ${this.name} is ${value}`);
     return value;
   }
@@ -133,9 +148,11 @@ class SimulatedFile implements ValueFile {
     if (this.isRemoved) return;
     const content: Content = this.disk.files.get(this.name) ?? new Map();
     this.disk.files.set(this.name, content);
-    for (const [ref, bytes] of this.buffer) if (isKept()) content.set(ref, bytes);
+    for (const [ref, bytes] of [...this.buffer, ...this.replacements])
+      if (isKept()) content.set(ref, bytes);
     for (const ref of this.undeleted.splice(0).flat()) if (isKept()) content.delete(ref);
     this.buffer.clear();
+    this.replacements.clear();
   }
 
   private flushSometimes(outOf: number): void {

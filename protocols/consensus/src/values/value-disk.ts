@@ -6,6 +6,22 @@ export type ValueRef = number;
 /** A value is missing, cannot be read, or has a wrong checksum. */
 export class ValueLost extends Error {
   override readonly name = "ValueLost";
+  /** The value, if the state still contains it. */
+  readonly ref: ValueRef | undefined;
+  /**
+   * Present while the replica is fetching the value from other members. It calls `retry` once, when the value has arrived or
+   * no member has had a copy. In the second case the next read throws an error without this function. `retry` must not throw.
+   */
+  readonly whenFetched: ((retry: () => void) => void) | undefined;
+
+  constructor(
+    message: string,
+    options: ErrorOptions & Partial<Pick<ValueLost, "ref" | "whenFetched">> = {},
+  ) {
+    super(message, options);
+    this.ref = options.ref;
+    this.whenFetched = options.whenFetched;
+  }
 }
 
 export interface ValueSizes {
@@ -39,6 +55,8 @@ export interface ValueFile {
   readonly undeleted: readonly (readonly ValueRef[])[];
   /** Adds a copy of `bytes`, which can be read at once. `ref` is higher than all earlier ones. */
   write(ref: ValueRef, bytes: Uint8Array): void;
+  /** Writes a copy of `bytes` in place of a value that is damaged or missing. It can be read at once, and is durable soon. */
+  replace(ref: ValueRef, bytes: Uint8Array): void;
   /** @throws ValueLost */
   read(ref: ValueRef): Uint8Array;
   /** As {@link read}, for one pass over many values: the bytes are valid only until the next call of any file, and not cached. */

@@ -3,6 +3,7 @@
  * stay the same at the receiver. The first byte of such a piece is its kind:
  *
  * - `BYTES`: parts of values in ascending order, each with its reference, the length of the value, and bytes.
+ * - `LOST`: between those, the reference and the label of a value that the sender cannot read. The receiver fetches it from any member.
  * - `STORED`: in place of those in a node's own log: the name of the file that has them, and some of its references.
  * - `LIVE`: the highest reference so far, and references that the state contains. All others are deleted.
  *
@@ -19,9 +20,16 @@ import type { Hold, Values } from "./values.ts";
 /** The values that a snapshot leaves out: those up to a reference, or for a checkpoint all that are in a file. */
 export type Omitted = ValueRef | "stored";
 
+/**
+ * Called for a value that cannot be read. Returns the label under which the snapshot marks it as lost, or "" if nobody will miss it.
+ * If it returns undefined, the snapshot waits for a repair: `next` returns an empty piece, and tries the value again at its next call.
+ */
+export type OnLost = (ref: ValueRef, values: Values) => string | undefined;
+
 const BYTES = 1;
 const STORED = 3;
 const LIVE = 5;
+const LOST = 7;
 
 const PIECE_BYTES = 256 << 10;
 const PIECE_REFS = 32_768;
@@ -32,6 +40,14 @@ const MAX_VALUE_BYTES = 1 << 30;
 /** Whether a piece is about values, provided that all pieces before it were. */
 export function isValuePiece(piece: Uint8Array): boolean {
   return (piece[0] ?? 0) % 2 === 1;
+}
+
+/** The label of the lost value that a piece about values marks; "" if it marks none that anybody will miss. */
+export function omittedBy(piece: Uint8Array): string {
+  if (piece[0] !== LOST) return "";
+  const reader = new Reader(piece.subarray(1));
+  uint.read(reader);
+  return text.read(reader);
 }
 
 /** Reads the values with the references in a list, which may change meanwhile. */
@@ -45,16 +61,18 @@ export class ValueReader {
   private offset = 0;
   private isPeeked = false;
   private valuesRead = 0;
+  private readonly onLost: OnLost | undefined;
 
-  constructor(values: Values, refs: RefList, after: ValueRef = 0) {
+  constructor(values: Values, refs: RefList, after: ValueRef = 0, onLost?: OnLost) {
+    this.onLost = onLost;
     this.values = values;
     this.refs = refs;
     this.lastRef = after;
   }
 
-  /** The next piece; undefined if the list has no further value now. @throws ValueLost */
+  /** The next piece; undefined if the list has no further value now. */
   next(): Uint8Array | undefined {
-    if (this.offset === this.value.length && !this.advance()) return undefined;
+    if (this.offset === this.value.length && !this.advance()) return this.markLost();
     const writer = new Writer();
     writer.reserve(PIECE_BYTES + 32);
     writer.byte(BYTES);
@@ -71,17 +89,34 @@ export class ValueReader {
     return writer.length < PIECE_BYTES ? writer.finish() : writer.view();
   }
 
+  /** Moves to the next value. Returns false if there is none, or if it is lost. */
   private advance(): boolean {
     const [ref] = this.refs.after(this.lastRef, 1);
     if (ref === undefined) return false;
     if (this.valuesRead++ % AHEAD_REFS === 0) {
-      void this.values.prefetch(this.refs.after(ref, 2 * AHEAD_REFS).slice(AHEAD_REFS - 1));
+      void this.values.file?.prefetch(this.refs.after(ref, 2 * AHEAD_REFS).slice(AHEAD_REFS - 1));
     }
-    this.value = this.values.peek(ref);
+    const value = this.values.tryPeek(ref);
+    if (value === undefined) return false;
+    this.value = value;
     this.isPeeked = true;
     this.offset = 0;
     this.lastRef = ref;
     return true;
+  }
+
+  /** The piece for the lost value at which {@link advance} has stopped. Undefined if it stopped at the end of the list. */
+  private markLost(): Uint8Array | undefined {
+    const [ref] = this.refs.after(this.lastRef, 1);
+    if (ref === undefined) return undefined;
+    const label = (this.onLost ?? afterRepair)(ref, this.values);
+    if (label === undefined) return new Uint8Array(0);
+    this.lastRef = ref;
+    const writer = new Writer();
+    writer.byte(LOST);
+    uint.write(writer, ref);
+    text.write(writer, label);
+    return writer.finish();
   }
 }
 
@@ -99,7 +134,7 @@ export class ValueSource implements SnapshotSource {
   /** The last `LIVE` reference that was returned; undefined before the first such piece. */
   private listed: ValueRef | undefined;
 
-  constructor(values: Values, after: Omitted) {
+  constructor(values: Values, after: Omitted, onLost?: OnLost) {
     this.values = values;
     this.lastRef = values.lastRef;
     this.live = values.live.copy();
@@ -111,7 +146,12 @@ export class ValueSource implements SnapshotSource {
       return;
     }
     this.hold = values.hold();
-    this.reader = new ValueReader(values, this.live, after === "stored" ? 0 : after);
+    this.reader = new ValueReader(
+      values,
+      this.live,
+      after === "stored" ? 0 : after,
+      after === "stored" ? atOnce : onLost,
+    );
     // A state without values needs no piece, unless earlier ones have contained released values.
     if (values.count === 0 && this.reader.lastRef === 0) this.listed = 0;
   }
@@ -121,7 +161,6 @@ export class ValueSource implements SnapshotSource {
     return this.reader !== undefined || this.values.file!.sync(this.lastRef);
   }
 
-  /** @throws ValueLost */
   next(): Uint8Array | undefined {
     if (!this.isNamed || this.garbage.length > 0) {
       this.isNamed = true;
@@ -168,9 +207,10 @@ export class ValueSink {
   write(piece: Uint8Array, isOwn: boolean): Uint8Array {
     const reader = new Reader(piece);
     const kind = reader.byte();
-    if (kind === BYTES) {
+    if (kind === BYTES || kind === LOST) {
       demand(!this.isOfFile && this.lastRef === 0, "a value follows the list of values");
       const before = this.stored.length;
+      if (kind === LOST) this.readLost(reader);
       while (reader.left > 0) this.readPart(reader);
       const { file } = this.values;
       return file === undefined ? piece : storedPiece(file.name, this.stored.slice(before));
@@ -191,7 +231,10 @@ export class ValueSink {
     const garbage = this.stored.filter((ref) => !values.live.has(ref));
     if (this.isOfFile) {
       const file = values.file!;
-      if (file.lastRef < this.lastLive) values.damage = `value ${this.lastLive} is missing`;
+      // Other damage is found when a value is read, but a file that is missing or cut short shows at once.
+      for (const ref of values.live.after(file.lastRef, Infinity)) {
+        values.lost.add(ref, `value ${ref} is missing`);
+      }
       // The log has the commands that wrote these, and they get new references.
       for (let ref = lastRef + 1; ref <= file.lastRef; ref++) garbage.push(ref);
       values.lastRef = file.lastRef;
@@ -215,6 +258,13 @@ export class ValueSink {
     this.stored.push(ref);
   }
 
+  private readLost(reader: Reader): void {
+    const [ref] = [uint.read(reader), text.read(reader)];
+    demand(ref > this.values.lastRef && this.parts.length === 0, "an impossible lost value");
+    this.values.store(ref, undefined);
+    this.stored.push(ref);
+  }
+
   private readLive(reader: Reader): void {
     this.lastRef = uint.read(reader);
     for (const ref of readRefs(reader)) {
@@ -224,6 +274,12 @@ export class ValueSink {
     }
   }
 }
+
+/** A snapshot for another member marks a value as lost only after all members were asked for it. */
+const afterRepair: OnLost = (ref, { lost }) => (lost.isAwaited(ref) ? undefined : "");
+
+/** A checkpoint cannot wait for other members. */
+const atOnce: OnLost = () => "";
 
 function storedPiece(file: string, refs: readonly ValueRef[]): Uint8Array {
   const writer = new Writer();

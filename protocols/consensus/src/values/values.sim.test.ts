@@ -11,6 +11,7 @@ import type { ReplicaVocabulary } from "../replica/messages.ts";
 import type { VirtualLogVocabulary } from "../virtual-log/messages.ts";
 import { Shelf } from "./shelf.ts";
 import { SimulatedValueDisk } from "./simulated-disk.ts";
+import { ValueLost } from "./value-disk.ts";
 
 const NODES: readonly NodeId[] = ["a", "b", "c"];
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 24);
@@ -142,9 +143,13 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     cluster.assertTidy();
   });
 
-  test(`replica-S22: no damaged value is returned (${engine}, seed ${seed})`, () => {
+  test(`replica-S22: damage on all members at once is repaired, and never returned (${engine}, seed ${seed})`, () => {
     const cluster = new Cluster(engine, seed);
-    cluster.disturb(() => cluster.disks.get("b")!.damage());
+    cluster.disturb(() => {
+      for (const [index, node] of NODES.entries()) {
+        cluster.disks.get(node)!.damage((value) => crc32c(value) % 3 === index);
+      }
+    });
     // Each command reads the value that it replaces.
     cluster.fill(12);
     cluster.sim.runFor(20_000);
@@ -218,26 +223,116 @@ for (const engine of Object.keys(engines) as EngineName[]) {
   });
 }
 
-test("replica-S22: a value that a reader or a sender finds damaged makes its replica fetch the state", () => {
+/** Damages the value of a key on one member's disk. */
+function damage(cluster: Cluster, node: NodeId, key: number): void {
+  assert.ok(cluster.disks.get(node)!.damage((value) => value[0] === key));
+}
+
+/** A cluster with durable values under the keys from 0. */
+function filled(keys: number, length?: number): Cluster {
   const cluster = new Cluster("raft", 0);
-  const { sim, follower: node } = cluster;
+  cluster.fill(keys, length);
+  for (const node of NODES) cluster.checkpoint(node);
+  return cluster;
+}
+
+const count = ({ notes }: Cluster, type: string): number =>
+  notes.filter((note) => note.startsWith(`${type}@`)).length;
+
+test("replica-S22: members that have lost different values fetch only those, also if they are large", () => {
+  const cluster = filled(3, 2_500_000);
+  const sent = count(cluster, "snapshotSending");
+  NODES.forEach((node, key) => damage(cluster, node, key));
+  NODES.forEach((node, key) => assert.throws(() => cluster.shelf(node).get(key), ValueLost));
+  cluster.sim.runFor(1000);
+  cluster.assertEqual();
+  assert.deepEqual([count(cluster, "valueRepaired"), count(cluster, "snapshotSending")], [3, sent]);
+});
+
+test("replica-S22: a command waits until the member that proposes it has the value that it needs", () => {
+  const cluster = filled(1);
+  const { follower: node, sim } = cluster;
+  const checksum = crc32c(cluster.shelf(node).get(0)!);
+  damage(cluster, node, 0);
+  const responses: unknown[] = [];
+  sim.request(
+    node,
+    { type: "execute", command: new Uint8Array(9), timeMs: 0, once: undefined },
+    (response) => void responses.push(response),
+  );
+  sim.runFor(1000);
+  assert.deepEqual(responses, [{ type: "executed", result: checksum }]);
+  assert.equal(count(cluster, "snapshotSending"), 0);
+  cluster.assertEqual();
+});
+
+test("replica-S22: a replica fetches the state if the others have overwritten the value that a command needs", () => {
+  const cluster = filled(1);
+  const { follower: node } = cluster;
+  damage(cluster, node, 0);
   cluster.fill(1);
-  cluster.checkpoint(node);
-  cluster.disks.get(node)!.damage();
-  assert.throws(() => cluster.shelf(node).get(0), /value 1 in f1 is (missing|damaged)/);
-  sim.runFor(5000);
+  cluster.sim.runFor(5000);
   assert.ok(cluster.notes.includes(`restored@${node}`));
   cluster.assertEqual();
+});
 
+test("replica-S22: without a good copy only that key fails, and a command that needs it stays out of the log", () => {
+  const cluster = filled(2);
+  const { follower: node, sim } = cluster;
+  for (const each of NODES) damage(cluster, each, 0);
+  const reasons: string[] = [];
+  sim.request(
+    node,
+    { type: "execute", command: new Uint8Array(9), timeMs: 0, once: undefined },
+    (response) =>
+      void reasons.push(response.type === "valueLost" ? response.reason : response.type),
+  );
+  cluster.put(node, 1, 77);
+  sim.runFor(5000);
+  assert.match(
+    reasons.join(),
+    /^key 0 is damaged, and no member that is reachable has a good copy/,
+  );
+  for (const each of NODES) {
+    assert.deepEqual([cluster.at(each).fault, cluster.shelf(each).get(1)?.length], ["", 77]);
+  }
+});
+
+test("replica-S22: a sender gets a lost value from the receiver of its snapshot, if only that has a copy", () => {
+  const cluster = filled(3);
+  const { follower: node, sim } = cluster;
+  const others = NODES.filter((each) => each !== node);
   cluster.cutPower(node);
-  cluster.fill(20);
-  const sender = cluster.leader;
-  cluster.checkpoint(sender);
-  for (const file of cluster.disks.get(sender)!.files.values()) file.clear();
+  for (let i = 0; i < 30; i++) {
+    cluster.put(cluster.leader, 2);
+    sim.runFor(20);
+  }
+  for (const each of others) {
+    damage(cluster, each, 0);
+    assert.throws(() => cluster.shelf(each).get(0), ValueLost);
+  }
+  sim.runFor(5000);
+  assert.equal(count(cluster, "valueUnavailable"), 2);
   sim.start(node);
-  sim.runFor(20_000);
-  assert.ok(cluster.notes.includes(`snapshotFailed@${sender}`), cluster.notes.join());
+  sim.runFor(10_000);
+  assert.ok(cluster.notes.includes(`restored@${node}`));
   cluster.assertEqual();
+});
+
+test("replica-S22: a snapshot passes over a value that nobody has, so that a lagging member still catches up", () => {
+  const cluster = filled(1);
+  const { follower: node, sim } = cluster;
+  cluster.cutPower(node);
+  for (let key = 1; key < 30; key++) {
+    cluster.put(cluster.leader, key);
+    sim.runFor(20);
+  }
+  for (const each of NODES) damage(cluster, each, 0);
+  sim.start(node);
+  sim.runFor(10_000);
+  assert.ok(cluster.notes.includes(`restored@${node}`));
+  assert.equal(cluster.shelf(node).get(29)?.length, 300);
+  assert.throws(() => cluster.shelf(node).get(0), /key 0 is damaged/);
 });
 
 test("replica-S23: a follower stops to take entries while its values cannot be written", () => {

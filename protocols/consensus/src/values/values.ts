@@ -9,6 +9,7 @@
 
 import { invariant } from "@quorate/kernel";
 
+import { LostValues } from "./lost-values.ts";
 import { RefList } from "./ref-list.ts";
 import {
   type ValueDisk,
@@ -43,7 +44,11 @@ export class Values {
   lastRef: ValueRef = 0;
   /** Bytes of all calls of {@link append}. */
   appendedBytes = 0;
-  /** Why a value could not be read; "" if all could. The replica then fetches the state from another member. */
+  /** The values that could not be read, until they are repaired or released. */
+  readonly lost: LostValues = new LostValues();
+  /** The error of the last call of {@link read} or {@link peek} that failed. The replica sees by it whether a command met damage. */
+  lastFailure = "";
+  /** Why the repair of single values cannot save this state; "" if it can. The replica then fetches a snapshot. */
   damage = "";
   file: ValueFile | undefined;
   private disk: ValueDisk | undefined;
@@ -74,9 +79,16 @@ export class Values {
     return this.lastRef;
   }
 
+  /** Adds a value that cannot be computed here, because an input is lost. The replica fetches it from another member. */
+  appendLost(): ValueRef {
+    this.store(this.lastRef + 1, undefined);
+    this.live.push(this.lastRef);
+    return this.lastRef;
+  }
+
   /**
    * The bytes of a value. They stay valid, and must not be changed.
-   * @throws ValueLost, which a command must not catch.
+   * @throws ValueLost, which a command must not catch. See `StateMachine.checkCommand`.
    */
   read(ref: ValueRef): Uint8Array {
     return this.load(ref, false);
@@ -87,9 +99,16 @@ export class Values {
     return this.load(ref, true);
   }
 
+  /** As {@link read}, but returns undefined for a lost value. A command may use it for work that its result does not depend on. */
+  tryRead(ref: ValueRef): Uint8Array | undefined {
+    const bytes = this.attempt(ref, false);
+    return bytes instanceof ValueLost ? undefined : bytes;
+  }
+
   /** Gives up a value, once. Allowed outside of commands, too. */
   release(ref: ValueRef): void {
     invariant(this.live.delete(ref), "a value is released once");
+    this.lost.delete(ref);
     const released = this.released.get(this.generation);
     if (released === undefined) this.released.set(this.generation, [ref]);
     else released.push(ref);
@@ -109,10 +128,15 @@ export class Values {
 
   /**
    * Loads values that are about to be read, without blocking the thread. Undefined if there is nothing to wait for, as
-   * in the simulator. Never rejects.
+   * in the simulator. If a value is damaged, the promise also waits for the attempt to repair it. Never rejects.
    */
   prefetch(refs: readonly ValueRef[]): Promise<void> | undefined {
-    return this.file?.prefetch(refs);
+    return this.file?.prefetch(refs)?.then(async () => {
+      const damaged = refs.filter((ref) => !this.tryRead(ref) && this.lost.isAwaited(ref));
+      const fetched = (ref: ValueRef): Promise<void> =>
+        new Promise((resolve) => this.lost.errorOf(ref).whenFetched!(resolve));
+      await Promise.all(damaged.map(fetched));
+    });
   }
 
   /** Differs between replicas. */
@@ -134,18 +158,46 @@ export class Values {
     this.file ??= this.disk.open(name);
   }
 
-  /** Writes a value of a snapshot, under a reference above {@link lastRef}. */
-  store(ref: ValueRef, bytes: Uint8Array): void {
+  /**
+   * Writes a value of a snapshot, under a reference above {@link lastRef}.
+   * @param bytes - Undefined if the sender has lost the value.
+   */
+  store(ref: ValueRef, bytes: Uint8Array | undefined): void {
     if (this.lastRef === 0) this.file ??= this.disk?.create();
     this.lastRef = ref;
+    if (bytes === undefined) return this.lost.add(ref, `value ${ref} is missing`);
     if (this.file !== undefined) return this.file.write(ref, bytes);
     this.memory.set(ref, new Uint8Array(bytes));
     this.memoryBytes += bytes.length;
   }
 
+  /** Repairs a lost value with a copy of `bytes`. */
+  replace(ref: ValueRef, bytes: Uint8Array): void {
+    invariant(this.lost.all.has(ref), "only a lost value is replaced");
+    this.lost.delete(ref);
+    if (this.file !== undefined) return this.file.replace(ref, bytes);
+    this.memory.set(ref, new Uint8Array(bytes));
+    this.memoryBytes += bytes.length;
+  }
+
+  /**
+   * Reads a value from the disk, past the cache, to find damage before a client does.
+   * @returns Its length, or 0 if it is lost or was released.
+   */
+  verify(ref: ValueRef): number {
+    return this.live.has(ref) ? (this.tryPeek(ref)?.length ?? 0) : 0;
+  }
+
+  /** As {@link peek}, but returns undefined for a lost value. */
+  tryPeek(ref: ValueRef): Uint8Array | undefined {
+    const bytes = this.attempt(ref, true);
+    return bytes instanceof ValueLost ? undefined : bytes;
+  }
+
   /** Marks values that came with a checkpoint or a snapshot, and that its state does not contain. */
   discard(refs: ValueRef[]): void {
     if (refs.length > 0) this.released.set(-1, refs);
+    for (const ref of refs) this.lost.delete(ref);
     if (this.file === undefined) this.collect();
   }
 
@@ -185,14 +237,23 @@ export class Values {
   }
 
   private load(ref: ValueRef, isPeek: boolean): Uint8Array {
+    const bytes = this.attempt(ref, isPeek);
+    if (!(bytes instanceof ValueLost)) return bytes;
+    const error = this.lost.all.has(ref) ? this.lost.errorOf(ref) : bytes;
+    this.lastFailure = error.message;
+    throw error;
+  }
+
+  /** Returns the value, or the disk's error. A value that the state still contains is then entered in {@link lost}. */
+  private attempt(ref: ValueRef, isPeek: boolean): Uint8Array | ValueLost {
     const { file } = this;
+    if (file === undefined) return this.memory.get(ref) ?? new ValueLost(`value ${ref} is missing`);
     try {
-      const bytes = file ? (isPeek && file.peek?.(ref)) || file.read(ref) : this.memory.get(ref);
-      invariant(bytes !== undefined, "a released value is read only under an earlier hold");
-      return bytes;
+      return (isPeek && file.peek?.(ref)) || file.read(ref);
     } catch (error) {
-      if (error instanceof ValueLost) this.damage ||= error.message;
-      throw error;
+      if (!(error instanceof ValueLost)) throw error;
+      if (this.live.has(ref)) this.lost.add(ref, error.message);
+      return error;
     }
   }
 

@@ -6,8 +6,10 @@ import {
   type Generation,
   isEngineName,
   type LogVocabulary,
+  type OnLost,
   openFoundation,
   type Replica,
+  type StateMachine,
 } from "@quorate/consensus";
 import { invariant } from "@quorate/kernel";
 
@@ -20,7 +22,10 @@ export interface GroupState extends Pick<Foundation, "index" | "term" | "timeMs"
 }
 
 export interface OpenGroupState extends GroupState {
-  /** Read once. Until the end or `return`, the service keeps everything that they contain. */
+  /**
+   * Read once. Until the end or `return`, the service keeps everything that they contain. An empty piece means that a damaged value
+   * is being fetched from another member: skip it, and pause before the next one. A value that no member has is marked (`omittedBy`).
+   */
   readonly pieces: IterableIterator<Uint8Array>;
 }
 
@@ -30,10 +35,26 @@ export function groupState<L extends LogVocabulary, R>(
   name: string,
   replica: Pick<Replica<L, R>, "execution" | "log">,
   { engine }: Generation,
+  onLost: OnLost = labelsOf(replica.execution.machine),
 ): OpenGroupState {
   invariant(isEngineName(engine), "a running group has an engine of this release");
-  const { source, ...state } = openFoundation(replica);
+  const { source, ...state } = openFoundation(replica, onLost);
   return { id, name, engine, ...state, pieces: new Pieces(source) };
+}
+
+/** Waits for the repair of a lost value, and then names it if it is still lost. */
+function labelsOf({ values }: StateMachine<unknown>): OnLost {
+  // A value that becomes obsolete later may still be readable in the state that is opened now.
+  const known = [...(values?.lost.all ?? [])];
+  const obsolete = new Set(
+    known.flatMap(([ref, { status }]) => (status === "obsolete" ? ref : [])),
+  );
+  return (ref) => {
+    const { lost } = values!;
+    if (lost.isAwaited(ref)) return undefined;
+    if (obsolete.has(ref)) return "";
+    return lost.all.get(ref)?.label || "a value that has been overwritten or deleted";
+  };
 }
 
 /** Releases the snapshot after the last piece, or on `return`, also if no piece was read. */

@@ -535,6 +535,9 @@ function membersOf(configuration: Configuration): readonly Member[] {
 
 function failure(response: ReplicaResponse<unknown>): HostError {
   if (response.type === "sessionLost") return new HostError({ code: "sessionLost" });
+  if (response.type === "valueLost") {
+    return new HostError({ code: "rejected", reason: response.reason, definite: true });
+  }
   if (response.type === "changeRefused") {
     const { problem, node } = response;
     return new HostError({ code: "changeRefused", problem, node: node && nameOf(node) });

@@ -30,6 +30,12 @@ export function sentence(note: { readonly type: string }): string | undefined {
       return known.reason === "cannotCommit"
         ? "steps down so that another member can lead, because its entries do not reach a majority although its heartbeats do. Check this host's MTU and firewall"
         : undefined;
+    case "valueDamaged":
+      return `${known.value} is damaged on this member's disk (${known.reason}), and is being fetched from another member`;
+    case "valueRepaired":
+      return `${known.value} was repaired with ${known.bytes} bytes from ${known.from}`;
+    case "valueUnavailable":
+      return `${known.value} is damaged, and no member that is reachable has a good copy: start the other members, or overwrite or delete it`;
     default:
       return undefined;
   }

@@ -257,6 +257,8 @@ function sliceOf(sequence: Iterator<Uint8Array>): Slice {
     if (next.done === true) return { items, isLast: true };
     // The next item may overwrite these bytes.
     items.push(new Uint8Array(next.value));
+    // A backup waits for the repair of a value, which needs further turns of this thread.
+    if (next.value.length === 0) break;
     bytes += next.value.length;
   }
   return { items, isLast: false };

@@ -91,6 +91,18 @@ for (const [kind, open] of Object.entries(DISKS)) {
     }
   });
 
+  test(`${kind}: a replacement is read at once, and outlasts a crash`, async (t) => {
+    const restart = open(t);
+    const before = await filled(await restart(), [1, 3]);
+    before.replace(1, value(7));
+    before.replace(2, value(8));
+    assert.deepEqual(before.read(2), value(8));
+    before.write(4, value(4));
+    await until(() => before.sync(4));
+    const file = (await restart()).open(before.name);
+    assert.deepEqual([file.read(1), file.read(2)], [value(7), value(8)]);
+  });
+
   test(`${kind}: writers must wait until enough of their values are durable`, async (t) => {
     const file = await filled(await open(t)(), []);
     let ref = 0;

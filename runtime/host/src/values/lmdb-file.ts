@@ -54,6 +54,8 @@ export class LmdbFile implements ValueFile {
   private database: Database | undefined;
   private number: number;
   private buffer = new WriteBuffer();
+  /** Repaired values with their checksums, until they are durable. They cannot wait in {@link buffer}, whose references ascend. */
+  private readonly replacements = new Map<ValueRef, Buffer>();
   /** The values up to this one are written without waiting for more. */
   private urgentRef: ValueRef = 0;
   /** Number of references in the first of {@link undeleted} that are deleted. */
@@ -78,10 +80,15 @@ export class LmdbFile implements ValueFile {
   }
 
   write(ref: ValueRef, bytes: Uint8Array): void {
-    const stored = this.buffer.add(ref, bytes.length + CHECKSUM_BYTES);
-    stored.set(bytes);
-    stored.writeUInt32LE(crc32(bytes, ref >>> 0), bytes.length);
+    fill(this.buffer.add(ref, bytes.length + CHECKSUM_BYTES), ref, bytes);
     if (this.buffer.bytes >= FLUSH_BYTES) this.wake();
+  }
+
+  replace(ref: ValueRef, bytes: Uint8Array): void {
+    const stored = Buffer.allocUnsafe(bytes.length + CHECKSUM_BYTES);
+    fill(stored, ref, bytes);
+    this.replacements.set(ref, stored);
+    this.wake();
   }
 
   read(ref: ValueRef): Uint8Array {
@@ -93,7 +100,7 @@ export class LmdbFile implements ValueFile {
   }
 
   peek(ref: ValueRef): Uint8Array {
-    const buffered = this.buffer.get(ref);
+    const buffered = this.buffer.get(ref) ?? this.replacements.get(ref);
     return buffered === undefined ? this.load(ref) : withoutChecksum(buffered);
   }
 
@@ -170,13 +177,13 @@ export class LmdbFile implements ValueFile {
 
   private get isCommitDue(): boolean {
     return (
-      this.buffer.bytes >= FLUSH_BYTES || this.buffer.firstRef <= this.urgentRef || this.mayDelete
+      this.buffer.bytes >= FLUSH_BYTES || this.buffer.firstRef <= this.urgentRef || this.mayChange
     );
   }
 
-  /** The copy would keep a value that is deleted behind it. */
-  private get mayDelete(): boolean {
-    return this.undeleted.length > 0 && this.copy?.database === undefined;
+  /** Whether deletions or replacements wait, and can be written. A copy in progress would miss those that happen behind it. */
+  private get mayChange(): boolean {
+    return this.undeleted.length + this.replacements.size > 0 && this.copy?.database === undefined;
   }
 
   private get hasWork(): boolean {
@@ -193,7 +200,7 @@ export class LmdbFile implements ValueFile {
     try {
       while (this.hasWork) {
         const writtenBytes = this.isCommitDue ? await this.commit() : 0;
-        if (this.copy === undefined || this.mayDelete) continue;
+        if (this.copy === undefined || this.mayChange) continue;
         if (await this.copyMore(this.copy, FLUSH_BYTES + writtenBytes)) await this.switchToCopy();
       }
     } catch (error) {
@@ -204,12 +211,13 @@ export class LmdbFile implements ValueFile {
     this.writing = undefined;
   }
 
-  /** Writes the buffer, and some deletions. Returns the bytes written. */
+  /** Writes the buffer, the replacements and some deletions. Returns the bytes written. */
   private async commit(): Promise<number> {
     const written = this.buffer.take();
+    const replaced = this.mayChange ? [...this.replacements] : [];
     const deleted: ValueRef[] = [];
     let [lists, offset] = [0, this.deleted];
-    while (this.mayDelete && lists < this.undeleted.length && deleted.length < DELETED_REFS) {
+    while (this.mayChange && lists < this.undeleted.length && deleted.length < DELETED_REFS) {
       const list = this.undeleted[lists]!;
       const part = list.slice(offset, offset + DELETED_REFS - deleted.length);
       deleted.push(...part);
@@ -217,7 +225,8 @@ export class LmdbFile implements ValueFile {
       if (offset === list.length) [lists, offset] = [lists + 1, 0];
     }
     this.database ??= this.options.create(this.number);
-    await this.database.commit(written.values, deleted);
+    await this.database.commit(written.values.concat(replaced), deleted);
+    for (const [ref] of replaced) this.replacements.delete(ref);
     this.buffer.free(written);
     this.undeleted.splice(0, lists);
     this.deleted = offset;
@@ -274,6 +283,12 @@ export class LmdbFile implements ValueFile {
     if (copy?.database !== database) await copy?.database?.remove();
     await (isRemoved ? database?.remove() : database?.close());
   }
+}
+
+/** Writes a value and its checksum. */
+function fill(stored: Buffer, ref: ValueRef, bytes: Uint8Array): void {
+  stored.set(bytes);
+  stored.writeUInt32LE(crc32(bytes, ref >>> 0), bytes.length);
 }
 
 function withoutChecksum({ buffer, byteOffset, length }: Buffer): Uint8Array {

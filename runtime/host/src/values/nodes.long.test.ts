@@ -58,9 +58,11 @@ test("a member gets values from the others when it has fallen behind, and when o
   const damaged = await start(2);
   await damaged.group.read("linearizable");
   assert.throws(() => damaged.shelf.get(7), /is damaged/);
-  await until(() => damaged.shelf.values.damage === "" && damaged.group.fault === "");
+  await until(() => damaged.shelf.values.lost.all.size === 0);
   await assertWrites(damaged, keys - 1, keys);
-  await until("the damaged file is removed", () => !fs.existsSync(file!));
+  await until("the value is repaired in its file", () =>
+    fs.readFileSync(file!).includes(Buffer.from(write(7, keys))),
+  );
 });
 
 test("a full disk stops the group, which has all acknowledged values when there is space again", async (t) => {
@@ -131,27 +133,24 @@ test("a new cluster begins with the values of a stopped node, and a closed group
 });
 
 test("no cluster begins with a node that has lost values, and the error names the remedy", async (t) => {
-  const [from, dataDir] = [temporaryDirectory(t), temporaryDirectory(t)];
+  const from = temporaryDirectory(t);
   const former = await started(t, from);
   for (let n = 0; n < KEYS; n++) await former.group.execute(write(n));
   await former.group.defragment();
   await former.node.stop();
   const read = () => readSurvivor(from, () => ({ name: "shelf", machine: new Shelf() }));
-  const refusal = (how: string) => ({
+  const refusal = {
     name: "HostError",
-    message: new RegExp(`^shelf cannot be recovered .* is ${how}: .* or restore a backup$`),
-  });
+    message: /^shelf cannot be recovered .* key \d is damaged: .* --omit-damaged$/,
+  };
 
   const [file] = databases(from);
   const bytes = fs.readFileSync(file!);
   bytes.write("W", bytes.indexOf("write 1;"));
   fs.writeFileSync(file!, bytes);
-  const survivor = await read();
-  const member = { name: "n1", dataDir, founders: ["n1"], clusterToken: "b" };
-  await assert.rejects(writeMember(member, survivor.groups), refusal("damaged"));
-  await survivor.close();
+  await assert.rejects(read(), refusal);
 
   fs.rmSync(file!);
-  await assert.rejects(read(), refusal("missing"));
-  await assert.rejects(read(), refusal("missing"), "the directory is not locked any more");
+  await assert.rejects(read(), refusal);
+  await assert.rejects(read(), refusal, "the directory is not locked any more");
 });

@@ -82,7 +82,12 @@ export class Administration {
   }
 
   delete(name: string): Promise<Answer<undefined>> {
-    return this.execute({ type: "delete", name });
+    return new Promise((resolve) => {
+      this.calls.execute({ type: "delete", name }, (outcome) => {
+        const isDamaged = outcome.type === "refused" && outcome.reason === "valueLost";
+        resolve(isDamaged ? this.execute({ type: "deleteDamaged", name }) : answerOf(outcome));
+      });
+    });
   }
 
   /** Closes a user's sessions on all nodes. No later edit from those sessions is stored. */
@@ -160,7 +165,11 @@ export function versionsOf(document: StoredDocument): readonly DocumentVersion[]
 }
 
 function answerOf(outcome: Outcome<DocumentResult>): Answer<undefined> {
-  if (outcome.type === "refused") return { type: "unavailable" };
+  if (outcome.type === "refused") {
+    return outcome.reason === "valueLost"
+      ? { type: "refused", reason: outcome.text }
+      : { type: "unavailable" };
+  }
   if (outcome.type !== "done") return { type: "unknown" };
   const { result } = outcome;
   if (result.type === "refused") return { type: "refused", reason: result.text };

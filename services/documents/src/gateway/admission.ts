@@ -3,6 +3,8 @@
  * document that the cluster has never had is fetched through the `load` hook.
  */
 
+import { ValueLost } from "@quorate/consensus";
+
 import type { HookCall, HookCalls, HookCallsOptions } from "../hooks/hook-calls.ts";
 import type { LoadRequest } from "../hooks/hooks.ts";
 import type { Editing } from "../rooms/editing.ts";
@@ -84,7 +86,7 @@ export class Admission {
     const { documents, load } = this.options;
     this.calls.catchUp((isCurrent) => {
       if (!isCurrent) return reply(UNAVAILABLE);
-      if (load === undefined || documents.documents.has(name)) return reply(undefined);
+      if (load === undefined || documents.documents.has(name)) return this.whenIntact(name, reply);
       const waiting = this.loading.get(name);
       if (waiting !== undefined) return void waiting.push(reply);
       const all = [reply];
@@ -107,6 +109,19 @@ export class Admission {
    */
   authorOf(user: string): Author {
     return { user, epoch: Number.MAX_SAFE_INTEGER };
+  }
+
+  /** Replies when the document can be read. If it is damaged on this node's disk, that is after its repair. */
+  private whenIntact(name: string, reply: OnLoaded): void {
+    try {
+      this.options.documents.check(name);
+    } catch (error) {
+      if (!(error instanceof ValueLost)) throw error;
+      // The retry goes through the group, which waits for the end of a command and catches what the reply throws.
+      if (error.whenFetched !== undefined) return error.whenFetched(() => this.load(name, reply));
+      return reply({ type: "unavailable", reason: error.message });
+    }
+    reply(undefined);
   }
 
   /**

@@ -208,7 +208,7 @@ export class DocumentGateway {
         if (this.rooms.isOpen(document.name)) documents.store(document);
         else documents.close(document);
       } catch (error) {
-        // A lost value needs no handling here, because the replica fetches the state from another member.
+        // A lost value needs no handling here, because the replica fetches it from another member.
         if (!(error instanceof ValueLost)) throw error;
       }
       if (clock.now() <= deadline) continue;

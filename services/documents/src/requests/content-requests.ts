@@ -94,8 +94,11 @@ export class ContentRequests {
         : await this.apply(request, request.update);
     } catch (error) {
       if (isInvalid(error)) return refusal("badRequest", error.message);
-      if (error instanceof ValueLost) return refusal("unavailable", error.message);
-      throw error;
+      if (!(error instanceof ValueLost)) throw error;
+      const { whenFetched } = error;
+      if (whenFetched === undefined) return refusal("unavailable", error.message);
+      await new Promise<void>(whenFetched);
+      return this.answer(request);
     }
   }
 

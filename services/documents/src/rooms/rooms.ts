@@ -3,12 +3,16 @@
  * stateless messages with the other nodes' rooms.
  */
 
+import { ValueLost } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
 
 import { SYNC, syncMessage } from "../wire/messages.ts";
 import type { PresenceMessage, PresenceVocabulary } from "./presence-link.ts";
 import { Room, type RoomOptions } from "./room.ts";
 import type { Session } from "./session.ts";
+
+/** Time after which a damaged document is tried again, since it is usually repaired by then. */
+const RESEND_MS = 500;
 
 export interface RoomsOptions extends Omit<RoomOptions, "name"> {
   /** Sends a message to some nodes; by default to all others. */
@@ -90,7 +94,12 @@ export class Rooms {
       try {
         if (room.sessions.size > 0) room.broadcast(syncMessage(SYNC.update, read(room.name)));
       } catch (error) {
-        onError(error);
+        if (!(error instanceof ValueLost)) return onError(error);
+        // The snapshot has lacked this document, and its readers must not miss the edits in it.
+        this.options.clock.after(RESEND_MS, () => {
+          outdated.add(room);
+          resendOne();
+        });
       }
     };
     this.options.clock.soon(resendOne);

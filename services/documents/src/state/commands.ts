@@ -77,6 +77,8 @@ export type DocumentCommand =
   | { readonly type: "delivered"; readonly receipts: readonly Receipt[] }
   /** Deletes the content permanently, also from clients that reconnect later with an old copy. */
   | { readonly type: "delete"; readonly name: string }
+  /** Deletes a document of which no member has a good copy. Clients that still have its content bring that back. */
+  | { readonly type: "deleteDamaged"; readonly name: string }
   /** Keeps the current state as a version with a label. */
   | { readonly type: "keep"; readonly name: string; readonly label: string }
   /** Keeps the current state as a version and merges the update, unless another restore or a deletion came first. */
@@ -97,6 +99,7 @@ const COMMANDS = {
   edits: [7, { edits: list(struct<Edit>({ ...edit, author, isLoad: option(bool) })) }],
   revoke: [8, { user: text }],
   delivered: [9, { receipts: list(struct<Receipt>({ name: text, version: uint })) }],
+  deleteDamaged: [10, { name: text }],
 } as const;
 
 export const commandCodec: Codec<DocumentCommand> = union<DocumentCommand>(COMMANDS);

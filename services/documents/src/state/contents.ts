@@ -42,6 +42,11 @@ export class Contents {
     return this.values.read(ref);
   }
 
+  /** As {@link read}, but returns undefined if the content is damaged. */
+  tryRead({ ref }: Content): Uint8Array | undefined {
+    return this.values.tryRead(ref);
+  }
+
   release({ ref }: Content): void {
     this.values.release(ref);
   }

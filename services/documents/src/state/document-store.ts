@@ -14,6 +14,8 @@ import {
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
+  type ValueName,
+  type ValueRef,
   type Values,
 } from "@quorate/consensus";
 import { type Doc, fitsInto, includes, isIncomplete, memoryOf } from "@quorate/crdt/document";
@@ -37,6 +39,7 @@ import { OpenDocuments } from "./open-documents.ts";
 import { PartialCommands } from "./partial-commands.ts";
 import { Revocations } from "./revocations.ts";
 import { StoredDocument } from "./stored-document.ts";
+import { documentOf, namesOf, refOf } from "./value-names.ts";
 import type { Version } from "./versions.ts";
 
 /** A command for one document. */
@@ -164,6 +167,63 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.opened.close(document);
   }
 
+  /** Reads the stored form of each closed document that a command changes. Versions are not needed: see `StoredDocument.extend`. */
+  checkCommand(bytes: Uint8Array): void {
+    let command: DocumentCommand;
+    try {
+      command = decode(commandCodec, bytes);
+    } catch (error) {
+      if (error instanceof MalformedInput) return;
+      throw error;
+    }
+    if (command.type === "deleteDamaged") return;
+    if (command.type === "part" && command.isLast)
+      this.checkCommand(this.partial.joinedWith(command));
+    const changes = "edits" in command ? command.edits : "name" in command ? [command] : [];
+    for (const { name } of changes) this.check(name);
+  }
+
+  /** Makes sure that a document can be opened, without opening it. @throws ValueLost */
+  check(name: string): void {
+    const document = this.documents.get(name);
+    if (document?.storedRef !== undefined && !document.isOpen) this.values.read(document.storedRef);
+  }
+
+  nameValues(refs: ReadonlySet<ValueRef>): ReadonlyMap<ValueRef, ValueName> {
+    const names = new Map<ValueRef, ValueName>();
+    for (const document of this.documents.values()) {
+      const { storedRef = 0, base, versions } = document;
+      const isOfVersions =
+        refs.has(base?.ref ?? 0) || versions.some(({ content }) => refs.has(content.ref));
+      if (!refs.has(storedRef) && !isOfVersions) continue;
+      if (refs.has(storedRef) && document.isOpen) document.rewrite();
+      if (isOfVersions) this.storeIfIntact(document);
+      for (const [ref, name] of namesOf(document)) if (refs.has(ref)) names.set(ref, name);
+    }
+    return names;
+  }
+
+  copyValue(id: string): Uint8Array | undefined {
+    const document = this.documents.get(documentOf(id) ?? "");
+    if (document === undefined) return undefined;
+    if (refOf(document, id) === undefined) this.storeIfIntact(document);
+    const ref = refOf(document, id);
+    return ref === undefined ? undefined : this.values.tryRead(ref);
+  }
+
+  restoreValue(ref: ValueRef, id: string, bytes: Uint8Array): void {
+    const document = this.documents.get(documentOf(id)!)!;
+    if (namesOf(document).get(ref)?.id === id) this.values.replace(ref, bytes);
+  }
+
+  /** Stores a document, so that its newest delta starts at a state that other members know. */
+  private storeIfIntact(document: StoredDocument): void {
+    const { storedRef, isOpen, isStored } = document;
+    if (isStored || (!isOpen && storedRef !== undefined && !this.values.tryRead(storedRef))) return;
+    this.opened.open(document);
+    this.store(document);
+  }
+
   snapshot(): SnapshotSource {
     const rows = new DocumentRows(this.documents.values(), this.partial.all(), this, (closed) =>
       this.snapshots.delete(closed),
@@ -242,6 +302,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       return refused("notFound", `there is no document ${command.name}`);
     }
     this.capture(document);
+    if (command.type === "deleteDamaged") document.clear();
     this.opened.open(document);
     if (command.type === "restore") return this.restore(document, command, timeMs);
     if (command.type === "keep") document.keep(command.label);

@@ -35,6 +35,11 @@ export class PartialCommands {
     return true;
   }
 
+  /** The bytes of the command that a last part would complete. */
+  joinedWith({ id, bytes }: Part): Uint8Array {
+    return concat([...(this.commands.get(id) ?? []).map((part) => part.bytes), bytes]);
+  }
+
   /** Removes the parts of a command, and returns its bytes. */
   take(id: number): Uint8Array {
     const parts = this.commands.get(id) ?? [];

@@ -7,6 +7,7 @@
  * content.
  */
 
+import type { ValueRef } from "@quorate/consensus";
 import {
   Doc,
   docBefore,
@@ -62,6 +63,11 @@ export class StoredDocument {
    * it.
    */
   base: Content | undefined;
+  /**
+   * The stored form that the latest edits have made outdated. It stays on disk until the next checkpoint, and a member that cannot
+   * apply those edits, because its own stored form is damaged, asks for it.
+   */
+  former: { readonly stamp: string; readonly ref: ValueRef } | undefined;
   private readonly contents: Contents;
   /** The current stored form on disk, or undefined if the document has changed since it was stored. */
   private content: Content | undefined;
@@ -101,6 +107,16 @@ export class StoredDocument {
     return this.doc !== undefined;
   }
 
+  /** Identifies the content of the document on all members. */
+  get stamp(): string {
+    return `${this.edits} ${this.checksum}`;
+  }
+
+  /** The reference of the stored form; undefined if the document has changed since it was stored. */
+  get storedRef(): ValueRef | undefined {
+    return this.content?.ref;
+  }
+
   /** The version with this time, if it is still kept. */
   versionAt(timeMs: number): Version | undefined {
     return this.versions.find((version) => version.timeMs === timeMs);
@@ -137,6 +153,7 @@ export class StoredDocument {
     this.open().apply(update);
     const { content } = this;
     this.content = undefined;
+    if (content !== undefined) this.former = { stamp: this.stamp, ref: content.ref };
     if (this.versions.length > 0) this.base ??= content;
     // The outdated stored form is kept only while the delta of the newest version starts there.
     if (content !== undefined && content !== this.base) this.contents.release(content);
@@ -165,6 +182,19 @@ export class StoredDocument {
     return update;
   }
 
+  /** Replaces the content by nothing without reading it, so that a damaged document can be deleted. */
+  clear(): void {
+    const { content } = this;
+    this.content = undefined;
+    if (content !== undefined && content !== this.base) this.contents.release(content);
+    this.doc = new Doc(this.contents.options);
+  }
+
+  /** Writes the stored form again from the open document, in place of a damaged one. */
+  rewrite(): void {
+    this.contents.values.replace(this.content!.ref, this.pack());
+  }
+
   /** Keeps an automatic version before an edit, if the document has changed and the last version is old enough. */
   beforeEdit(timeMs: number, isFirst: boolean): void {
     if (!this.exists) return;
@@ -183,7 +213,7 @@ export class StoredDocument {
     const surplus = surplusOf(this.versions);
     for (const version of this.versions.filter((each) => surplus.includes(each))) {
       const at = this.versions.indexOf(version);
-      if (at > 0) this.extend(at - 1, this.contents.read(version.content));
+      if (at > 0) this.extend(at - 1, this.contents.tryRead(version.content));
       this.removeVersion(version);
     }
   }
@@ -196,7 +226,11 @@ export class StoredDocument {
   /** Writes the stored form to the disk, unless it is there. @throws ValueLost */
   store(): Content {
     if (this.base !== undefined) {
-      this.extend(this.versions.length - 1, reverseDelta(this.load(this.base), this.open()));
+      const [doc, base] = [this.open(), this.contents.tryRead(this.base)];
+      this.extend(
+        this.versions.length - 1,
+        base && reverseDelta(load(base, this.contents.options), doc),
+      );
       this.dropBase();
     }
     this.content ??= this.contents.add(this.pack());
@@ -227,12 +261,17 @@ export class StoredDocument {
 
   /**
    * Extends the reverse delta of the version at index `at`, so that it starts from a later state. `step` leads from
-   * that state back to where the delta has started so far.
+   * that state back to where the delta has started so far. If the delta or the step is damaged, the new delta is
+   * fetched from another member, so that damage to old versions never holds up an edit.
    */
-  private extend(at: number, step: Uint8Array): void {
+  private extend(at: number, step: Uint8Array | undefined): void {
     const { contents } = this;
     const version = this.versions[at]!;
-    const content = contents.add(joinDeltas(contents.read(version.content), step));
+    const delta = contents.tryRead(version.content);
+    const content =
+      delta && step
+        ? contents.add(joinDeltas(delta, step))
+        : { ...version.content, ref: contents.values.appendLost() };
     this.versions = this.versions.with(at, { ...version, content });
     contents.bytes += content.length - version.content.length;
     this.contents.release(version.content);

@@ -163,6 +163,8 @@ export function fail(call: ServerCall, failure: Failure): void {
 function finish(call: ServerCall, outcome: Exclude<Outcome<never>, { type: "done" }>): void {
   switch (outcome.type) {
     case "refused":
+      if (outcome.reason === "valueLost")
+        return call.finish(Status.dataLoss, `etcdserver: ${outcome.text}`);
       return call.finish(...REFUSED[outcome.reason]);
     case "unknown":
       return call.finish(...UNKNOWN[outcome.reason]);

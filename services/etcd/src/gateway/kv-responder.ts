@@ -1,6 +1,6 @@
 /** Sends the results of the KV service: small ones at once, large ones in parts. */
 
-import type { Work } from "@quorate/consensus";
+import { ValueLost, type Work } from "@quorate/consensus";
 import { type ServerCall, Status } from "@quorate/grpc";
 
 import type { Failure } from "../state/errors.ts";
@@ -11,6 +11,7 @@ import { writeKeyValueField } from "../wire/kv-codecs.ts";
 import { ResponseWriter, writeResponse } from "../wire/kv-responses.ts";
 import { fail } from "./calls.ts";
 import type { Headers } from "./headers.ts";
+import { abort } from "./long-work.ts";
 import { beginMessage, type Responder, sendPages, type Steps } from "./responder.ts";
 
 export class KvResponder {
@@ -33,18 +34,48 @@ export class KvResponder {
   }
 
   /**
-   * Responds with the result of a read that has just been opened.
+   * Responds with the result of a read. If that meets a damaged value, it is opened again after the repair.
+   * @param open - Opens the read on the present state.
    * @param isShort - It examines few keys, so it need not take turns with long ones.
    */
-  read(call: ServerCall, work: Work<OpResult | Failure>, isShort: boolean): void {
-    const first = isShort || !this.responder.isBusy ? work.next() : undefined;
+  read(call: ServerCall, open: () => Work<OpResult | Failure>, isShort: boolean): void {
+    const work = open();
+    let first: IteratorResult<undefined, OpResult | Failure> | undefined;
+    try {
+      first = isShort || !this.responder.isBusy ? work.next() : undefined;
+    } catch (error) {
+      return this.readAgain(call, open, error);
+    }
     if (first?.done === true) this.respond(call, first.value);
-    else this.responder.start(call, this.store.pin(), this.finishRead(call, work));
+    else this.responder.start(call, this.store.pin(), this.finishRead(call, work, open));
   }
 
-  private *finishRead(call: ServerCall, work: Work<OpResult | Failure>): Steps {
-    const rest = this.begin(call, yield* work);
+  private *finishRead(
+    call: ServerCall,
+    work: Work<OpResult | Failure>,
+    open: () => Work<OpResult | Failure>,
+  ): Steps {
+    let result: OpResult | Failure;
+    try {
+      result = yield* work;
+    } catch (error) {
+      return this.readAgain(call, open, error);
+    }
+    const rest = this.begin(call, result);
     if (rest !== undefined) yield* rest;
+  }
+
+  /** Repeats a read when the value that it has missed is repaired. @throws The error, if it is not about a value. */
+  private readAgain(call: ServerCall, open: () => Work<OpResult | Failure>, error: unknown): void {
+    if (!(error instanceof ValueLost)) throw error;
+    if (error.whenFetched === undefined) return abort(call, error);
+    error.whenFetched(() => {
+      try {
+        if (!call.done) this.read(call, open, false);
+      } catch (thrown) {
+        abort(call, thrown);
+      }
+    });
   }
 
   /** Sends a small response, or returns the steps that send a large one. */

@@ -67,7 +67,7 @@ export class KvService {
     if (refused !== undefined) return fail(call, refused);
     const need: Need = (access) => access.read(request.key, request.rangeEnd);
     const answer = (): void =>
-      this.results.read(call, this.store.rangeInSteps(request), request.rangeEnd === "");
+      this.results.read(call, () => this.store.rangeInSteps(request), request.rangeEnd === "");
     if (request.serializable) return this.calls.readNow(call, need, answer);
     this.calls.whenReadable(call, need, answer, () => this.store.isLocked(request));
   }
@@ -95,7 +95,7 @@ export class KvService {
     if (refused !== undefined) return fail(call, refused);
     // A read-only transaction does not go through the log.
     if (isReadOnly(request)) {
-      const answer = (): void => this.results.read(call, this.store.readTxn(request), false);
+      const answer = (): void => this.results.read(call, () => this.store.readTxn(request), false);
       const need: Need = (access) => access.txn(request);
       return this.calls.whenReadable(call, need, answer, () => this.store.isLocked(request));
     }

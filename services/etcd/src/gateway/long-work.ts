@@ -3,7 +3,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 
 import { ValueLost } from "@quorate/consensus";
-import { type ServerCall, Status } from "@quorate/grpc";
+import { type ServerCall, Status, type StatusCode } from "@quorate/grpc";
 
 import type { EtcdStore } from "../state/store.ts";
 import { inSteps } from "./steps.ts";
@@ -22,13 +22,18 @@ export function respondAfter<T>(
     .catch((error: unknown) => abort(call, error));
 }
 
-/** Ends a call after an error. A member that has lost a value fetches the state again, and others can answer meanwhile. */
+/** Ends a call after an error. */
 export function abort(call: ServerCall, error: unknown): void {
   const reason = error instanceof Error ? error.message : String(error);
   call.finish(
-    error instanceof ValueLost ? Status.unavailable : Status.internal,
+    error instanceof ValueLost ? statusOf(error) : Status.internal,
     `etcdserver: ${reason}`,
   );
+}
+
+/** Clients retry after `unavailable`, which helps unless the repair of the value has failed. */
+function statusOf({ ref, whenFetched }: ValueLost): StatusCode {
+  return ref !== undefined && whenFetched === undefined ? Status.dataLoss : Status.unavailable;
 }
 
 /** Resolves when compacted history is removed, or the call has ended. See {@link EtcdStore.sweepInSteps}. */

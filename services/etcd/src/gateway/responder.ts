@@ -4,6 +4,7 @@
  * reads, so each needs the memory of a part.
  */
 
+import { ValueLost } from "@quorate/consensus";
 import { type ServerCall, Status } from "@quorate/grpc";
 import { Writer } from "@quorate/kernel";
 import type { Clock } from "@quorate/service";
@@ -11,6 +12,7 @@ import type { Clock } from "@quorate/service";
 import type { Pin } from "../state/pin.ts";
 import type { Pages } from "../state/selection.ts";
 import { isPause, type Pause } from "../state/walk.ts";
+import { abort } from "./long-work.ts";
 
 /** Pauses after about a millisecond of work, or to wait for a promise that never rejects. */
 export type Steps = Generator<Pause, void>;
@@ -86,7 +88,8 @@ export class Responder {
       try {
         this.step(response);
       } catch (error) {
-        this.onError(error);
+        if (error instanceof ValueLost) abort(response.call, error);
+        else this.onError(error);
         this.abort(response, "etcdserver: the response could not be sent");
       }
       if (this.clock.now() > end) break;

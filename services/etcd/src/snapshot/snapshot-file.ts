@@ -46,6 +46,7 @@ export class SnapshotFile implements BoltSource {
       isFull: false,
       undeleted: [],
       write: (ref, bytes) => this.note(ref, bytes),
+      replace: (ref, bytes) => this.note(ref, bytes),
       read: (ref) => this.valueOf(ref),
       prefetch: () => undefined,
       sync: () => true,

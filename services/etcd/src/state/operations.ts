@@ -35,7 +35,7 @@ export function put(keyspace: Keyspace, request: PutRequest): PutResult {
   if (request.prevKv || request.ignoreValue || request.ignoreLease) {
     const last = keyspace.living(key);
     if (last !== undefined) {
-      const old = keyspace.keyValueAt(last);
+      const old = keyspace.keyValueAt(last, !request.prevKv && !request.ignoreValue);
       if (request.ignoreValue) value = old.value;
       if (request.ignoreLease) lease = old.lease;
       if (request.prevKv) prevKv = old;

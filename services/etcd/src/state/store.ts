@@ -17,6 +17,9 @@ import {
   type SnapshotSource,
   type StateMachine,
   type ValueDisk,
+  ValueLost,
+  type ValueName,
+  type ValueRef,
   type Values,
   type Work,
 } from "@quorate/consensus";
@@ -71,6 +74,7 @@ import { type EtcdResult, resultCodec, type TxnResult } from "./results.ts";
 import { listOf, Room } from "./selection.ts";
 import { allocatedBytes, sizesOf, type StoreSizes } from "./sizes.ts";
 import { transact } from "./txn.ts";
+import { copyValue, nameValues, readNeededValues } from "./value-names.ts";
 import { countNow, type KeyRange, View } from "./view.ts";
 import type { Pause } from "./walk.ts";
 
@@ -267,6 +271,28 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   sweep(budget: number): boolean {
     this.sweeper.sweep(this.keyspace, budget);
     return this.sweeper.idle || this.keyspace.isPinned;
+  }
+
+  // Damaged values.
+
+  nameValues(refs: ReadonlySet<ValueRef>): ReadonlyMap<ValueRef, ValueName> {
+    return nameValues(this.keyspace, refs);
+  }
+
+  copyValue(id: string): Uint8Array | undefined {
+    return copyValue(this.keyspace, id);
+  }
+
+  checkCommand(command: Uint8Array): void {
+    try {
+      readNeededValues(this.keyspace, splitCaller(command)[1]);
+    } catch (error) {
+      if (error instanceof MalformedInput) return;
+      // A user who may not run the command must not learn the name of the key, and the command reads nothing.
+      const [caller, request] = splitCaller(command);
+      const isChecked = error instanceof ValueLost && this.keyspace.auth.enabled;
+      if (!isChecked || refuseCommand(this.accessOf(caller), request) === undefined) throw error;
+    }
   }
 
   // Snapshots.

@@ -408,14 +408,15 @@ export class Connection {
     this.traffic.observe(kind, this.traffic.lastAt - since);
   }
 
-  /** Undefined if the disk has lost the data: the client must ask another server. */
+  /** Undefined if the data is damaged and still being repaired: the client must ask again, or ask another server. */
   private codeOf(type: number, record: JuteReader): Code | undefined {
     try {
       return this.reads.answer(type, record, out, this);
     } catch (error) {
       if (error instanceof MalformedInput) return Code.marshalling;
-      if (error instanceof ValueLost) return undefined;
-      throw error;
+      if (!(error instanceof ValueLost)) throw error;
+      const isFinal = error.ref !== undefined && error.whenFetched === undefined;
+      return isFinal ? Code.dataInconsistency : undefined;
     }
   }
 

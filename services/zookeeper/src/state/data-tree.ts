@@ -6,12 +6,12 @@
  * copied for them before its first change.
  */
 
-import { type ValueRef, Values } from "@quorate/consensus";
+import { type ValueName, type ValueRef, Values } from "@quorate/consensus";
 import { LockQueues } from "@quorate/service";
 
 import { type Acl, OPEN_ACL } from "./acl.ts";
 import { AclTable } from "./acl-table.ts";
-import { contentOf, type Data, keptData } from "./node-data.ts";
+import { contentOf, type Data, idOf, keptData } from "./node-data.ts";
 import { Int, Long, type NodeRecord, NodeTable, NONE, type Stat } from "./node-table.ts";
 import { nameOf, parentOf, ROOT } from "./paths.ts";
 
@@ -111,6 +111,25 @@ export class DataTree {
   /** The data of a node, one character per byte; undefined for null. May read the disk. @throws ValueLost */
   contentAt(row: number): string | undefined {
     return contentOf(this.values, this.nodes.dataAt(row));
+  }
+
+  /** Names the data with these references by its checksum, length and path, so that other servers can repair it. */
+  *nameValues(refs: ReadonlySet<ValueRef>): Iterable<readonly [ValueRef, ValueName]> {
+    for (const [path, row] of this.rows) {
+      const data = this.nodes.dataAt(row);
+      if (typeof data !== "object" || !refs.has(data.ref)) continue;
+      yield [data.ref, { id: idOf(path, data), label: `the data of znode ${path}` }];
+    }
+  }
+
+  /** The data that another server has named, unless the node has other data here. @throws ValueLost */
+  copyValue(id: string): Uint8Array | undefined {
+    const path = id.slice(id.indexOf("/"));
+    const row = this.find(path);
+    const data = row === undefined ? undefined : this.nodes.dataAt(row);
+    return typeof data === "object" && idOf(path, data) === id
+      ? this.values.read(data.ref)
+      : undefined;
   }
 
   aclAt(row: number): Acl {

@@ -3,6 +3,7 @@
 export const Code = {
   ok: 0,
   runtimeInconsistency: -2,
+  dataInconsistency: -3,
   marshalling: -5,
   unimplemented: -6,
   badArguments: -8,

@@ -33,6 +33,11 @@ export function contentOf(values: Values, data: Data): string | undefined {
   return typeof data === "object" ? binaryAt(values.read(data.ref), 0, data.length) : data;
 }
 
+/** Identifies the data of a node among the servers. */
+export function idOf(path: string, { checksum, length }: StoredData): string {
+  return `${checksum} ${length} ${path}`;
+}
+
 /** Equal for both forms of the same bytes. */
 export function dataChecksum(data: Data): number {
   if (typeof data === "string") return crc32(Buffer.from(data, "latin1")) + 1;

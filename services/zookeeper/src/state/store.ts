@@ -13,6 +13,8 @@ import {
   type SnapshotSink,
   type SnapshotSource,
   type StateMachine,
+  type ValueName,
+  type ValueRef,
   type Values,
   type Work,
 } from "@quorate/consensus";
@@ -145,6 +147,15 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
 
   get values(): Values {
     return this.tree.values;
+  }
+
+  /** No command reads large data, so the store needs no `checkCommand`. */
+  nameValues(refs: ReadonlySet<ValueRef>): ReadonlyMap<ValueRef, ValueName> {
+    return new Map([...this.tree.nameValues(refs), ...(this.loading?.tree.nameValues(refs) ?? [])]);
+  }
+
+  copyValue(id: string): Uint8Array | undefined {
+    return this.tree.copyValue(id) ?? this.loading?.tree.copyValue(id);
   }
 
   /** Bytes of the data in {@link values}. */

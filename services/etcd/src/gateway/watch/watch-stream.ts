@@ -5,6 +5,7 @@
  * While a client does not read, its watchers are paused, and no further requests of it are handled.
  */
 
+import { ValueLost } from "@quorate/consensus";
 import { type ServerCall, Status } from "@quorate/grpc";
 import type { SharedBudget } from "@quorate/net";
 
@@ -225,16 +226,17 @@ export class WatchStream implements StreamHandler {
     const { headers, responder } = this.options;
     const fragmentBytes = fragment ? this.options.fragmentBytes : Infinity;
     const to = { call, header: headers.encodedAt(revision), watchId, fragmentBytes };
-    if (!events.isSmall) {
-      this.queued = [];
-      return responder.start(call, events.pin.copy(), sendInSteps(to, events), () => this.onSent());
-    }
     try {
-      sendEvents(to, events);
+      if (events.isSmall) return sendEvents(to, events);
     } catch (error) {
-      this.options.onError(error);
-      this.end("etcdserver: events could not be sent");
+      // Nothing was sent yet, and the steps below wait for the repair of a damaged value.
+      if (!(error instanceof ValueLost)) {
+        this.options.onError(error);
+        return this.end("etcdserver: events could not be sent");
+      }
     }
+    this.queued = [];
+    responder.start(call, events.pin.copy(), sendInSteps(to, events), () => this.onSent());
   }
 
   /** A large list is sent, or the call has ended. */

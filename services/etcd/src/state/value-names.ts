@@ -1,0 +1,102 @@
+/**
+ * What the replica needs to repair a damaged value of the store: a name for it that all members understand, and the values
+ * that a command reads. A value is named by its change, which every member keeps until the history is compacted.
+ */
+
+import type { ValueName, ValueRef } from "@quorate/consensus";
+
+import { type Binary } from "../wire/binary.ts";
+import { COMPARE_TARGET, type PutRequest, SORT_TARGET, type TxnRequest } from "../wire/kv.ts";
+import { readDeleteRange, readPut, readTxn } from "../wire/kv-codecs.ts";
+import { TAG } from "./commands.ts";
+import { isReadable } from "./compaction.ts";
+import type { Keyspace } from "./keyspace.ts";
+import type { LogPosition } from "./log.ts";
+import { type KeyRange, View } from "./view.ts";
+
+/**
+ * Only the first keys and bytes of a range are checked, because the check takes one step. That covers all that a command copies into
+ * its result. A command that compares or sorts the values of a larger range can still meet damage halfway, which costs a snapshot.
+ */
+const CHECKED_KEYS = 2048;
+const CHECKED_BYTES = 512 << 10;
+
+/** Names the values with these references, except those in compacted history. It searches all changes once. */
+export function nameValues(
+  { log, compactRevision }: Keyspace,
+  refs: ReadonlySet<ValueRef>,
+): ReadonlyMap<ValueRef, ValueName> {
+  const names = new Map<ValueRef, ValueName>();
+  for (const segment of log.segments) {
+    for (let slot = 0; segment.storedBytes > 0 && slot < segment.count; slot++) {
+      const ref = segment.refAt(slot);
+      if (!refs.has(ref) || !isReadable(segment, slot, compactRevision)) continue;
+      const label = `the value of key ${quoted(segment.keyAt(slot))} at revision ${segment.modAt(slot)}`;
+      names.set(ref, { id: idOf({ segment, slot }), label });
+      if (names.size === refs.size) return names;
+    }
+  }
+  return names;
+}
+
+/** The value that another member has named. Undefined if this one does not have that change. @throws ValueLost */
+export function copyValue(keyspace: Keyspace, id: string): Uint8Array | undefined {
+  const revision = Number.parseInt(id, 10);
+  for (const position of keyspace.log.from(revision)) {
+    if (position.segment.modAt(position.slot) !== revision) break;
+    if (idOf(position) === id) return keyspace.valueAt(position);
+  }
+  return undefined;
+}
+
+/** Reads the values that a command may need. @throws ValueLost, MalformedInput */
+export function readNeededValues(keyspace: Keyspace, command: Uint8Array): void {
+  const [tag, end] = [command[0], command.length];
+  if (tag === TAG.put) readForPut(keyspace, readPut(command, 1, end));
+  else if (tag === TAG.txn) readForTxn(keyspace, readTxn(command, 1, end));
+  else if (tag === TAG.deleteRange) {
+    const request = readDeleteRange(command, 1, end);
+    if (request.prevKv) readRange(keyspace, request);
+  }
+}
+
+function readForPut(keyspace: Keyspace, { key, prevKv, ignoreValue }: PutRequest): void {
+  if (prevKv || ignoreValue) readRange(keyspace, { key, rangeEnd: "" });
+}
+
+/** Reads for both branches, because the state in which the transaction is applied may differ from the one in which it is proposed. */
+function readForTxn(keyspace: Keyspace, { compare, success, failure }: TxnRequest): void {
+  for (const each of compare) if (each.target === COMPARE_TARGET.value) readRange(keyspace, each);
+  for (const op of [...success, ...failure]) {
+    if (op.type === "put") readForPut(keyspace, op.put);
+    else if (op.type === "txn") readForTxn(keyspace, op.txn);
+    else if (op.type === "deleteRange" && op.deleteRange.prevKv)
+      readRange(keyspace, op.deleteRange);
+    else if (op.type === "range") {
+      const { countOnly, keysOnly, sortTarget, revision } = op.range;
+      const needsValues = !countOnly && (!keysOnly || sortTarget === SORT_TARGET.value);
+      if (needsValues) readRange(keyspace, op.range, revision);
+    }
+  }
+}
+
+/** @param revision - 0 for the current one. */
+function readRange(keyspace: Keyspace, range: KeyRange, revision: number = 0): void {
+  const isPast = revision > 0 && revision < keyspace.revision;
+  if (isPast && revision < keyspace.compactRevision) return;
+  let [keys, bytes] = [0, 0];
+  for (const position of new View(keyspace, isPast ? revision : keyspace.revision).walk(range)) {
+    if (position === undefined) continue;
+    bytes += keyspace.valueAt(position).length;
+    if (++keys >= CHECKED_KEYS || bytes >= CHECKED_BYTES) return;
+  }
+}
+
+/** The hash covers the key and the value, so a member whose state has diverged cannot pass its own value on. */
+function idOf({ segment, slot }: LogPosition): string {
+  return `${segment.modAt(slot)} ${segment.subAt(slot)} ${segment.hashAt(slot) >>> 0}`;
+}
+
+function quoted(key: Binary): string {
+  return JSON.stringify(Buffer.from(key, "latin1").toString());
+}
