@@ -36,6 +36,17 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "new features of {{ $labels.group }} are off until all members are upgraded"
+      - alert: QuorateDamageUnrepaired
+        expr: quorate_values_unavailable > 0 or quorate_scrub_damaged_files > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has damaged data that it cannot repair; quorate doctor names it"
+      - alert: QuorateDiskDamagesData
+        expr: quorate_events_total{type="valueDamaged"} > 0 or quorate_scrub_found_files_total > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged data since its start: check its disk"
       - alert: QuorateClockWrong
         expr: abs(quorate_clock_offset_seconds) > 1
         for: 5m

@@ -355,6 +355,7 @@ export class RunningNode {
       dataDir: settings.dataDir,
       rejoin: settings.rejoin,
       disk: options.disk,
+      scrubMs: settings.scrubMs,
       slowMs: Math.max(settings.electionMs / 2, MIN_SLOW_MS),
       tls: settings.hostTls ?? settings.peerTls,
       logger: this.logger,

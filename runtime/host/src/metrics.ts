@@ -8,6 +8,7 @@ import { collectDefaultMetrics, Counter, Registry } from "prom-client";
 import type { ClusterClock } from "./cluster-clock.ts";
 import type { GroupStatus } from "./group/group.ts";
 import type { Probes } from "./health/probes.ts";
+import type { ScrubStatus } from "./health/scrub.ts";
 import type { NodeGroup } from "./group/node-group.ts";
 import type { Transport } from "./transport/transport.ts";
 
@@ -81,6 +82,11 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
     "quorate_values_disk_bytes",
     "Size of the file with the large values.",
     ({ values }) => values?.diskBytes ?? 0,
+  ],
+  [
+    "quorate_values_unavailable",
+    "Damaged values of which no reachable member has a good copy.",
+    ({ damage }) => damage?.unavailable ?? 0,
   ],
   [
     "quorate_values_used_bytes",
@@ -201,6 +207,30 @@ export class NodeMetrics {
       "Median of the last round trips to a peer.",
       (report) => probes.roundTripsMs.forEach((ms, peer) => report(ms / 1000, { peer })),
       ["peer"],
+    );
+  }
+
+  observeScrub(scrub: ScrubStatus): void {
+    const { sampled } = this;
+    sampled.gauge(
+      "quorate_scrub_finished_timestamp_seconds",
+      "When the scrub last finished reading all data; 0 before its first pass.",
+      () => (scrub.finishedMs ?? 0) / 1000,
+    );
+    sampled.counter(
+      "quorate_scrub_read_bytes_total",
+      "Bytes that the scrub has read.",
+      () => scrub.bytes,
+    );
+    sampled.counter(
+      "quorate_scrub_found_files_total",
+      "Checkpoints and segments of the log that the scrub has found damaged.",
+      () => scrub.foundFiles,
+    );
+    sampled.gauge(
+      "quorate_scrub_damaged_files",
+      "Damaged checkpoints and segments that are not replaced yet.",
+      () => scrub.damagedFiles.length,
     );
   }
 

@@ -46,6 +46,8 @@ export interface NodeOptions {
    * leadership. Default 250 ms; half of an election timeout is a good value.
    */
   readonly slowMs?: number;
+  /** The pause between two passes of the scrub, which reads all data to find and repair damage. Default one hour; 0 turns it off. */
+  readonly scrubMs?: number;
   readonly logger?: Logger;
   /** Receives events that are also in the log. */
   readonly onEvent?: (event: NodeEvent) => void;

@@ -29,6 +29,7 @@ import { departureOf, foundingEngines, isJoining, otherVoters } from "./members/
 import { NodeMetrics } from "./metrics.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { PeerAddresses } from "./members/peer-addresses.ts";
+import { Scrub, SCRUB_MS } from "./health/scrub.ts";
 import { Probes } from "./health/probes.ts";
 import { QuorumWatch } from "./health/quorum-watch.ts";
 import { ProcessTable } from "./process-table.ts";
@@ -77,6 +78,7 @@ export class Node {
   /** The time of day on which the members agree. Services take the time from it, not from `Date`. */
   readonly clock: ClusterClock;
   readonly probes: Probes;
+  readonly scrub: Scrub;
 
   private readonly addresses: PeerAddresses;
   private readonly founders: readonly NodeId[];
@@ -139,6 +141,9 @@ export class Node {
     this.clock = new ClusterClock(this.name);
     this.probes = new Probes(this.clock, this.logger, this.metrics.roundTripListeners);
     this.metrics.observeProbes(this.probes, this.clock);
+    const { scrubMs: intervalMs = SCRUB_MS } = options;
+    this.scrub = new Scrub({ intervalMs, groups: () => this.groups, logger: this.logger });
+    this.metrics.observeScrub(this.scrub);
     this.metrics.observeGroups(() => this.groups);
     this.metrics.observeWarnings(this.warnings);
   }
@@ -370,6 +375,7 @@ export class Node {
       this.transport?.connect();
       this.admission?.start();
       this.quorumWatch.start();
+      this.scrub.start(this.wal);
       this.health.start((slow) => this.onHealth(slow));
       return address;
     } catch (error) {
@@ -527,6 +533,7 @@ export class Node {
     this.health.stop();
     this.quorumWatch.stop();
     this.probes.stop();
+    await this.scrub.stop();
     clearInterval(this.savingDisks);
     const closed = await Promise.allSettled([this.transport?.close(), this.wal?.close()]);
     await Promise.all([this.processes.close(), this.saveDisks()]);

@@ -8,7 +8,7 @@ import { crc32c } from "@quorate/kernel";
 
 import { type Files } from "./disk.ts";
 import { StorageError } from "./errors.ts";
-import { FileWindow } from "./file-window.ts";
+import { FileWindow, type Pace } from "./file-window.ts";
 import {
   frameBytes,
   FrameCursor,
@@ -98,10 +98,11 @@ export async function readCheckpoint(
   path: string,
   named: CheckpointFile,
   visitor: Visitor,
+  pace?: Pace,
 ): Promise<void> {
   const file = await files.open(path, "read");
   try {
-    const window = new FileWindow(file, await file.size());
+    const window = new FileWindow(file, await file.size(), pace);
     await window.load(0, HEADER_BYTES);
     const header = decodeHeader(window.bytes, "checkpoint", path);
     if (header?.group !== named.group || header.argument !== named.sequence) {

@@ -10,6 +10,9 @@ const CHUNK_BYTES = 1024 * 1024;
 /** Number of bytes that are skipped where the disk cannot read. */
 export const BLOCK_BYTES = 4096;
 
+/** Called with the number of bytes after each read. The reader goes on when it resolves, which limits the rate of a scrub. */
+export type Pace = (bytes: number) => Promise<void>;
+
 /** Reads a file from start to end in large parts. */
 export class FileWindow {
   readonly file: OpenFile;
@@ -21,8 +24,10 @@ export class FileWindow {
   private buffer: Uint8Array = new Uint8Array(0);
   /** The last position that the disk could not read, and the error. */
   unreadable: { readonly offset: number; readonly error: StorageError } | undefined;
+  private readonly pace: Pace | undefined;
 
-  constructor(file: OpenFile, size: number) {
+  constructor(file: OpenFile, size: number, pace?: Pace) {
+    this.pace = pace;
     this.file = file;
     this.size = size;
   }
@@ -39,6 +44,7 @@ export class FileWindow {
     this.bytes = await this.read(offset, this.buffer.subarray(0, wanted));
     this.view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.byteLength);
     this.start = offset;
+    if (this.pace !== undefined) await this.pace(wanted);
   }
 
   /** Returns the part of `into` that was filled. Bytes that the disk cannot read become zeros, so their checksums are wrong. */

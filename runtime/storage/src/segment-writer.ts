@@ -84,6 +84,8 @@ export class SegmentWriter {
   private first: number;
   /** Offset of the next batch. */
   offset: number;
+  /** Whether the current segment takes no further records, because it is damaged. */
+  isAbandoned = false;
   /** Batches in the current segment, and their bytes, in this run. */
   private batches = 0;
   private batchBytes = 0;
@@ -108,7 +110,7 @@ export class SegmentWriter {
    */
   fits(batch: Batch): boolean {
     if (batch.records === 0 || batch.first === this.first) return true;
-    return this.offset + batch.size <= this.current.capacity;
+    return !this.isAbandoned && this.offset + batch.size <= this.current.capacity;
   }
 
   /** Records that bytes were written. When half of the segment is full, the next one is prepared. */
@@ -128,6 +130,7 @@ export class SegmentWriter {
     this.sealing = seal(this.current.file, this.offset, this.settings.seed, first);
     this.sealing.catch((error: unknown) => this.settings.onFailure(error));
     this.current = next;
+    this.isAbandoned = false;
     this.first = first;
     this.offset = HEADER_BYTES;
     this.batches = 0;

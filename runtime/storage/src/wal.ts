@@ -22,12 +22,14 @@ import { type Visitor } from "./checkpoint-file.ts";
 import { Checkpointer, type CheckpointRecords } from "./checkpointer.ts";
 import { Files } from "./disk.ts";
 import { diskError, StorageError } from "./errors.ts";
+import type { Pace } from "./file-window.ts";
 import { CONTROL_GROUP, frameBytes, MAX_RECORD_BYTES, MAX_PLACEHOLDER_BYTES } from "./frame.ts";
 import { Inventory } from "./inventory.ts";
 import { HEADER_BYTES, segmentName, type Listing } from "./layout.ts";
 import { nodeDisk } from "./node-disk.ts";
 import { type Recovered, Recovery } from "./recovery.ts";
 import { Retention } from "./retention.ts";
+import { scrubLog } from "./scrub.ts";
 import { nameSegment, prepareSegment, SegmentWriter } from "./segment-writer.ts";
 import { repairTail } from "./tail.ts";
 import {
@@ -157,11 +159,7 @@ export class Wal {
       slicePauseMs,
       startTimer: this.startTimer,
       durableBelow: (sequence) => this.durableBelow(sequence),
-      appendManifest: () => {
-        // The manifest is small but important, so a second copy serves as its placeholder.
-        const manifest = this.retention.encodeManifest();
-        return this.put(CONTROL_GROUP, manifest, shortEnough(manifest));
-      },
+      appendManifest: () => this.appendManifest(),
       statistics: this.statistics,
       onTooLarge: () => this.options.onCheckpointTooLarge?.(),
       onFailure: (error) => this.fail(error),
@@ -263,6 +261,33 @@ export class Wal {
     await this.checkpointer.keepFiles(() => recovery.replay(groups, end));
   }
 
+  /**
+   * Reads the checkpoints and the durable records that recovery would need, while the log is in use.
+   *
+   * @param pace - Limits the rate. If it throws, the scrub ends with that error.
+   * @param only - The paths to read, to learn whether damaged files have been replaced. Default: all.
+   * @returns The paths of the files that are damaged or missing. {@link beginSegment} and a checkpoint of every group replace them.
+   */
+  scrub(pace: Pace, only?: readonly string[]): Promise<readonly string[]> {
+    const { seed, retention } = this;
+    const { disk = nodeDisk, directory } = this.options;
+    const log = { files: new Files(disk), directory, seed, retention, durable: () => this.durable };
+    return scrubLog(log, pace, only);
+  }
+
+  /**
+   * Continues the log in a new segment, so that checkpoints from now on allow all present segments to be deleted.
+   * @throws StorageError the earlier failure; `closed`.
+   */
+  async beginSegment(): Promise<void> {
+    this.segments.isAbandoned = true;
+    // Only a record moves the log to the next segment, and a manifest is one that changes nothing.
+    while (this.segments.isAbandoned) {
+      this.refuseIfOver();
+      await this.durableBelow(this.appendManifest() + 1);
+    }
+  }
+
   /** Writes all appended records and a mark, abandons unfinished checkpoints, and closes the files. */
   close(): Promise<void> {
     this.closed ??= this.finish();
@@ -313,6 +338,12 @@ export class Wal {
   private refuseIfOver(): void {
     if (this.failure !== undefined) throw this.failure;
     if (this.closing) throw new StorageError({ code: "closed", path: this.options.directory });
+  }
+
+  private appendManifest(): number {
+    // The manifest is small but important, so a second copy serves as its placeholder.
+    const manifest = this.retention.encodeManifest();
+    return this.put(CONTROL_GROUP, manifest, shortEnough(manifest));
   }
 
   private put(group: number, record: Uint8Array, placeholder: Uint8Array): number {

@@ -7,6 +7,7 @@ import { memoryOf, type Size, usedOf } from "../status/sizes.ts";
 import { rejectedBlocks, upgradesOf } from "../status/status.ts";
 import type { Survey } from "../status/survey.ts";
 import { byteSize, counted, duration } from "../terminal/units.ts";
+import { damage } from "./damage.ts";
 import { links, resources } from "./outages.ts";
 import type { Finding, Result } from "./result.ts";
 
@@ -34,6 +35,7 @@ export function diagnose(seen: Survey): readonly Diagnosis[] {
     clocks: clocks(seen),
     disks: disks(reports),
     resources: resources(reports),
+    damage: damage(reports),
     "round trips": roundTrips(reports),
     certificates: certificates(reports),
     quotas: quotas(reports),

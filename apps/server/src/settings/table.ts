@@ -59,6 +59,7 @@ export interface NodeSettings {
   readonly electionMs: number;
   readonly heartbeatMs: number;
   readonly checkpointBytes: number;
+  readonly scrubMs: number;
   readonly logLevel: (typeof LOG_LEVELS)[number];
 }
 
@@ -205,6 +206,13 @@ export const nodeTable: SettingTable<NodeSettings> = {
       "log size that triggers a checkpoint; a large state waits for a longer log, and documents use a sixteenth of this",
     ...wholeNumber("a whole number of bytes", 65_536, 68_719_476_736),
     fallback: REPLICA_DEFAULTS.checkpointBytes,
+  },
+  scrubMs: {
+    argument: "<ms>",
+    description:
+      "pause between two passes of the scrub, which reads all data on disk to find and repair damage; 0 turns it off",
+    ...wholeNumber("a whole number of milliseconds", 0, 2_000_000_000),
+    fallback: 3_600_000,
   },
   logLevel: {
     argument: "<level>",

@@ -32,6 +32,10 @@ const groupSchema = v.object({
   fault: v.optional(text, ""),
   /** Bytes so far of a snapshot that is arriving. */
   receivedBytes: v.optional(count),
+  /** Its damaged values: how many were found and repaired since the start, and those of which no member has a good copy. */
+  damage: v.optional(
+    v.object({ found: count, repaired: count, unavailable: count, labels: v.array(text) }),
+  ),
   /** Stats of the service. */
   stats: v.record(v.string(), count),
   /** Size of its state on this node, and the limits. */
@@ -91,6 +95,10 @@ const reportSchema = v.object({
   electionMs: v.optional(count),
   /** Durations of the last durable writes of the log. */
   syncs: v.optional(v.object({ medianMs: count, p99Ms: count })),
+  /** Absent if the scrub is off. `ageMs` is the time since it last finished, and absent before its first pass. */
+  scrub: v.optional(
+    v.object({ ageMs: v.optional(count), foundFiles: count, damagedFiles: v.array(text) }),
+  ),
   certificates: v.optional(
     v.array(v.object({ use: text, subject: text, leftMs: count, isNearEnd: v.boolean() })),
   ),
@@ -125,6 +133,14 @@ export interface GroupReport {
   readonly supportedVersion: number;
   readonly fault: string;
   readonly receivedBytes?: number | undefined;
+  readonly damage?:
+    | {
+        readonly found: number;
+        readonly repaired: number;
+        readonly unavailable: number;
+        readonly labels: readonly string[];
+      }
+    | undefined;
   readonly stats: Readonly<Record<string, number>>;
   readonly size?: StateSize | undefined;
   readonly alarms?: readonly string[] | undefined;
@@ -180,6 +196,13 @@ export interface NodeReport {
   readonly wrongClocksMs?: Readonly<Record<string, number>>;
   readonly electionMs?: number | undefined;
   readonly syncs?: { readonly medianMs: number; readonly p99Ms: number } | undefined;
+  readonly scrub?:
+    | {
+        readonly ageMs?: number | undefined;
+        readonly foundFiles: number;
+        readonly damagedFiles: readonly string[];
+      }
+    | undefined;
   readonly certificates?: readonly CertificateReport[] | undefined;
   readonly resources?: ResourceReport | undefined;
   readonly groups: readonly GroupReport[];

@@ -142,6 +142,7 @@ export class Reporter {
       wrongClocksMs: Object.fromEntries(node.probes.wrongClocksMs),
       electionMs: settings.electionMs,
       syncs: this.syncs.summary,
+      scrub: this.scrub(),
       certificates: this.certificates.report(),
       resources: this.resources.report(),
       groups: this.groups(),
@@ -149,6 +150,13 @@ export class Reporter {
       stats: this.stats(),
       counters: await this.counters(),
     };
+  }
+
+  private scrub(): NodeReport["scrub"] {
+    const { status } = this.node.scrub;
+    if (status === undefined) return undefined;
+    const { finishedMs, foundFiles, damagedFiles } = status;
+    return { ageMs: finishedMs && Math.max(0, Date.now() - finishedMs), foundFiles, damagedFiles };
   }
 
   private memberReport(member: Member): MemberReport {

@@ -27,6 +27,8 @@ const NAMED = 2048;
 const ANSWER_TURNS = 3;
 /** Turns of the retry timer between attempts to fetch the values that no member had. */
 const RETRY_TURNS = 6;
+/** Labels are cut to this length, because a key may be far too long for a log line or a status report. */
+const LABEL_LENGTH = 300;
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
@@ -167,11 +169,12 @@ export class ValueRepair {
       if (names === undefined) values.damage ||= value.cause;
       else if (name === undefined) value.status = "obsolete";
       else {
+        const label = name.label.slice(0, LABEL_LENGTH);
         if (value.label === "") {
           this.found++;
-          ctx.note({ type: "valueDamaged", value: name.label, reason: value.cause });
+          ctx.note({ type: "valueDamaged", value: label, reason: value.cause });
         }
-        value.label = name.label;
+        value.label = label;
         this.named.set(ref, name.id);
       }
     }

@@ -47,6 +47,13 @@ import {
 } from "../members/disk-ids.ts";
 import { type GroupLog, NamedLog } from "./named-log.ts";
 import { defragment } from "../values/defragment.ts";
+import {
+  damageOf,
+  type ScrubStep,
+  type ValueDamage,
+  type Verified,
+  verifyValues,
+} from "../values/verify.ts";
 
 /**
  * - `linearizable` sees every command that was answered before the read began. `lease` does so by relying on clocks.
@@ -85,6 +92,7 @@ export interface GroupStatus {
   readonly isStalled: boolean;
   /** Of its large values; undefined if its state machine has none. */
   readonly values?: ValueSizes | undefined;
+  readonly damage?: ValueDamage | undefined;
   /** Bytes so far of a snapshot that is arriving; undefined if none is. */
   readonly receivedBytes?: number | undefined;
 }
@@ -393,6 +401,11 @@ export class Group<Result> {
     return defragment(this.machine, (ms) => this.checkpoint(ms), timeoutMs);
   }
 
+  /** For the scrub: reads some large values from the disk. Those that are damaged are then fetched from other members. */
+  verifyValues(step: ScrubStep): Promise<Verified> {
+    return verifyValues(this.machine.values, step);
+  }
+
   /**
    * Discards the state on this node, which has a {@link fault} until the snapshot of another member has replaced it, also
    * after a restart. Resolves when that is recorded.
@@ -442,6 +455,7 @@ export class Group<Result> {
       hasCaughtUp: this.hasCaughtUp,
       isStalled: this.replica.isLeaderStalled,
       values: machine.values?.sizes(),
+      damage: machine.values && damageOf(machine.values, this.replica.repair),
       receivedBytes: receiver.receivedBytes || undefined,
     };
   }

@@ -27,6 +27,7 @@ export const METHODS = [
   "checkpoint",
   "defragment",
   "refresh",
+  "verifyValues",
 ] as const;
 /** Outputs that are passed to listeners, with the facts after them. */
 const OUTPUTS = ["role", "configuration", "fault", "caughtUp"] as const;

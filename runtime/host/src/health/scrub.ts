@@ -1,0 +1,167 @@
+/**
+ * Reads everything on the node's disk in the background, so that damage is found and repaired while the other members still have
+ * good copies. Without it, a value that no client reads could go bad on one member after the other.
+ *
+ * The replica repairs the values that the scrub finds damaged. A damaged checkpoint or segment of the log needs no other member,
+ * because the state is in memory: the groups write new checkpoints, and the log then deletes the damaged file.
+ */
+
+import { setTimeout as sleep } from "node:timers/promises";
+
+import type { Logger } from "@quorate/net/logging";
+import type { Wal } from "@quorate/storage";
+
+import { HostError } from "../errors.ts";
+import type { NodeGroup } from "../group/node-group.ts";
+import type { ScrubStep } from "../values/verify.ts";
+
+/** The default pause between two passes. */
+export const SCRUB_MS: number = 3_600_000;
+/** The first pass begins soon after the start, because a node that restarts often would otherwise never be scrubbed. */
+const FIRST_PASS_MS = 5000;
+/** The scrub reads at most 8 MB in a second, which costs about 1 % of a processor. */
+const BYTES_PER_MS = 8000;
+/** Finding a value costs about as much as reading this many bytes, so that many small values are not read too fast. */
+const LOOKUP_BYTES = 2048;
+/** Values are verified in steps of about this size, and of at most this number, so that no request waits long for a step. */
+const STEP_BYTES = 256 << 10;
+const STEP_VALUES = 128;
+/** The time that new checkpoints get before the damaged files are looked at again. It doubles with each attempt. */
+const REPAIR_MS = 500;
+
+export interface ScrubStatus {
+  /** When the last complete pass finished, in milliseconds since 1970. Undefined before the first one of this run. */
+  readonly finishedMs?: number | undefined;
+  /** Bytes that the scrub has read since the node started. */
+  readonly bytes: number;
+  /** The number of files of the log that it has found damaged since then. */
+  readonly foundFiles: number;
+  /** The paths of those that are not replaced yet. */
+  readonly damagedFiles: readonly string[];
+}
+
+export interface ScrubOptions {
+  /** The pause between two passes; 0 turns the scrub off. */
+  readonly intervalMs: number;
+  readonly groups: () => readonly NodeGroup[];
+  readonly logger: Logger;
+}
+
+export class Scrub implements ScrubStatus {
+  finishedMs: number | undefined;
+  bytes = 0;
+  foundFiles = 0;
+  damagedFiles: readonly string[] = [];
+  private readonly options: ScrubOptions;
+  private readonly stopping = new AbortController();
+  private running: Promise<void> | undefined;
+
+  constructor(options: ScrubOptions) {
+    this.options = options;
+  }
+
+  /** Undefined if the scrub is turned off. */
+  get status(): ScrubStatus | undefined {
+    const { finishedMs, bytes, foundFiles, damagedFiles, options } = this;
+    return options.intervalMs === 0 ? undefined : { finishedMs, bytes, foundFiles, damagedFiles };
+  }
+
+  start(wal: Wal): void {
+    if (this.options.intervalMs > 0) this.running = this.run(wal);
+  }
+
+  /** Resolves when the scrub has no file of the log open. */
+  async stop(): Promise<void> {
+    this.stopping.abort();
+    await this.running;
+  }
+
+  private async run(wal: Wal): Promise<void> {
+    const { intervalMs, logger } = this.options;
+    for (let pauseMs = Math.min(intervalMs, FIRST_PASS_MS); !this.stopping.signal.aborted;) {
+      try {
+        await this.pause(pauseMs);
+        pauseMs = intervalMs;
+        await this.scrubLog(wal);
+        const isComplete = await this.scrubValues();
+        if (isComplete) this.finishedMs = Date.now();
+        else pauseMs = Math.min(intervalMs, 12 * FIRST_PASS_MS);
+      } catch (error) {
+        if (!this.stopping.signal.aborted)
+          logger.warn({ err: error }, "the scrub has failed, and will begin again");
+      }
+    }
+  }
+
+  private async scrubLog(wal: Wal): Promise<void> {
+    const { groups, logger } = this.options;
+    const known = this.damagedFiles;
+    const damaged = await wal.scrub(this.pace);
+    this.damagedFiles = damaged;
+    for (const path of damaged.filter((each) => !known.includes(each))) {
+      this.foundFiles++;
+      logger.warn({ path }, `${path} is damaged, and is being replaced by new checkpoints`);
+    }
+    if (damaged.length === 0) return;
+    await wal.beginSegment();
+    // A group that cannot take a checkpoint now is asked again in the next pass.
+    for (const group of groups()) group.checkpoint().catch(() => {});
+    for (let attempt = 0; attempt < 7 && this.damagedFiles.length > 0; attempt++) {
+      await this.pause(REPAIR_MS * 2 ** attempt);
+      this.damagedFiles = await wal.scrub(this.pace, this.damagedFiles);
+    }
+    for (const path of damaged) {
+      if (!this.damagedFiles.includes(path)) logger.info({ path }, `${path} was replaced`);
+      else
+        logger.error(
+          { path },
+          `${path} is still damaged, so this node may fail to start again: see quorate doctor`,
+        );
+    }
+  }
+
+  /** Returns false if a group could not be scrubbed, because its service has failed or is restarting. */
+  private async scrubValues(): Promise<boolean> {
+    let isComplete = true;
+    for (const group of this.options.groups()) {
+      try {
+        await this.scrubGroup(group);
+      } catch (error) {
+        if (this.stopping.signal.aborted || !(error instanceof HostError)) throw error;
+        isComplete = false;
+      }
+    }
+    return isComplete;
+  }
+
+  private async scrubGroup(group: NodeGroup): Promise<void> {
+    let step: ScrubStep | undefined = { after: 0, until: Infinity, count: 1 };
+    while (step !== undefined) {
+      const { bytes, count, next } = await this.unlessStopped(group.verifyValues(step));
+      await this.pace(bytes, count * LOOKUP_BYTES);
+      const fitting = Math.ceil((count * STEP_BYTES) / Math.max(1, bytes));
+      step = next && { ...next, count: Math.min(2 * count, fitting, STEP_VALUES) };
+    }
+  }
+
+  /** A group in a thread that is being ended may never answer. */
+  private unlessStopped<T>(answer: Promise<T>): Promise<T> {
+    const { signal } = this.stopping;
+    return new Promise((resolve, reject) => {
+      const stop = (): void => reject(new HostError({ code: "stopped" }));
+      signal.addEventListener("abort", stop);
+      void answer.then(resolve, reject).finally(() => signal.removeEventListener("abort", stop));
+    });
+  }
+
+  /** Waits for as long as the rate limit demands after `bytes` were read. */
+  private readonly pace = (bytes: number, extraBytes: number = 0): Promise<void> => {
+    this.bytes += bytes;
+    return this.pause((bytes + extraBytes) / BYTES_PER_MS);
+  };
+
+  /** @throws AbortError when the node stops. */
+  private pause(ms: number): Promise<void> {
+    return sleep(ms, undefined, { signal: this.stopping.signal, ref: false });
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Verifies the files of a log that is open. Recovery reads them only at a start, when it is too late to write a damaged
+ * checkpoint again from the state in memory. Nothing here changes a file.
+ */
+
+import { join } from "node:path";
+
+import { readCheckpoint } from "./checkpoint-file.ts";
+import type { Files } from "./disk.ts";
+import { StorageError } from "./errors.ts";
+import { FileWindow, type Pace } from "./file-window.ts";
+import { FrameCursor, INTACT, PARTIAL, RECORD, SEAL } from "./frame.ts";
+import { checkpointName, decodeHeader, HEADER_BYTES } from "./layout.ts";
+import type { Retention } from "./retention.ts";
+
+/** The parts of an open log that a scrub reads. */
+export interface ScrubbedLog {
+  readonly files: Files;
+  readonly directory: string;
+  readonly seed: number;
+  readonly retention: Retention;
+  /** The sequence number of the last durable record. */
+  readonly durable: () => number;
+}
+
+/** A file that recovery would need, with the function that reads it and throws at its first damage. */
+type Checks = ReadonlyMap<string, (pace: Pace) => Promise<void>>;
+
+/** See `Wal.scrub`. */
+export async function scrubLog(
+  log: ScrubbedLog,
+  pace: Pace,
+  only?: readonly string[],
+): Promise<readonly string[]> {
+  const damaged: string[] = [];
+  for (const path of only ?? checksOf(log).keys()) {
+    try {
+      await checksOf(log).get(path)?.(pace);
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      damaged.push(path);
+    }
+  }
+  // The log goes on while it is read, and deletes files that are no longer needed.
+  const needed = checksOf(log);
+  return damaged.filter((path) => needed.has(path));
+}
+
+function checksOf(log: ScrubbedLog): Checks {
+  const { files, directory, retention } = log;
+  const checks = new Map<string, (pace: Pace) => Promise<void>>();
+  for (const [group, { checkpoint: sequence }] of retention.groups) {
+    if (sequence === 0) continue;
+    const name = checkpointName(group, sequence);
+    const path = join(directory, name);
+    checks.set(path, (pace) =>
+      readCheckpoint(files, path, { name, group, sequence }, () => {}, pace),
+    );
+  }
+  const segments = retention.segments.slice(retention.deletable);
+  for (const [index, { path, first }] of segments.entries()) {
+    const end = segments[index + 1]?.first ?? log.durable() + 1;
+    checks.set(path, (pace) => readSegment(log, path, first, end, pace));
+  }
+  return checks;
+}
+
+/** Reads the records from `first` up to, but not including, `end`. @throws StorageError if any of their frames is invalid. */
+async function readSegment(
+  { files, seed }: ScrubbedLog,
+  path: string,
+  first: number,
+  end: number,
+  pace: Pace,
+): Promise<void> {
+  const file = await files.open(path, "read");
+  try {
+    const window = new FileWindow(file, await file.size(), pace);
+    const cursor = new FrameCursor();
+    await window.load(0, HEADER_BYTES);
+    const header = decodeHeader(window.bytes, "segment", path);
+    if (header?.seed !== seed || window.size < header.argument) {
+      throw new StorageError({ code: "corruptRecord", path, offset: 0 });
+    }
+    for (let [offset, sequence] = [HEADER_BYTES, first]; sequence < end;) {
+      const at = offset - window.start;
+      const status = cursor.read(window.bytes, window.view, at, window.size - offset, seed);
+      if (status === PARTIAL && (await window.extend(offset, cursor.size))) continue;
+      if (status !== INTACT || cursor.sequence !== sequence || cursor.kind === SEAL) {
+        throw new StorageError({ code: "corruptRecord", path, offset, sequence });
+      }
+      if (cursor.kind === RECORD) sequence++;
+      offset += cursor.size;
+    }
+  } finally {
+    await file.close();
+  }
+}
