@@ -51,12 +51,17 @@ export function launchNodes(options: ClusterOptions): Nodes {
 /** @param checkout - Of the program, if it is not this one. */
 export function startQuorate(options: ClusterOptions = {}, checkout?: string): Cluster {
   const nodes = launchNodes({ ...options, ...(checkout !== undefined && { program: commandIn(checkout) }) });
+  return clusterOf(nodes, options.engine ?? checkout ?? "quorate");
+}
+
+/** The interface of the benchmarks for nodes that were just launched. */
+export function clusterOf(nodes: Nodes, title: string): Cluster {
   const { names } = nodes;
   // Waiting for the message of each node takes no processor time from its start, as polling its port would.
   const started = Promise.all(names.map((name) => nodes.process(name).serves("http")));
   return {
     ...controlsOf(nodes),
-    name: options.engine ?? checkout ?? "quorate",
+    name: title,
     ports: names.map((name) => nodes.base(name) + 2),
     ready: started.then(() => nodes.serving(...names)),
     syncs: () => counted(names.map((name) => `http://${nodes.http(name)}`), "quorate_log_syncs_total"),

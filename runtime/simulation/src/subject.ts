@@ -46,7 +46,8 @@ const PARAMETERS: Parameters = {
     swarm: [40, 1 << 18, 1 << 18],
   },
   damagePermille: {
-    summary: "operations in a thousand at which a large value on the disk of one node is damaged",
+    summary:
+      "operations in a thousand at which a different large value is damaged on the disk of every node",
     fallback: 0,
     min: 0,
     max: 1000,
@@ -101,7 +102,7 @@ function openCluster(
     batchBytes: settings["batchBytes"]!,
     keepBytes: KEEP_BYTES,
   };
-  // The node with damaged values counts as one, since it may have had the only state with the latest entries.
+  // Damage counts as one lost node, because it takes one copy of a value.
   const lost = Math.max(0, ((nodes.length - 1) >> 1) - Math.sign(settings["damagePermille"]!));
   let workload: ClusterWorkload;
   let starts = 0;

@@ -43,6 +43,20 @@ export function flipBit(file: string): () => void {
   return flip;
 }
 
+/** Flips one bit of the large value that contains `marker`, wherever the files of a stopped node have it. */
+export function flipValue(dataDir: string, marker: string): void {
+  const directory = path.join(dataDir, "values");
+  let flips = 0;
+  for (const name of fs.readdirSync(directory).filter((each) => each.endsWith(".mdb"))) {
+    const bytes = fs.readFileSync(path.join(directory, name));
+    for (let at = bytes.indexOf(marker); at >= 0; at = bytes.indexOf(marker, at + 1), flips++) {
+      bytes[at]! ^= 0x10;
+    }
+    fs.writeFileSync(path.join(directory, name), bytes);
+  }
+  if (flips === 0) throw new Error(`no value in ${directory} contains ${marker}`);
+}
+
 /** Length without the trailing zeros: segments are preallocated. */
 function writtenBytes(file: string): number {
   const content = fs.readFileSync(file);

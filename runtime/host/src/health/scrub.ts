@@ -13,7 +13,7 @@ import type { Wal } from "@quorate/storage";
 
 import { HostError } from "../errors.ts";
 import type { NodeGroup } from "../group/node-group.ts";
-import type { ScrubStep } from "../values/verify.ts";
+import type { ScrubStep, Verified } from "../values/verify.ts";
 
 /** The default pause between two passes. */
 export const SCRUB_MS: number = 3_600_000;
@@ -137,7 +137,7 @@ export class Scrub implements ScrubStatus {
   private async scrubGroup(group: NodeGroup): Promise<void> {
     let step: ScrubStep | undefined = { after: 0, until: Infinity, count: 1 };
     while (step !== undefined) {
-      const { bytes, count, next } = await this.unlessStopped(group.verifyValues(step));
+      const { bytes, count, next }: Verified = await this.unlessStopped(group.verifyValues(step));
       await this.pace(bytes, count * LOOKUP_BYTES);
       const fitting = Math.ceil((count * STEP_BYTES) / Math.max(1, bytes));
       step = next && { ...next, count: Math.min(2 * count, fitting, STEP_VALUES) };

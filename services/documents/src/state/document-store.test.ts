@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { receiveWithValues, snapshotWithValues, ValueLost } from "@quorate/consensus";
+import {
+  receiveWithValues,
+  SimulatedValueDisk,
+  snapshotWithValues,
+  ValueLost,
+} from "@quorate/consensus";
 import { SharedText } from "@quorate/crdt/document";
-import { encode } from "@quorate/kernel";
+import { encode, Random } from "@quorate/kernel";
 import * as Y from "yjs";
 
 import { commandCodec, type DocumentCommand, type DocumentResult } from "./commands.ts";
@@ -394,4 +399,102 @@ test("an edit of a document that the disk has lost has no result", (t) => {
   const update = Y.encodeStateAsUpdate(editor);
   const edit = { type: "edit", name: "a", schema: 0, isFirst: false, update } as const;
   assert.throws(() => apply(edit), ValueLost);
+});
+
+/** Two stores that apply the same commands. The first has a disk, on which {@link lose} damages all values. */
+function twoMembers() {
+  const [own, other, disk] = [
+    new DocumentStore(),
+    new DocumentStore(),
+    new SimulatedValueDisk(new Random(1)),
+  ];
+  for (const [store, each] of [
+    [own, disk],
+    [other, new SimulatedValueDisk(new Random(2))],
+  ] as const) {
+    const mounted = each.mount();
+    store.values.attach(mounted);
+    mounted.removeOthers();
+  }
+  const editor = new Y.Doc();
+  let timeMs = 0;
+  return {
+    own,
+    other,
+    edit: (change: (text: Y.Text) => void): Uint8Array => {
+      const known = Y.encodeStateVector(editor);
+      change(editor.getText("text"));
+      const update = Y.encodeStateAsUpdate(editor, known);
+      return encode(commandCodec, { type: "edit", name: "a", schema: 0, isFirst: true, update });
+    },
+    apply: (command: Uint8Array, stores = [own, other]): void => {
+      timeMs += 2 * MINUTE_MS;
+      for (const store of stores) store.apply(command, { timeMs });
+    },
+    lose: (): void => {
+      while (!own.values.sync());
+      while (disk.damage());
+    },
+    /** Does what the replica does about the values that the first store has lost. */
+    repair: (): void => {
+      const { values } = own;
+      for (const ref of values.live.after(0, Infinity)) values.verify(ref);
+      for (let round = 0; round < 2; round++) {
+        for (const [ref, { id }] of own.nameValues(new Set(values.lost.all.keys()))) {
+          const bytes = other.copyValue(id);
+          if (bytes !== undefined) own.restoreValue(ref, id, bytes);
+        }
+      }
+      assert.equal(values.lost.all.size, 0);
+    },
+  };
+}
+
+test("a damaged document is repaired by a member that has already applied the next edit", () => {
+  const { own, other, edit, apply, lose, repair } = twoMembers();
+  apply(edit((text) => text.insert(0, "first")));
+  for (const store of [own, other]) store.close(store.documents.get("a")!);
+  lose();
+  const next = edit((text) => text.insert(5, " second"));
+  assert.throws(() => own.checkCommand(next), ValueLost);
+  other.apply(next, { timeMs: 0 });
+  repair();
+  own.checkCommand(next);
+  own.apply(next, { timeMs: 0 });
+  assert.deepEqual([textIn(own), own.digest()], ["first second", other.digest()]);
+});
+
+test("damaged versions hold up no edit, and are repaired afterwards", () => {
+  const { own, other, edit, apply, lose, repair } = twoMembers();
+  const rewrite = (round: number): void =>
+    apply(
+      edit((text) => {
+        text.delete(0, text.length);
+        text.insert(0, `round ${round}`);
+      }),
+    );
+  for (let round = 0; round < 4; round++) rewrite(round);
+  lose();
+  for (let round = 4; round < 7; round++) rewrite(round);
+  repair();
+  const textsOf = (store: DocumentStore): readonly string[] =>
+    store.documents
+      .get("a")!
+      .versions.map((version) =>
+        new SharedText(store.readVersion("a", version), "text").toString(),
+      );
+  assert.deepEqual(textsOf(own), textsOf(other));
+  assert.ok(textsOf(own).includes("round 2"));
+});
+
+test("a document of which no good copy exists is deleted without reading it, with the same result on all members", () => {
+  const { own, other, edit, apply, lose } = twoMembers();
+  apply(edit((text) => text.insert(0, "first")));
+  apply(encode(commandCodec, { type: "keep", name: "a", label: "" }));
+  own.close(own.documents.get("a")!);
+  lose();
+  const command = encode(commandCodec, { type: "deleteDamaged", name: "a" });
+  own.checkCommand(command);
+  apply(command);
+  assert.deepEqual([own.size, textIn(own), own.digest()], [0, "", other.digest()]);
 });

@@ -1,0 +1,265 @@
+/** Flipped bits on the disks of real processes: each costs what it has hit, and nobody has to intervene. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { test } from "node:test";
+
+import { type Cluster, type NodeName, withCluster } from "@quorate/testkit/cluster";
+import { quorate } from "@quorate/testkit/node-process";
+import { type Ran, run } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+import type { Etcd3 } from "etcd3";
+import { connect as connectAny } from "quorate";
+
+import { agree, works } from "../etcd/checks.ts";
+import { connect } from "../etcd/client.ts";
+import { flipBit, flipValue, walFiles } from "./disk.ts";
+
+const KEYS = 150;
+/** Without a scrub, a client is the first to meet the damage. */
+const NO_SCRUB = ["--scrub-ms", "0"];
+
+const markerOf = (key: number | string): string => `<value ${key}>`;
+const valueOf = (key: number | string): string => markerOf(key).padEnd(2000, "x");
+
+function command(cluster: Cluster, name: NodeName, ...words: readonly string[]): Promise<Ran> {
+  return quorate(...words, "--endpoints", cluster.http(name));
+}
+
+async function using<T>(
+  cluster: Cluster,
+  name: NodeName,
+  use: (client: Etcd3) => Promise<T>,
+): Promise<T> {
+  const client = connect(cluster.etcd(name));
+  try {
+    return await use(client);
+  } finally {
+    client.close();
+  }
+}
+
+/** The sum of a node's metrics that begin with this text. */
+async function metric(cluster: Cluster, name: NodeName, start: string): Promise<number> {
+  const lines = (await (await fetch(`http://${cluster.http(name)}/metrics`)).text()).split("\n");
+  const values = lines.filter((line) => line.startsWith(`quorate_${start}`));
+  return values.reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
+}
+
+function events(cluster: Cluster, name: NodeName, type: string, group = "etcd"): Promise<number> {
+  return metric(cluster, name, `events_total{group="${group}",type="${type}"}`);
+}
+
+/** Has all nodes take a checkpoint, so that a restart does not write the values again from the log. */
+async function checkpoint(cluster: Cluster, group: string): Promise<void> {
+  const defrag = async (name: NodeName): Promise<void> => {
+    const { status, stderr } = await command(cluster, name, "consensus", "defrag", group);
+    assert.equal(status, 0, stderr);
+  };
+  await Promise.all(cluster.names.map(defrag));
+}
+
+async function fill(cluster: Cluster): Promise<void> {
+  await works(cluster, "n1");
+  await using(cluster, "n1", (client) =>
+    Promise.all(
+      Array.from({ length: KEYS }, (_, key) => client.put(`key${key}`).value(valueOf(key)).exec()),
+    ),
+  );
+  await cluster.caughtUp(...cluster.names);
+  await checkpoint(cluster, "etcd");
+}
+
+/** Kills all nodes, and damages on each the values that `keysOf` names. */
+async function damage(
+  cluster: Cluster,
+  keysOf: (index: number) => readonly (number | string)[],
+): Promise<void> {
+  await cluster.killAll();
+  for (const [index, name] of cluster.names.entries()) {
+    for (const key of keysOf(index)) flipValue(cluster.dataDir(name), markerOf(key));
+  }
+}
+
+test("members that have each lost other values fetch only those, for a get, a command, a range, a hash and a backup", () =>
+  withCluster({ flags: NO_SCRUB }, async (cluster) => {
+    await fill(cluster);
+    await damage(cluster, (index) => [0, 10, 20, 30, 140].map((key) => key + index));
+    await cluster.start(...cluster.names);
+    for (const [index, name] of cluster.names.entries()) {
+      await works(cluster, name);
+      await using(cluster, name, async (client) => {
+        assert.equal(await client.get(`key${index}`).string(), valueOf(index));
+        // Each member applies these commands, so the one that has lost the value meets it in the log.
+        const [compared, replaced] = [10 + ((index + 1) % 3), 20 + index];
+        const txn = client.if(`key${compared}`, "Value", "==", valueOf(compared));
+        assert.ok((await txn.then(client.put("compared").value("yes")).commit()).succeeded);
+        const previous = await client.put(`key${replaced}`).value("new").getPrevious();
+        assert.equal(previous.value.toString(), valueOf(replaced));
+        const all = await client.getAll().prefix("key3").strings();
+        assert.equal(all[`key3${index}`], valueOf(30 + index));
+      });
+    }
+    const saved = await command(cluster, "n1", "backup", `${cluster.dataDir("n1")}.backup`);
+    assert.equal(saved.status, 0, saved.stderr);
+    assert.doesNotMatch(saved.stdout, /Omitted/);
+    await works(cluster, "n1");
+    await agree(cluster);
+    for (const name of cluster.names) {
+      assert.deepEqual(
+        [await events(cluster, name, "valueRepaired"), await events(cluster, name, "restored")],
+        [5, 0],
+      );
+    }
+    assert.match(cluster.log("n2"), /the value of key \\"key1\\" at revision \d+ was repaired/);
+  }));
+
+test("the scrub repairs values that no client reads, and replaces a damaged checkpoint and segment while the node runs", () =>
+  withCluster({ flags: ["--scrub-ms", "200"] }, async (cluster) => {
+    await fill(cluster);
+    await damage(cluster, (index) => [index]);
+    await cluster.start(...cluster.names);
+    for (const name of cluster.names) {
+      await until(
+        `${name} repairs its value`,
+        async () => (await events(cluster, name, "valueRepaired")) === 1,
+      );
+    }
+    for (const [count, kind] of (["checkpoint", "segment"] as const).entries()) {
+      // The scrub passes over a segment that no group needs, so the log gets a record after the last checkpoint.
+      await works(cluster, "n1");
+      flipBit(walFiles(cluster.dataDir("n1"), kind).at(-1)!);
+      await until(`n1 replaces its ${kind}`, async () => {
+        const found = await metric(cluster, "n1", "scrub_found_files_total");
+        return found === count + 1 && (await metric(cluster, "n1", "scrub_damaged_files")) === 0;
+      });
+    }
+    assert.ok((await metric(cluster, "n1", "scrub_finished_timestamp_seconds")) > 0);
+    const { stdout } = await command(cluster, "n1", "doctor");
+    assert.match(stdout, /5 damaged items repaired; the scrub finished .* ago on n1/);
+    await cluster.kill("n1");
+    await cluster.start("n1");
+    await works(cluster, "n1");
+    await agree(cluster);
+  }));
+
+test("without a good copy only that key fails, by its name, and backup and recover omit it when they are told to", () =>
+  withCluster({ flags: NO_SCRUB }, async (cluster) => {
+    await fill(cluster);
+    await damage(cluster, () => [7, 8]);
+    await cluster.start(...cluster.names);
+    await works(cluster, "n1");
+    const lost =
+      /the value of key "key7" at revision \d+ is damaged, and no member that is reachable has a good copy/;
+    await using(cluster, "n1", async (client) => {
+      await assert.rejects(client.put("key7").value("new").getPrevious(), lost);
+      await assert.rejects(client.get("key7").string(), lost);
+      assert.equal(await client.get("key6").string(), valueOf(6));
+    });
+    assert.match(
+      (await command(cluster, "n1", "doctor")).stdout,
+      /no member that n1 reaches has a good copy .* "key7"/,
+    );
+
+    const file = `${cluster.dataDir("n1")}.backup`;
+    const refused = await command(cluster, "n1", "backup", file);
+    assert.match(refused.stderr, /"key[78]" .* is damaged.* --omit-damaged/);
+    assert.ok(refused.status !== 0 && !fs.existsSync(file));
+    const saved = await command(cluster, "n1", "backup", file, "--omit-damaged");
+    assert.match(saved.stdout, /Omitted from etcd because of damage: the value of key "key8"/);
+    const restored = await quorate("restore", file, "--force", "--data-dir", `${file}.restored`);
+    assert.match(restored.stdout, /Omitted from etcd because of damage: the value of key "key7"/);
+
+    await using(cluster, "n2", async (client) => {
+      await client.put("key7").value(valueOf("new"));
+      await client.delete().key("key8");
+      assert.deepEqual(
+        [await client.get("key7").string(), await client.get("key8").string()],
+        [valueOf("new"), null],
+      );
+    });
+    await checkpoint(cluster, "etcd");
+
+    await damage(cluster, (index) => (index === 0 ? [9] : []));
+    const recover = ["recover", "--force", "--data-dir", cluster.dataDir("n1"), "--as", "n1"];
+    assert.match((await quorate(...recover)).stderr, /is damaged: .* --values-from/);
+    const recovered = await quorate(
+      ...recover,
+      "--omit-damaged",
+      "--values-from",
+      cluster.dataDir("n2"),
+    );
+    assert.deepEqual(recovered.stdout.match(/(?<=Omitted .*)key\d+/g)?.toSorted(), [
+      "key7",
+      "key8",
+    ]);
+    cluster.launch("n1", { "--cluster": undefined });
+    await works(cluster, "n1");
+    assert.equal(await using(cluster, "n1", (client) => client.get("key9").string()), valueOf(9));
+  }));
+
+test("documents and znodes are repaired one by one, too, and a document without a good copy can be deleted", () =>
+  withCluster({ services: "documents,zookeeper", flags: NO_SCRUB }, async (cluster) => {
+    const zookeeper = (name: NodeName) =>
+      connectAny(`zookeeper://${cluster.host}:${cluster.base(name) + 3}`);
+    for (const name of ["d0", "d1", "d2", "lost"]) {
+      const words = [
+        "documents",
+        "import",
+        name,
+        "--text",
+        "text",
+        "--endpoints",
+        cluster.http("n1"),
+      ];
+      assert.equal(
+        (await run(process.execPath, [cluster.program, ...words], valueOf(name))).status,
+        0,
+      );
+      assert.equal((await command(cluster, "n1", "documents", "keep", name, "first")).status, 0);
+    }
+    {
+      await using q = zookeeper("n1");
+      for (const key of [0, 1, 2]) await q.put(`key${key}`, valueOf(key));
+    }
+    for (const group of ["documents", "zookeeper"]) {
+      await until(`all members have applied ${group}`, async () => {
+        const statuses = await Promise.all(cluster.names.map((name) => cluster.status(name)));
+        return (
+          new Set(
+            statuses.map(({ groups }) => groups.find(({ name }) => name === group)?.appliedIndex),
+          ).size === 1
+        );
+      });
+      await checkpoint(cluster, group);
+    }
+    await damage(cluster, (index) => [index, `d${index}`, "lost"]);
+    await cluster.start(...cluster.names);
+    for (const [index, name] of cluster.names.entries()) {
+      await using q = zookeeper(name);
+      assert.equal(await q.get(`key${index}`), valueOf(index));
+      const { stdout, stderr } = await command(
+        cluster,
+        name,
+        "documents",
+        "export",
+        `d${index}`,
+        "--text",
+        "text",
+      );
+      assert.ok(stdout.startsWith(valueOf(`d${index}`)), stderr);
+      for (const group of ["documents", "zookeeper"]) {
+        assert.deepEqual(
+          [
+            await events(cluster, name, "valueRepaired", group),
+            await events(cluster, name, "restored", group),
+          ],
+          [1, 0],
+        );
+      }
+    }
+    const exported = () => command(cluster, "n1", "documents", "export", "lost", "--text", "text");
+    assert.match((await exported()).stderr, /document "lost" is damaged/);
+    assert.equal((await command(cluster, "n1", "documents", "delete", "lost")).status, 0);
+    assert.match((await exported()).stderr, /there is no document/);
+  }));
