@@ -23,6 +23,7 @@ export type NodeName = `n${number}`;
 
 /** The part of `/status` about the replicated group that tests use. */
 interface GroupStatus {
+  readonly name: string;
   readonly engine: string;
   readonly generation: number;
   readonly role: string;

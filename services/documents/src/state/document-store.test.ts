@@ -481,7 +481,7 @@ test("damaged versions hold up no edit, and are repaired afterwards", () => {
     store.documents
       .get("a")!
       .versions.map((version) =>
-        new SharedText(store.readVersion("a", version), "text").toString(),
+        store.readVersion("a", version).root("text", SharedText).toString(),
       );
   assert.deepEqual(textsOf(own), textsOf(other));
   assert.ok(textsOf(own).includes("round 2"));
