@@ -49,6 +49,7 @@ const SUITES = {
         "mesh/crowd.",
         "models/lock-models.",
         "models/raft-guided.",
+        "node/damage.",
         "node/differences.",
         "node/large-deletions.",
         "node/monotonic.",

@@ -1,7 +1,7 @@
 /** Joins a service's clients to a run of the lab, and checks what all services guarantee: equal replicas that never go back in time. */
 
 import { SimulatedValueDisk } from "@quorate/consensus";
-import { BoundedMap, type Broken, crc32c, invariant, type NodeId, Random } from "@quorate/kernel";
+import { BoundedMap, type Broken, invariant, type NodeId, Random } from "@quorate/kernel";
 import type { Mark, RunView, Workload } from "@quorate/lab";
 
 import { Connections } from "./connections.ts";
@@ -95,16 +95,13 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     this.service.operate(op, random, node, words);
   }
 
-  /** Damages a value on every member at once. The content of a value decides on which one, so that the others keep good copies. */
+  /** Damages a different value on every member at once. Some members scrub their disks then, and others meet the damage later. */
   private mayDamage(): void {
     const { nodes, disks } = this;
     const { random } = disks.get(nodes[0]!)!;
     if (!random.chance(this.damagePermille, 1000)) return;
-    for (const [index, node] of nodes.entries()) {
-      const isTarget = (value: Uint8Array): boolean => crc32c(value) % nodes.length === index;
-      if (disks.get(node)!.damage(isTarget)) this.isDamaged = true;
-      if (random.chance(1, 4)) this.scrub(node);
-    }
+    if (SimulatedValueDisk.damageAll([...disks.values()])) this.isDamaged = true;
+    for (const node of nodes) if (random.chance(1, 4)) this.scrub(node);
   }
 
   /** Reads all values of a node, as its scrub does. Returns the number of those that wait for their repair. */

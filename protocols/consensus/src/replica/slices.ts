@@ -29,6 +29,17 @@ export class Slices<Result> {
     this.work = work;
   }
 
+  /** The bundle of `quorate recover` has a copy of this class, and the state machines that it loads have another. */
+  static [Symbol.hasInstance](value: unknown): boolean {
+    return (
+      (value as Partial<Slices<unknown>> | undefined)?.[Symbol.toStringTag] === "quorate.Slices"
+    );
+  }
+
+  get [Symbol.toStringTag](): string {
+    return "quorate.Slices";
+  }
+
   get isDone(): boolean {
     return this.last?.done === true;
   }

@@ -98,7 +98,9 @@ export class ValueRepair {
   onRequest<R>(ctx: PartContext, execution: Parts<R>, from: NodeId, request: ValueRequest): void {
     const { id, ref, offset } = request;
     const isUsable = execution.stop === undefined;
-    const value = isUsable ? copyOf(execution.machine, id) : undefined;
+    // A state that was discarded because of damage may have the last good copy of another value.
+    const isRight = isUsable || (execution.machine.values?.damage ?? "") !== "";
+    const value = isRight ? copyOf(execution.machine, id) : undefined;
     const part = value && {
       length: value.length,
       checksum: crc32c(value),

@@ -3,7 +3,7 @@
  * A power cut keeps any subset of the others.
  */
 
-import type { Random } from "@quorate/kernel";
+import { crc32c, type Random } from "@quorate/kernel";
 
 import {
   type ValueDisk,
@@ -55,6 +55,24 @@ export class SimulatedValueDisk {
   cutPower(): void {
     for (const file of this.running?.values() ?? []) file.flush(() => this.random.chance(1, 2));
     this.running = undefined;
+  }
+
+  /**
+   * Damages a different value on each of the disks. Each such value keeps its good copies on all other disks, so the members can
+   * always repair it. Returns whether any value was damaged.
+   */
+  static damageAll(disks: readonly SimulatedValueDisk[]): boolean {
+    const intact = disks.map(({ files }) => {
+      const values = [...files.values()].flatMap((file) => [...file.values()]);
+      return new Set(values.flatMap((value) => (value === "damaged" ? [] : crc32c(value))));
+    });
+    const results = disks.map((disk, index) =>
+      disk.damage((value) => {
+        const checksum = crc32c(value);
+        return checksum % disks.length === index && intact.every((each) => each.has(checksum));
+      }),
+    );
+    return results.includes(true);
   }
 
   /**

@@ -22,6 +22,16 @@ export class ValueLost extends Error {
     this.ref = options.ref;
     this.whenFetched = options.whenFetched;
   }
+
+  /** The bundle of `quorate recover` has a copy of this class, and the state machines that it loads have another. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return value instanceof Error && value.name === "ValueLost";
+  }
+
+  /** Whether all members were asked for the value in vain, so that a retry is unlikely to help. */
+  get isFinal(): boolean {
+    return this.ref !== undefined && this.whenFetched === undefined;
+  }
 }
 
 export interface ValueSizes {

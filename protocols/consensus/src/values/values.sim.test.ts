@@ -145,11 +145,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
 
   test(`replica-S22: damage on all members at once is repaired, and never returned (${engine}, seed ${seed})`, () => {
     const cluster = new Cluster(engine, seed);
-    cluster.disturb(() => {
-      for (const [index, node] of NODES.entries()) {
-        cluster.disks.get(node)!.damage((value) => crc32c(value) % 3 === index);
-      }
-    });
+    cluster.disturb(() => SimulatedValueDisk.damageAll([...cluster.disks.values()]));
     // Each command reads the value that it replaces.
     cluster.fill(12);
     cluster.sim.runFor(20_000);

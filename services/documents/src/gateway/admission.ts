@@ -21,10 +21,10 @@ export interface AdmissionOptions extends Pick<HookCallsOptions, "onHookFailure"
 
 /**
  * Why a document cannot be used right now. `failed` means that a hook has failed. `unavailable` means that this node
- * cannot serve it, but another may.
+ * cannot serve it, but another may. `damaged` means that no member has a good copy of it.
  */
 export interface Hindrance {
-  readonly type: "failed" | "unavailable";
+  readonly type: "failed" | "unavailable" | "damaged";
   readonly reason: string;
 }
 
@@ -119,7 +119,7 @@ export class Admission {
       if (!(error instanceof ValueLost)) throw error;
       // The retry goes through the group, which waits for the end of a command and catches what the reply throws.
       if (error.whenFetched !== undefined) return error.whenFetched(() => this.load(name, reply));
-      return reply({ type: "unavailable", reason: error.message });
+      return reply({ type: error.isFinal ? "damaged" : "unavailable", reason: error.message });
     }
     reply(undefined);
   }

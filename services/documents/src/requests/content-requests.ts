@@ -29,6 +29,7 @@ export interface ContentRequest {
 type Answer = HttpResponse & { readonly body: string | Uint8Array };
 
 const STATUS = {
+  damaged: 410,
   badRequest: 400,
   unauthorized: 401,
   forbidden: 403,
@@ -96,7 +97,8 @@ export class ContentRequests {
       if (isInvalid(error)) return refusal("badRequest", error.message);
       if (!(error instanceof ValueLost)) throw error;
       const { whenFetched } = error;
-      if (whenFetched === undefined) return refusal("unavailable", error.message);
+      if (whenFetched === undefined)
+        return refusal(error.isFinal ? "damaged" : "unavailable", error.message);
       await new Promise<void>(whenFetched);
       return this.answer(request);
     }

@@ -67,6 +67,7 @@ async function answerAllowed(
   const credentials = { token, headers, parameters: Object.fromEntries(query) };
   const admitted = await requests.admit(name, credentials);
   if (admitted.type === "denied") return refusal("unauthorized", admitted.reason);
+  if (admitted.type === "damaged") return refusal("damaged", admitted.reason);
   if (admitted.type !== "granted") return refusal("unavailable", admitted.reason);
   if (method !== "PATCH") return requests.answer({ name, query });
   if (!admitted.canWrite) return refusal("forbidden", "this client may only read");

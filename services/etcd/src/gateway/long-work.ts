@@ -32,8 +32,8 @@ export function abort(call: ServerCall, error: unknown): void {
 }
 
 /** Clients retry after `unavailable`, which helps unless the repair of the value has failed. */
-function statusOf({ ref, whenFetched }: ValueLost): StatusCode {
-  return ref !== undefined && whenFetched === undefined ? Status.dataLoss : Status.unavailable;
+function statusOf({ isFinal }: ValueLost): StatusCode {
+  return isFinal ? Status.dataLoss : Status.unavailable;
 }
 
 /** Resolves when compacted history is removed, or the call has ended. See {@link EtcdStore.sweepInSteps}. */

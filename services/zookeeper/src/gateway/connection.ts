@@ -415,8 +415,7 @@ export class Connection {
     } catch (error) {
       if (error instanceof MalformedInput) return Code.marshalling;
       if (!(error instanceof ValueLost)) throw error;
-      const isFinal = error.ref !== undefined && error.whenFetched === undefined;
-      return isFinal ? Code.dataInconsistency : undefined;
+      return error.isFinal ? Code.dataInconsistency : undefined;
     }
   }
 
