@@ -143,6 +143,22 @@ test("the scrub repairs values that no client reads, and replaces a damaged chec
     await agree(cluster);
   }));
 
+test("a member that finds its checkpoint damaged at a start sets its data aside and rejoins under its name", () =>
+  withCluster({ flags: ["--rejoin"] }, async (cluster) => {
+    await fill(cluster);
+    await cluster.kill("n3");
+    flipBit(walFiles(cluster.dataDir("n3"), "checkpoint").at(-1)!);
+    // Service managers and Kubernetes restart a process after this status.
+    assert.equal(await cluster.launch("n3").ended(), 75);
+    await cluster.start("n3");
+    await until("n3 votes again", async () =>
+      (await cluster.status("n3")).group.voters.includes("n3"),
+    );
+    await works(cluster, "n3");
+    await agree(cluster);
+    assert.ok(fs.readdirSync(cluster.dataDir("n3")).some((name) => name.startsWith("set-aside-")));
+  }));
+
 test("without a good copy only that key fails, by its name, and backup and recover omit it when they are told to", () =>
   withCluster({ flags: NO_SCRUB }, async (cluster) => {
     await fill(cluster);
