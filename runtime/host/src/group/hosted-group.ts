@@ -150,7 +150,6 @@ export function hostGroup<Result>(
       const text = sentence(fact) ?? fact.type;
       if (PER_MESSAGE.has(fact.type)) repeated.warn(fact.type, text, fact);
       else if (isWarning(fact)) logger.warn(fact, text);
-      else if (fact.type === "valueDamaged") logger.warn(fact, text);
       else if (fact.type === "valueUnavailable") logger.error(fact, text);
       else logger.info(fact, text);
     },

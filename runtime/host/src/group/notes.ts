@@ -4,7 +4,7 @@ import type { LeaderNote, ReplicaNote, VirtualLogNote } from "@quorate/consensus
 
 /** Whether a note reports an outage that an operator has to look into. */
 export function isWarning(note: { readonly type: string; readonly reason?: unknown }): boolean {
-  return note.type === "stalled" || note.reason === "cannotCommit";
+  return note.type === "stalled" || note.type === "valueDamaged" || note.reason === "cannotCommit";
 }
 
 /** Returns undefined for notes that need no explanation. */
