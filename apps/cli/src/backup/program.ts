@@ -9,12 +9,13 @@ import type { Terminal } from "../terminal/terminal.ts";
 const ABOUT_BUMP = `Use --bump-revision if etcd clients keep running (Kubernetes, watches, fencing tokens), with a number
 greater than the number of lost writes. Without it, revisions are reused, and watches miss changes without an error.`;
 
+const load = () => import("./commands.ts");
+
 export function addBackup(
   root: Command,
   terminal: Terminal,
   onEnd: (status: ExitStatus) => void,
 ): void {
-  const load = () => import("./commands.ts");
   overHttp(
     root
       .command("backup <file>")
@@ -59,6 +60,10 @@ Examples:
   quorate restore monday --data-dir d1 --name n1 --cluster n1=10.0.0.1:7001,n2=10.0.0.2:7001`,
     )
     .action(async (file, flags) => onEnd(await (await load()).restore(file, flags, terminal)));
+  addRecover(root, terminal, onEnd);
+}
+
+function addRecover(root: Command, terminal: Terminal, onEnd: (status: ExitStatus) => void): void {
   newCluster(
     root
       .command("recover")

@@ -80,11 +80,11 @@ export class SimulatedValueDisk {
    * @param isTarget - Limits the choice, so that a test can leave a good copy of each value on another disk.
    */
   damage(isTarget: (value: Uint8Array) => boolean = () => true): boolean {
-    const all = [...this.files.values()].flatMap((file) =>
-      [...file].flatMap(([ref, value]) =>
-        value !== "damaged" && isTarget(value) ? { file, ref } : [],
-      ),
-    );
+    const all: { file: Content; ref: ValueRef }[] = [];
+    for (const file of this.files.values()) {
+      for (const [ref, value] of file)
+        if (value !== "damaged" && isTarget(value)) all.push({ file, ref });
+    }
     if (all.length === 0) return false;
     const { file, ref } = all[this.random.below(all.length)]!;
     if (this.random.chance(1, 2)) file.delete(ref);

@@ -131,12 +131,14 @@ export class Values {
    * in the simulator. If a value is damaged, the promise also waits for the attempt to repair it. Never rejects.
    */
   prefetch(refs: readonly ValueRef[]): Promise<void> | undefined {
-    return this.file?.prefetch(refs)?.then(async () => {
-      const damaged = refs.filter((ref) => !this.tryRead(ref) && this.lost.isAwaited(ref));
-      const fetched = (ref: ValueRef): Promise<void> =>
-        new Promise((resolve) => this.lost.errorOf(ref).whenFetched!(resolve));
-      await Promise.all(damaged.map(fetched));
-    });
+    return this.file?.prefetch(refs)?.then(() => this.awaitRepairs(refs));
+  }
+
+  private async awaitRepairs(refs: readonly ValueRef[]): Promise<void> {
+    const damaged = refs.filter((ref) => !this.tryRead(ref) && this.lost.isAwaited(ref));
+    const fetched = (ref: ValueRef): Promise<void> =>
+      new Promise((resolve) => this.lost.errorOf(ref).whenFetched!(resolve));
+    await Promise.all(damaged.map(fetched));
   }
 
   /** Differs between replicas. */

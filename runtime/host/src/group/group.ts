@@ -224,7 +224,8 @@ export class Group<Result> {
    * Executes a command once. The hot path: no promise, and no deadline. The command's bytes must
    * not be changed afterwards. Returns an id for {@link withdraw}.
    *
-   * Commands of this node are executed in the order of the calls. During `onResponse`, {@link machine} contains no
+   * Commands of this node are executed in the order of the calls, except that one which waits for the repair of a damaged
+   * value may be overtaken (replica-S22). During `onResponse`, {@link machine} contains no
    * later command, unless a snapshot has replaced it (replica-S13).
    */
   submit(command: Uint8Array, onResponse: (response: ReplicaResponse<Result>) => void): RequestId {
