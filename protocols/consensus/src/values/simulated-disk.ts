@@ -63,7 +63,7 @@ export class SimulatedValueDisk {
    */
   static damageAll(disks: readonly SimulatedValueDisk[]): boolean {
     const intact = disks.map(({ files }) => {
-      const values = [...files.values()].flatMap((file) => [...file.values()]);
+      const values = [...files.values()].flatMap((file) => Array.from(file.values()));
       return new Set(values.flatMap((value) => (value === "damaged" ? [] : crc32c(value))));
     });
     const results = disks.map((disk, index) =>
