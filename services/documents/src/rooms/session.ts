@@ -4,9 +4,10 @@
  * Both use the sync protocol of y-protocols: each side sends its state vector in a SyncStep1, and the other side replies
  * with a SyncStep2 that contains everything the sender lacks. After that, edits travel as single updates.
  *
- * The updates of a writer keep their order in both directions. Yjs applies the deletions of an early update at once, and
- * then deletes format marks that the missing one needs. So a client gets no update before the document. And its own
- * updates count only after its SyncStep2, which contains those that an earlier connection has lost.
+ * A writer's updates must stay in order in both directions. If an update arrives early, Yjs applies its deletions at
+ * once, and then deletes format marks that the missing update needs. So a client gets no update before it has the
+ * document. Likewise, its own updates are accepted only after its SyncStep2, which contains any that an earlier
+ * connection lost.
  */
 
 import { type Doc, DocumentError } from "@quorate/crdt/document";

@@ -6,9 +6,9 @@
  * a run of units that have consecutive clocks from one client, are adjacent in one list, and are in the same state. An
  * origin refers to the last unit of an item, and a right origin to the first.
  *
- * Item numbers are private to the store, and are reused after an item is joined to its neighbour. Undo and cursors therefore keep
- * ids instead. Clients are interned: the columns hold a client's index in `logs`, while the wire format and
- * tie-breaks use its id.
+ * Item numbers are private to the store, and are reused after an item is joined to its neighbour, so undo steps and
+ * cursors keep ids instead. Clients are interned: the columns hold a client's index in `logs`, while the wire format
+ * and tie-breaks use its id.
  *
  * Allocating an item can replace the typed arrays with larger ones, so do not hold a column in a local variable across
  * a call that may add or split an item.
