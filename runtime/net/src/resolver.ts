@@ -95,21 +95,18 @@ export class Resolver {
   }
 
   private refresh(host: string, name: Name): Promise<void> {
-    name.running ??= this.lookUp(host)
-      .then(
-        (addresses) => {
-          name.addresses = [...new Set(addresses)];
-          name.failure = undefined;
-        },
-        (error: unknown) => {
-          name.failure = error instanceof Error ? error : new Error(String(error));
-        },
-      )
-      .finally(() => {
-        name.endedAt = performance.now();
-        name.running = undefined;
-      });
+    name.running ??= this.update(host, name).finally(() => (name.running = undefined));
     return name.running;
+  }
+
+  private async update(host: string, name: Name): Promise<void> {
+    try {
+      name.addresses = [...new Set(await this.lookUp(host))];
+      name.failure = undefined;
+    } catch (error) {
+      name.failure = error instanceof Error ? error : new Error(String(error));
+    }
+    name.endedAt = performance.now();
   }
 }
 
@@ -134,13 +131,15 @@ export class Attempt {
     let resolving: Promise<readonly string[]> | undefined;
     const addresses = (): Promise<readonly string[]> => (resolving ??= resolve());
     this.addresses = addresses;
-    const lookup: LookupFunction = (_host, { all }, done) => {
+    const lookup: LookupFunction = (_host, { all }, answer) => {
       addresses().then(
         (found) => {
           const list = this.inOrder(found).map((address) => ({ address, family: isIP(address) }));
-          return all === true ? done(null, list) : done(null, list[0]!.address, list[0]!.family);
+          return all === true
+            ? answer(null, list)
+            : answer(null, list[0]!.address, list[0]!.family);
         },
-        (error: NodeJS.ErrnoException) => done(error, []),
+        (error: NodeJS.ErrnoException) => answer(error, []),
       );
     };
     // Despite its name, `autoSelectFamily` is what makes Node go on to the next address, also within one family.

@@ -23,8 +23,8 @@ export function sharedSettings(
     Partial<AccessSettings>,
 ): readonly SharedSetting[] {
   const { services, ofService, founders, compared = [] } = settings;
-  const shared = [...compared, ...accessOf(settings)].map((setting) => {
-    return { ...setting, value: shortened(setting.value) };
+  const shared = [...compared, ...accessOf(settings)].map(({ name, value, isFixed }) => {
+    return { name, value: shortened(value), isFixed };
   });
   for (const service of servicesNamed(services)) {
     const values = ofService.get(service.name)!;
