@@ -2,6 +2,7 @@
 
 /** Far less than `JSON.stringify` can write. A cycle exceeds it. */
 const MAX_DEPTH = 500;
+const ORDINARY = { writable: true, enumerable: true, configurable: true } as const;
 
 /**
  * A deep copy. Properties with the value `undefined` are left out.
@@ -14,25 +15,35 @@ export function jsonCopy<T>(value: T, path: readonly string[]): T {
   return value === undefined ? value : (copyAt(value, [...path]) as T);
 }
 
-function copyAt(value: unknown, path: string[]): unknown {
+function copyAt(value: unknown, path: (string | number)[]): unknown {
   if (path.length > MAX_DEPTH)
     throw new TypeError(`${path[0]} has a cycle, or more than ${MAX_DEPTH} levels`);
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (Number.isFinite(value)) return value;
-  const child = (item: unknown, key: string | number): unknown => {
-    path.push(String(key));
-    const copy = copyAt(item, path);
-    path.pop();
-    return copy;
-  };
-  if (Array.isArray(value)) return Array.from(value, child);
+  if (Array.isArray(value)) return Array.from(value, (item, index) => childAt(item, index, path));
   if (!isPlain(value)) {
     const what =
       value === undefined || typeof value === "number" ? value : `a ${value.constructor.name}`;
     throw new TypeError(`${path.join(".")} is ${what}, which JSON does not preserve`);
   }
-  const entries = Object.entries(value).filter(([, item]) => item !== undefined);
-  return Object.fromEntries(entries.map(([key, item]) => [key, child(item, key)]));
+  // A plain loop, because every command of an application passes through here.
+  const copy: Record<string, unknown> = {};
+  for (const key of Object.keys(value)) {
+    const item = value[key];
+    if (item === undefined) continue;
+    const child = childAt(item, key, path);
+    // An assignment to this key would replace the prototype instead.
+    if (key === "__proto__") Object.defineProperty(copy, key, { ...ORDINARY, value: child });
+    else copy[key] = child;
+  }
+  return copy;
+}
+
+function childAt(item: unknown, key: string | number, path: (string | number)[]): unknown {
+  path.push(key);
+  const copy = copyAt(item, path);
+  path.pop();
+  return copy;
 }
 
 /** Also for objects of another realm, as test runners create them. */

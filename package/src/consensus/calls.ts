@@ -13,46 +13,57 @@ type Outcome = QuorateError["outcome"];
 export class Call implements Caller {
   readonly outcome: Outcome;
   readonly timeoutMs: number;
-  readonly deadlineMs: number;
+  /** Set by the first sweep that finds the call, so that most calls never read the clock. */
+  deadlineMs: number | undefined;
   /** The replica's id of the command, until it is committed. */
   request: number | undefined;
-  private readonly waiting: Set<Call>;
+  /** The call's index in `waiting`; -1 once it has ended. */
+  private index: number;
+  private readonly waiting: Call[];
   private readonly onResult: (result: never) => void;
   private readonly onError: (error: unknown) => void;
 
   constructor(
-    waiting: Set<Call>,
+    waiting: Call[],
     outcome: Outcome,
     timeoutMs: number,
     onResult: (result: never) => void,
     onError: (error: unknown) => void,
   ) {
     this.waiting = waiting;
+    this.index = waiting.push(this) - 1;
     this.outcome = outcome;
     this.timeoutMs = timeoutMs;
-    this.deadlineMs = performance.now() + timeoutMs;
     this.onResult = onResult;
     this.onError = onError;
   }
 
   get isWaiting(): boolean {
-    return this.waiting.has(this);
+    return this.index >= 0;
   }
 
   resolve(result: unknown): void {
-    this.waiting.delete(this);
+    this.leave();
     // The types of `execute` and `read` are derived from the functions that produce their results.
     this.onResult(result as never);
   }
 
   reject(error: unknown): void {
-    this.waiting.delete(this);
+    this.leave();
     this.onError(error);
+  }
+
+  /** Lets the last waiting call take this one's index, which is several times faster than deleting from a `Set`. */
+  private leave(): void {
+    if (!this.isWaiting) return;
+    const last = this.waiting.pop()!;
+    if (last !== this) this.waiting[(last.index = this.index)] = last;
+    this.index = -1;
   }
 }
 
 export class Calls {
-  private readonly waiting = new Set<Call>();
+  private readonly waiting: Call[] = [];
   private readonly withdraw: (request: number) => void;
   private timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -69,7 +80,6 @@ export class Calls {
     reject: (error: unknown) => void,
   ): Call {
     const call = new Call(this.waiting, outcome, checkedTimeout(timeoutMs), resolve, reject);
-    this.waiting.add(call);
     this.timer ??= setTimeout(() => this.sweep(), SWEEP_MS);
     return call;
   }
@@ -77,18 +87,20 @@ export class Calls {
   rejectAll(errorFor: (outcome: Outcome) => Error): void {
     clearTimeout(this.timer);
     this.timer = undefined;
-    for (const call of this.waiting) call.reject(errorFor(call.outcome));
+    for (const call of this.waiting.slice()) call.reject(errorFor(call.outcome));
   }
 
   private sweep(): void {
     const nowMs = performance.now();
-    for (const call of this.waiting) {
-      if (call.deadlineMs > nowMs) continue;
+    const overdue = this.waiting.filter(
+      (call) => (call.deadlineMs ??= nowMs + call.timeoutMs) <= nowMs,
+    );
+    for (const call of overdue) {
       if (call.request !== undefined) this.withdraw(call.request);
       const reason = `no result within ${call.timeoutMs} ms: check that a majority of the members is running and connected, and that the state machine keeps up`;
       call.reject(new QuorateError("unavailable", reason, call.outcome));
     }
-    this.timer = this.waiting.size > 0 ? setTimeout(() => this.sweep(), SWEEP_MS) : undefined;
+    this.timer = this.waiting.length > 0 ? setTimeout(() => this.sweep(), SWEEP_MS) : undefined;
   }
 }
 
