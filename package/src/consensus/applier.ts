@@ -27,6 +27,8 @@ import { ChunkReader, ChunkWriter, type Spool } from "./spool.ts";
 /** The queue is full at this size. Each job counts with {@link JOB_BYTES} in addition to its command. */
 const QUEUE_BYTES = 1 << 20;
 const JOB_BYTES = 128;
+/** This leaves room for the largest command, and for 100,000 reads besides. */
+const OVERLOAD_BYTES = 32 << 20;
 /** After working for this long, the applier lets the event loop send heartbeats and handle messages. */
 const SLICE_MS = 5;
 
@@ -71,6 +73,8 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   private queue: (CommandJob | Task)[] = [];
   private queuedBytes = 0;
   private lastCommand: CommandJob | undefined;
+  /** The snapshot for the restore job in the queue, if there is one. */
+  private nextRestore: { readonly spool: Spool; readonly position: number } | undefined;
   /** The loop, while it has jobs. */
   private working: Promise<void> | undefined;
   /** Isolated snapshots that are being copied beside the loop. */
@@ -119,7 +123,11 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     const { header, spool } = sink as IncomingSnapshot;
     this.committed = header!.committed;
     this.lastCommand = undefined;
-    if (spool !== undefined) this.schedule(() => this.restore(spool, header!.position));
+    if (spool === undefined) return;
+    // If snapshots arrive faster than the machine restores them, the waiting job takes the latest, so that they do not pile up.
+    if (this.nextRestore === undefined) this.schedule(() => this.restore());
+    this.nextRestore?.spool.close();
+    this.nextRestore = { spool, position: header!.position };
   }
 
   /** The applier cannot look into the application's state, so members compare only the number of commands. */
@@ -143,6 +151,11 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   /** Call this when the replica has confirmed that it has handed over all commands from before this run. */
   onCaughtUp(): void {
     if (this.committed < this.storedPosition) this.failAsForeign(this.committed);
+  }
+
+  /** Whether reads must be refused. The replica holds commands back by itself, but reads would pile up behind a machine that hangs. */
+  get isOverloaded(): boolean {
+    return this.queuedBytes >= OVERLOAD_BYTES;
   }
 
   /** Adds a job to the queue. It never runs within the call, which may be part of a step of the replica. */
@@ -271,7 +284,9 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     return spool;
   }
 
-  private async restore(spool: Spool, position: number): Promise<void> {
+  private async restore(): Promise<void> {
+    const { spool, position } = this.nextRestore!;
+    this.nextRestore = undefined;
     if (!this.contains(position)) {
       await this.untyped.restore(this.chunksOf(spool), position);
       this.position = position;

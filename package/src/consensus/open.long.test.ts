@@ -1,13 +1,15 @@
 /** `open` with several members, over TCP. */
 
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { test } from "node:test";
 
+import { atEnd } from "@quorate/testkit/cleanup";
 import { usedBytes } from "@quorate/testkit/memory";
-import { until } from "@quorate/testkit/wait";
+import { DEADLINE_MS, until } from "@quorate/testkit/wait";
 
-import type { Chunks } from "./index.ts";
-import { Journal, Members } from "./members.fixture.ts";
+import { broadcastChannelTransport, type Chunks, memoryStorage, open } from "./index.ts";
+import { Journal, Members, StoredJournal } from "./members.fixture.ts";
 
 const NAMES = ["a", "b", "c"];
 
@@ -47,31 +49,52 @@ test("a member with another secret is not let in", async (t) => {
   );
 });
 
-test("an apply that takes longer than an election timeout delays commands, and the leader stays", async (t) => {
-  const members = new Members(t, "abc", { electionMs: 1500 });
-  const leader = await members.openAll();
-  const leaders: unknown[] = [];
-  for (const name of NAMES) members.replica(name).on("leader", (next) => leaders.push(next));
-  const slow = new Promise((resolve) => setTimeout(resolve, 3500));
-  for (const name of NAMES) members.machine(name).gate = () => slow;
+test("while apply hangs, the members go on talking, and commands queue up to a limit", async (t) => {
+  const members = new Members(t, "abc");
+  await members.openAll();
+  let release!: () => void;
+  const released = new Promise<void>((resolve) => (release = resolve));
+  for (const name of NAMES) members.machine(name).gate = () => released;
   const calls: Promise<unknown>[] = [];
-  for (let i = 0; i < 30; i++) {
-    calls.push(
-      members
-        .replica(leader)
-        .execute("x".repeat(1 << 20))
-        .catch((error) => error.outcome),
-    );
-    await new Promise((resolve) => setTimeout(resolve, 20));
+  const replica = members.replica("a");
+  try {
+    for (let i = 0; i < 24; i++) {
+      calls.push(replica.execute("x".repeat(1 << 20)).catch((error) => error.outcome));
+      // Without back pressure, the command would be committed and leave the queue in this time.
+      await new Promise((resolve) => setTimeout(resolve, 40));
+    }
+    const next = NAMES.find((name) => name !== replica.leader);
+    await until(async () => (await replica.transferLeadership(next)) === next);
+  } finally {
+    release();
   }
   const results = await Promise.all(calls);
-  assert.ok(results.includes("never"), "the queue has a limit");
   const executed = results.filter((result) => result !== "never");
+  assert.ok(executed.length < results.length, "the queue has a limit");
   assert.deepEqual(
     executed,
     Array.from(executed, (_, i) => i + 1),
   );
-  assert.deepEqual(leaders, []);
+});
+
+test("with another transport and storage, a member that was away catches up from a snapshot", async (t) => {
+  const storages = NAMES.map(() => memoryStorage());
+  const start = async (i: number) => {
+    const [transport, storage] = [broadcastChannelTransport(`open ${process.pid}`), storages[i]];
+    const options = { name: NAMES[i]!, members: NAMES, transport, storage, timeoutMs: DEADLINE_MS };
+    const replica = await open({ ...options, machine: new Journal(), checkpointBytes: 1000 });
+    atEnd(t, () => replica.close());
+    return replica;
+  };
+  const [a, , c] = await Promise.all([start(0), start(1), start(2)]);
+  await c.close();
+  const lines = Array.from({ length: 30 }, (_, i) => `${i}`.repeat(100));
+  for (const line of lines) await a.execute(line);
+  const again = await start(2);
+  assert.deepEqual(await again.read((machine) => [machine.lines, machine.restores > 0]), [
+    lines,
+    true,
+  ]);
 });
 
 test("a new member gets the state as a snapshot and votes, and a removed one stops", async (t) => {
@@ -108,6 +131,26 @@ test("a new member gets the state as a snapshot and votes, and a removed one sto
   await members.replica("a").close();
   assert.equal(await d.execute("with b alone"), lines.length + 1);
 });
+
+for (const [what, machineOf] of [
+  ["an empty disk", () => new StoredJournal()],
+  ["only its machine's data", () => new StoredJournal(["x"])],
+] as const) {
+  test(`a member that comes back with ${what} rejoins by itself`, async (t) => {
+    const members = new Members(t, "abc");
+    await members.openAll();
+    await members.replica("c").execute("x");
+    await members.replica("c").close();
+    fs.rmSync(members.dataDir("c"), { recursive: true });
+    await members.replica("a").execute("y");
+    const c = await members.open("c", { machine: machineOf() });
+    assert.deepEqual(await members.lines("c"), ["x", "y"]);
+    const voters = () => c.members.filter(({ isVoter }) => isVoter).map(({ name }) => name);
+    await until(() => voters().toSorted().join("") === "abc" && c.members.length === 3);
+    await members.replica("a").close();
+    assert.deepEqual([await c.execute("z"), members.failures.size], [3, 0]);
+  });
+}
 
 const CHUNK = Buffer.alloc(1 << 20, 7);
 

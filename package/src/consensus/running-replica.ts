@@ -172,6 +172,7 @@ export class RunningReplica<M extends SomeMachine> {
       if (this.closing !== undefined) throw this.closedError("never");
       if (typeof query !== "function") throw new TypeError("read needs a function of the machine");
       const { group, applier } = this.parts;
+      if (applier.isOverloaded) throw overloaded();
       const call = this.calls.add("never", options?.timeoutMs ?? this.timeoutMs, resolve, reject);
       const isStale = options?.stale === true;
       const run = async (): Promise<void> => {
@@ -305,11 +306,7 @@ export class RunningReplica<M extends SomeMachine> {
       return call.reject(
         new QuorateError("refused", "the command is larger than 16 MiB: split it"),
       );
-    if (reason === "overloaded") {
-      const advice =
-        "too many calls are waiting on this member: await earlier ones before you make more";
-      return call.reject(new QuorateError("unavailable", advice));
-    }
+    if (reason === "overloaded") return call.reject(overloaded());
     // A host that fails answers all requests first, and names the cause afterwards.
     queueMicrotask(() => {
       const error = new QuorateError(
@@ -387,6 +384,12 @@ export function guarded<Value>(
   } catch (error) {
     print(error);
   }
+}
+
+function overloaded(): QuorateError {
+  const reason =
+    "too many calls are waiting on this member: await earlier ones before you make more";
+  return new QuorateError("unavailable", reason);
 }
 
 function checkedName(name: string): string {

@@ -1,0 +1,84 @@
+/** The orders of events that a cluster produces only rarely. The tests play the part of the replica. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { SnapshotSource } from "@quorate/consensus";
+
+import { Applier } from "./applier.ts";
+import { Journal, StoredJournal } from "./members.fixture.ts";
+import { memorySpool } from "./spool.ts";
+
+function commit(applier: Applier<Journal>, ...lines: string[]): void {
+  for (const line of lines) applier.apply(applier.codec.encode(line));
+}
+
+function transfer(source: SnapshotSource, to: Applier<Journal>): void {
+  const sink = to.receive();
+  for (let piece = source.next(); piece !== undefined; piece = source.next()) sink.write(piece);
+  sink.finish?.();
+  to.install(sink);
+}
+
+test("a snapshot of a machine that is ahead of its log makes its receiver skip the commands in between", async () => {
+  const ahead = new Applier<Journal>(new StoredJournal(["1", "2", "3"]), memorySpool);
+  const receiver = new Applier(new Journal(), memorySpool);
+  commit(ahead, "1");
+  const snapshot = ahead.snapshot();
+  await ahead.drained();
+  transfer(snapshot, receiver);
+  commit(receiver, "2", "3", "4");
+  await receiver.drained();
+  assert.deepEqual(
+    [receiver.machine.lines, receiver.machine.positions],
+    [["1", "2", "3", "4"], [4]],
+  );
+});
+
+test("of two snapshots that wait for a slow machine only the later is restored, and a result in between is reported as lost", async () => {
+  const [sender, slow] = [
+    new Applier(new Journal(), memorySpool),
+    new Applier(new Journal(), memorySpool),
+  ];
+  commit(sender, "1");
+  const first = sender.snapshot();
+  commit(sender, "2", "3");
+  const second = sender.snapshot();
+  await sender.drained();
+  transfer(first, slow);
+  commit(slow, "2");
+  const result = new Promise((resolve, reject) => assert.ok(slow.claim(2, { resolve, reject })));
+  transfer(second, slow);
+  assert.ok(!slow.claim(3, { resolve() {}, reject() {} }));
+  commit(slow, "4");
+  await assert.rejects(result, { outcome: "unknown" });
+  await slow.drained();
+  assert.deepEqual([slow.machine.lines, slow.machine.restores], [["1", "2", "3", "4"], 1]);
+});
+
+test("a long queue makes the applier busy, and a synchronous machine leaves turns to the event loop", async () => {
+  let [turns, applied] = [0, 0];
+  const apply = (): void => {
+    for (const endMs = performance.now() + 1; performance.now() < endMs;);
+    applied++;
+  };
+  const applier = new Applier({ apply, snapshot: () => [], restore() {} }, memorySpool);
+  for (let i = 0; i < 50; i++) applier.apply(applier.codec.encode("x".repeat(30_000)));
+  assert.deepEqual([applier.isBusy, applied], [true, 0]);
+  const count = (): unknown => applied < 50 && ++turns && setImmediate(count);
+  count();
+  await applier.drained();
+  assert.deepEqual([applier.isBusy, applied, turns >= 5], [false, 50, true]);
+});
+
+test("a snapshot that fails halfway is never ready, and the failure names its cause", async () => {
+  const machine = new Journal();
+  machine.snapshot = function* () {
+    yield Uint8Array.of(1);
+    throw new Error("cannot read");
+  };
+  const applier = new Applier(machine, memorySpool);
+  const snapshot = applier.snapshot();
+  await assert.rejects(applier.drained(), /in a snapshot: cannot read/);
+  assert.equal(snapshot.isReady, false);
+});

@@ -1,0 +1,156 @@
+/** The replicated SQLite database, built in an empty folder from the code in its guide, with the packed package. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, test } from "node:test";
+
+import { judge, Recorder } from "@quorate/lab/judge";
+import { ownAddress } from "@quorate/testkit/addresses";
+import { atEnd } from "@quorate/testkit/cleanup";
+import { peerFile } from "@quorate/testkit/peers/installed";
+import { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+
+import { blocksOf } from "./documented-code.ts";
+import { InstalledPackage, ROOT } from "./installed-package.ts";
+
+const GUIDE = "docs/guides/state-machine.md";
+const NAMES = ["a", "b", "c"];
+const KEYS = ["k", "l", "m"];
+/** Appending is not idempotent, so a command that was applied twice shows in every later read. */
+const APPEND =
+  "INSERT INTO lists VALUES (?, ?) ON CONFLICT DO UPDATE SET items = items || excluded.items";
+const HOST = ownAddress();
+
+const installed = new InstalledPackage();
+const programs = new Map<string, Program>();
+before(async () => {
+  await installed.install();
+  const sqlite = "node_modules/better-sqlite3";
+  fs.symlinkSync(peerFile("sqlite", sqlite), path.join(installed.directory, sqlite));
+});
+after(() => installed.remove());
+
+async function start(name: string): Promise<void> {
+  const args = ["server.mjs", name, String(portOf(name))];
+  const program = new Program(process.execPath, args, { HOST }, { cwd: installed.directory });
+  programs.set(name, program);
+  await program.prints(/is listening/);
+}
+
+function portOf(name: string): number {
+  return 8001 + NAMES.indexOf(name);
+}
+
+async function send(name: string, route: string, sql: string, args: readonly unknown[] = []) {
+  const request = { method: "POST", body: JSON.stringify({ sql, args }) };
+  const response = await fetch(`http://${HOST}:${portOf(name)}/${route}`, request);
+  return { status: response.status, body: JSON.parse(await response.text()) };
+}
+
+/** Clients that append to lists and read them, each on one member. */
+class Clients {
+  readonly recorder = new Recorder();
+  /** The number of successful calls on each member. */
+  private readonly done = new Map(NAMES.map((name) => [name, 0]));
+  private readonly running = NAMES.flatMap((name) => [this.run(name, 0), this.run(name, 1)]);
+  private clock = 0;
+  private isStopped = false;
+
+  async progressOn(names: readonly string[]): Promise<void> {
+    const earlier = new Map(this.done);
+    await until(`${names.join()} serve`, () =>
+      names.every((name) => this.done.get(name)! >= earlier.get(name)! + 20),
+    );
+  }
+
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    await Promise.all(this.running);
+  }
+
+  private async run(name: string, number: number): Promise<void> {
+    const { recorder } = this;
+    for (let i = 0; ; i++) {
+      await new Promise((resolve) => setTimeout(resolve, 15));
+      if (this.isStopped) return;
+      const [key, value, isRead] = [
+        KEYS[i % KEYS.length]!,
+        `${name}${number}.${i} `,
+        (i + number) % 2 === 0,
+      ];
+      const token = recorder.invoke(
+        name + number,
+        isRead ? { type: "get", key } : { type: "append", key, value },
+        ++this.clock,
+      );
+      const sent = isRead
+        ? send(name, "query", "SELECT items FROM lists WHERE key = ?", [key])
+        : send(name, "execute", APPEND, [key, value]);
+      const { status, body } = await sent.catch((error) => {
+        return {
+          status: 503,
+          body: { outcome: error.cause?.code === "ECONNREFUSED" ? "never" : "unknown" },
+        };
+      });
+      assert.notEqual(status, 400, body.error);
+      if (status === 200) {
+        recorder.complete(token, ++this.clock, isRead ? { value: body[0]?.items ?? null } : {});
+        this.done.set(name, this.done.get(name)! + 1);
+      } else if (body.outcome === "never") recorder.fail(token, ++this.clock);
+      else recorder.info(token);
+    }
+  }
+}
+
+test("the guide's database is linearizable while members are killed and lose their disks", async (t) => {
+  for (const file of ["machine.mjs", "server.mjs"]) {
+    const code = blocksOf(GUIDE).find((block) => block.startsWith(`// ${file}`));
+    assert.equal(code, fs.readFileSync(path.join(ROOT, "examples/sqlite", file), "utf8"));
+    installed.write(file, code);
+  }
+  atEnd(t, () => Promise.all(Array.from(programs.values(), (program) => program.killed())));
+  await Promise.all(NAMES.map(start));
+  const create = "CREATE TABLE IF NOT EXISTS lists (key TEXT PRIMARY KEY, items TEXT)";
+  await until(async () => (await send("a", "execute", create)).status === 200);
+  const wrong = await send("b", "execute", "INSERT INTO nowhere VALUES (1)");
+  assert.deepEqual(wrong, { status: 400, body: { error: "no such table: nowhere" } });
+  // The log reaches the size of a checkpoint, so the member that loses its disk will need a snapshot.
+  for (let i = 0; i < 18; i++)
+    await send("a", "execute", "SELECT length(?)", ["x".repeat(4 << 20)]);
+  const filesOf = (name: string) =>
+    fs.readdirSync(path.join(installed.directory, name), { recursive: true });
+  await until(() =>
+    NAMES.every((name) => filesOf(name).some((file) => String(file).endsWith(".ckpt"))),
+  );
+
+  const clients = new Clients();
+  atEnd(t, () => clients.stop());
+  await clients.progressOn(NAMES);
+  const leader = () =>
+    Array.from(programs.get("a")!.stdout.matchAll(/the leader is ([abc])\n/g)).at(-1)?.[1] ?? "a";
+  for (const fault of ["leader", "all", "disk"]) {
+    const victims = fault === "all" ? NAMES : [leader()];
+    await Promise.all(victims.map((name) => programs.get(name)!.killed()));
+    if (fault === "disk")
+      fs.rmSync(path.join(installed.directory, victims[0]!), { recursive: true });
+    await clients.progressOn(NAMES.filter((name) => !victims.includes(name)));
+    await Promise.all(victims.map(start));
+    await clients.progressOn(NAMES);
+  }
+  await clients.stop();
+  assert.equal(judge(clients.recorder.history()).verdict, "linearizable");
+});
+
+test("the guide's typed machine compiles and runs, and its wrong command does not compile", async () => {
+  installed.write(
+    "account.mts",
+    blocksOf(GUIDE).find((block) => block.includes("class Account"))!,
+  );
+  const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
+  const types = `--types node --typeRoots ${path.join(ROOT, "node_modules/@types")}`;
+  await installed.succeeds(
+    `node ${compiler} --strict --target es2022 --module nodenext ${types} account.mts && node account.mjs`,
+  );
+});
