@@ -127,6 +127,7 @@ const LAYERS = {
     "client",
   ],
   bench: [
+    "package",
     "testkit",
     "kernel",
     "protocols/clocks",

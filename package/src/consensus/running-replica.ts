@@ -26,7 +26,10 @@ export interface CallOptions {
 }
 
 export interface ReadOptions extends CallOptions {
-  /** Reads this member's state without asking the leader. That is faster, but may miss the latest commands. */
+  /**
+   * Reads this member's state without asking the leader. That is faster, but may miss the latest commands. After a restart, even
+   * such a read waits until the member has caught up once, so that it never shows an older state than before.
+   */
   readonly stale?: boolean;
 }
 
