@@ -238,6 +238,7 @@ export class Connection {
         if (admitted.type === "granted") this.begin(name, address, admitted);
         else if (admitted.type === "denied")
           this.refuse(address, admitted.reason, CLOSE.unauthorized);
+        else if (admitted.type === "damaged") this.refuse(address, admitted.reason, CLOSE.damaged);
         else socket.close(CLOSE.tryLater, admitted.reason);
       } catch (error) {
         this.fail(error);

@@ -76,6 +76,7 @@ export class ContentRequests {
       const hindrance = await this.unlessClosed<Hindrance | undefined>((reply) =>
         admission.load(name, reply),
       );
+      if (hindrance?.type === "damaged") return refusal("damaged", hindrance.reason);
       if (hindrance !== undefined) return refusal("unavailable", hindrance.reason);
       return this.answer({ name, query, update, author });
     };

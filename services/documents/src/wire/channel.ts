@@ -10,6 +10,8 @@ export const CLOSE = {
   malformed: 4400,
   unauthorized: 4401,
   forbidden: 4403,
+  /** No member has a good copy of the document. */
+  damaged: 4410,
 } as const;
 
 export interface Channel {
