@@ -28,7 +28,6 @@ export const MONOTONIC_MEMBERS: Guarantee = {
 
 export const COMMON_MARKS: readonly Mark[] = [
   { name: "reset", text: "a client's connection is reset" },
-  { name: "repaired", text: "a replica fetches a damaged value from another member" },
   { name: "restored", text: "a replica installs a snapshot" },
 ];
 
@@ -122,7 +121,6 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
 
   noted(_node: NodeId, note: NodeVocabulary["Note"]): void {
     if (note.type === "restored") this.view.mark("restored");
-    if (note.type === "valueRepaired") this.view.mark("repaired");
   }
 
   stopped(node: NodeId): void {

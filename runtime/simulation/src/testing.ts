@@ -43,7 +43,7 @@ export function testService(
   }
 }
 
-/** For a service with large values: it keeps its guarantees while some are damaged on one node. */
+/** For a service with large values: it keeps its guarantees, and repairs them, while different ones are damaged on all nodes at once. */
 export function testDamagedValues(subject: Subject, usual: number): void {
   testSettings(subject, usual, { damagePermille: 50 });
 }
