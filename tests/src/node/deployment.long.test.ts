@@ -66,7 +66,7 @@ async function withClient(
   }
 }
 
-/** Kills a member and removes its volume. It returns as a new one, which has the data and a vote. */
+/** Kills a member and removes its volume. It returns under its name, with the data and a vote. */
 async function losesVolume(
   deployment: Deployment,
   [lost, ...others]: readonly string[],
@@ -89,7 +89,7 @@ async function losesVolume(
   };
   const parts = Object.fromEntries(members.map(({ name, groups }) => [name, groups]));
   const voter = { etcd: "voter" };
-  assert.deepEqual(parts, { [others[0]!]: voter, [others[1]!]: voter, [`${lost}-2`]: voter });
+  assert.deepEqual(parts, { [others[0]!]: voter, [others[1]!]: voter, [lost!]: voter });
 }
 
 interface ComposeFile {
