@@ -14,6 +14,8 @@ import { type Fault, patiently, type Stage } from "./workload.ts";
 
 /** Values of this size are stored in a file of values, not in the checkpoint. */
 const VALUE_BYTES = 4000;
+/** The exit status with which a node asks its supervisor for a restart (EX_TEMPFAIL). */
+const TRY_AGAIN = 75;
 
 export const DISK_FAULTS: Readonly<Record<string, Fault>> = {
   async "lost-disk"({ cluster, victim }) {
@@ -35,7 +37,7 @@ export const DISK_FAULTS: Readonly<Record<string, Fault>> = {
     empty(dataDir);
     copyFiles(copy, dataDir);
     fs.rmSync(copy, { recursive: true });
-    cluster.launch(victim);
+    assert.ok(await startsAnew(stage), `${victim} is rejected with an older copy of its disk`);
   },
 
   // Each member loses another value, so no member has a whole state, but each value still has two good copies.
@@ -70,14 +72,35 @@ export const DISK_FAULTS: Readonly<Record<string, Fault>> = {
     }
   },
 
-  async "damaged-checkpoint"({ cluster, victim, note }) {
+  async "damaged-checkpoint"(stage) {
+    const { cluster, victim, note } = stage;
     await cluster.kill(victim);
     const checkpoints = filesOf(cluster.dataDir(victim), ".ckpt");
     if (checkpoints.length === 0) note("there was no checkpoint to damage");
     else flipBit(checkpoints[Math.floor(Math.random() * checkpoints.length)]!);
-    cluster.launch(victim);
+    if (await startsAnew(stage)) note("a damaged directory was set aside");
   },
 };
+
+/**
+ * Starts the victim as systemd or Kubernetes would: if it ends because its directory was rejected, it is started once
+ * more, and then sets the directory aside. Resolves to whether that was necessary.
+ */
+async function startsAnew({ cluster, victim }: Stage): Promise<boolean> {
+  const first = cluster.launch(victim);
+  await patiently(`${victim} serves or ends`, async () => {
+    if (!first.isEnded && !(await cluster.status(victim)).healthy)
+      throw new Error("it does neither");
+  });
+  if (!first.isEnded) return false;
+  assert.equal(
+    await first.exited,
+    TRY_AGAIN,
+    `${victim} asks for a restart:\n${first.stderr.slice(-2000)}`,
+  );
+  cluster.launch(victim);
+  return true;
+}
 
 function serves({ cluster }: Stage, name: NodeName): Promise<void> {
   return patiently(`${name} serves`, async () => {
@@ -102,7 +125,7 @@ function spoil(file: string, text: string): boolean {
 function filesOf(directory: string, suffix: string): readonly string[] {
   return fs
     .readdirSync(directory, { recursive: true, encoding: "utf8" })
-    .filter((file) => file.endsWith(suffix))
+    .filter((file) => file.endsWith(suffix) && !file.startsWith("set-aside-"))
     .map((file) => path.join(directory, file));
 }
 
