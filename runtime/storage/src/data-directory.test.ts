@@ -33,7 +33,7 @@ test("a new directory is created with its parents, is private to its owner, and 
   const first = await DataDirectory.open({ path, ...OWNER });
   const { identity } = first;
   assert.equal(identity.clusterId, "c1");
-  assert.equal(identity.formatVersion, 3);
+  assert.equal(identity.formatVersion, 4);
   await first.close();
   const second = await DataDirectory.open({ path, ...OWNER });
   assert.deepEqual(second.identity, identity);
@@ -111,19 +111,19 @@ test("an unsupported format, a corrupt identity and a missing one have different
     code: "unsupportedFormat",
     path: format,
     found: 9,
-    supported: 3,
+    supported: 4,
   });
-  fs.writeFileSync(format, "quorate data 2\n");
+  fs.writeFileSync(format, "quorate data 3\n");
   const earlier = await fault(() => DataDirectory.open({ path, ...OWNER }));
   assert.match(
     earlier.message,
-    /has format 2, but this version reads format 3: run the version that/,
+    /has format 3, but this version reads format 4: run the version that/,
   );
   fs.writeFileSync(format, "?");
   const damaged = await fault(() => DataDirectory.open({ path, ...OWNER }));
   assert.equal(damaged.code, "corruptIdentity");
   assert.match(damaged.message, /remove this node from the cluster and add another/);
-  fs.writeFileSync(format, "quorate data 3\n");
+  fs.writeFileSync(format, "quorate data 4\n");
   for (const text of ["", "{", "null", "[]", '{"clusterId":1}']) {
     fs.writeFileSync(identity, text);
     const error = await fault(() => DataDirectory.open({ path, ...OWNER }));

@@ -2,7 +2,7 @@
  * The data directory of one node: its owner, its format, and a lock against a
  * second process.
  *
- *     FORMAT          "quorate data 3": decides whether the rest can be read
+ *     FORMAT          "quorate data 4": decides whether the rest can be read
  *     identity.json   formatVersion, directoryId, clusterId, nodeId, created, hasLog, starts
  *     lock.*          the process that uses it (see lock.ts)
  *     wal/            the write-ahead log and the checkpoints
@@ -44,7 +44,7 @@ export interface Identity extends Owner {
   readonly starts: number;
 }
 
-const FORMAT = 3;
+const FORMAT = 4;
 const FORMAT_NAME = "FORMAT";
 const IDENTITY_NAME = "identity.json";
 const WAL_NAME = "wal";

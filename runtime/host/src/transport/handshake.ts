@@ -28,9 +28,9 @@ import {
 import { diskIdOf } from "../members/disk-ids.ts";
 import { differencesOf, type SharedSetting, sharedSettingsCodec } from "./shared-settings.ts";
 
-/** Versions of the frames and messages that this build supports. Builds of version 2 have no quota on memory. */
-export const OLDEST_VERSION = 3;
-export const NEWEST_VERSION = 3;
+/** Versions of the frames and messages that this build supports. Version 4 added the identities of disks and the repair of values. */
+export const OLDEST_VERSION = 4;
+export const NEWEST_VERSION = 4;
 
 /** The first bytes of a hello. */
 export const MAGIC: Uint8Array = Uint8Array.from("QUORATE\n", (c) => c.charCodeAt(0));
