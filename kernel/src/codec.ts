@@ -31,9 +31,9 @@ export class MalformedInput extends Error {
 }
 
 /**
- * States what holds for every message of a correct node (K20).
- *
- * @throws MalformedInput otherwise: that is the sender's fault, and ends no process but a connection.
+ * Checks a condition that holds for every message that a correct node sends (K20).
+ * @throws MalformedInput if the condition is false. That is the sender's fault, so it closes a connection but stops no
+ *   process.
  */
 export function demand(condition: boolean, claim: string): asserts condition {
   if (!condition) throw new MalformedInput(claim);
@@ -70,8 +70,7 @@ export class Writer {
   }
 
   /**
-   * Returns the written bytes and releases them.
-   *
+   * Returns the written bytes without copying them, and empties the writer.
    * @param next - The buffer that the writer continues with; its content is overwritten.
    */
   detach(next: Uint8Array = new Uint8Array(Math.max(256, this.length))): Uint8Array {
@@ -91,7 +90,7 @@ export class Writer {
 export class Reader {
   offset = 0;
   readonly bytes: Uint8Array;
-  /** The buffer of `bytes`, once it is needed. V8 takes as long to find it as to create a view. */
+  /** Caches `bytes.buffer` on first use, because in V8 that getter is as slow as creating a view. */
   private buffer: ArrayBufferLike | undefined;
 
   constructor(bytes: Uint8Array) {
@@ -127,13 +126,12 @@ let scratch: Writer | undefined = new Writer();
 const SCRATCH_BYTES = 4 << 20;
 
 /**
- * Encodes one value into bytes of its own.
- *
+ * Encodes one value into a newly allocated array.
  * @example
  * encode(text, "a").length; // 2
  */
 export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
-  // A codec may itself encode a part of its value.
+  // A codec may call `encode` for a part of its value. That nested call finds `scratch` taken and uses a new writer.
   const writer = scratch ?? new Writer();
   scratch = undefined;
   writer.length = 0;
@@ -156,7 +154,7 @@ export function decode<T>(codec: Codec<T>, bytes: Uint8Array): T {
   return value;
 }
 
-/** Whether `bytes` are exactly one value. */
+/** Returns whether `bytes` hold exactly one valid value, with no bytes left over. */
 export function decodes(codec: Pick<Codec<unknown>, "read">, bytes: Uint8Array): boolean {
   const reader = new Reader(bytes);
   try {
@@ -168,7 +166,10 @@ export function decodes(codec: Pick<Codec<unknown>, "read">, bytes: Uint8Array):
   return reader.left === 0;
 }
 
-/** The CRC-32C of the encoding of a value; 0 for `undefined`. A sum of these is a digest that can follow each change. */
+/**
+ * Returns the CRC-32C of a value's encoding, or 0 for `undefined`. A sum of such checksums makes a digest of a state
+ * that can be updated with each change.
+ */
 export function checksumOf<T>(codec: Codec<T>, value: T | undefined): number {
   if (value === undefined) return 0;
   const writer = scratch ?? new Writer();
@@ -217,7 +218,7 @@ export const uint: Codec<number> = {
   },
 };
 
-/** An unsigned integer below `limit`: adding to it does not overflow. */
+/** An unsigned integer that the decoder rejects unless it is below `limit`, so that later additions cannot overflow. */
 export function uintBelow(limit: number): Codec<number> {
   return {
     write: (writer, value) => uint.write(writer, value),
@@ -316,7 +317,7 @@ export function option<T>(item: Codec<T>): Codec<T | undefined> {
   };
 }
 
-/** One of some words, encoded as its index in the list. Append to the list, never reorder it. */
+/** A string from a fixed list, encoded as its index. You may append to the list, but never reorder it. */
 export function oneOf<const T extends string>(words: readonly T[]): Codec<T> {
   return {
     write(writer, value) {
@@ -359,9 +360,8 @@ export function struct<T extends object>(fields: Fields<T>): Codec<T> {
 }
 
 /**
- * A union with the discriminator `type`. Each member has a tag. Tags are part of the protocol:
- * append, never renumber.
- *
+ * A union whose members are told apart by their `type` field. Each member is encoded with a numeric tag. The tags are
+ * part of the protocol, so you may add new ones but never renumber them.
  * @example
  * const message = union({ ping: [1, { round: uint }], bye: [2, {}] });
  */
@@ -426,7 +426,10 @@ export function utf8(value: string): Uint8Array {
   return Uint8Array.from(encoded);
 }
 
-/** UTF-16 code units that are converted to text at once; they are arguments of one call. */
+/**
+ * Number of UTF-16 code units that are converted to a string at once. It is limited because they are the arguments of
+ * one call.
+ */
 const UNITS = 1024;
 
 /** Reads `length` bytes of UTF-8. @throws MalformedInput also for overlong forms and surrogates. */

@@ -4,7 +4,7 @@
  */
 
 const SLICES = 8;
-/** Fewer bytes are not worth a `DataView`. */
+/** Inputs up to this size are processed byte by byte, because creating a `DataView` would cost more than it saves. */
 const MIN_SLICED_BYTES = 64;
 const TABLE: Int32Array = new Int32Array(256 * SLICES);
 for (let byte = 0; byte < 256; byte++) {

@@ -1,16 +1,16 @@
 /**
- * The position of a node's disk, which other nodes record. A disk with an earlier position than another node has
- * recorded was wiped, replaced or restored from an older copy (kernel K21).
+ * Describes how far a node's disk has been written. Other nodes record this state. If a disk is behind what another
+ * node has recorded, it was wiped, replaced or restored from an older copy (kernel K21).
  */
 
 import { type Codec, type Fields, list, struct, text, uint } from "./codec.ts";
 
 export interface DiskState {
-  /** Random, created at the first use of the disk. */
+  /** Random id of the data directory, created when the disk is first used. */
   readonly directory: string;
   /** Number of the node's starts from this disk. */
   readonly starts: number;
-  /** Random, created at the latest start. It distinguishes copies of a disk with the same number of starts. */
+  /** Random id of the node's latest start. It distinguishes copies of a disk that have the same number of starts. */
   readonly start: string;
   /** The position of the last durable record; never decreases. */
   readonly position: number;
@@ -19,8 +19,8 @@ export interface DiskState {
 /** What a node has recorded of another node's disk. */
 export interface SeenDisk extends DiskState {
   /**
-   * The disk was once found to be an older copy of itself. The finding is final, because a copy that is restarted
-   * often enough passes the recorded counters without regaining what it has lost.
+   * Whether the disk was ever found to be rolled back to an older copy. This flag is never cleared, because a copy that
+   * is restarted often enough passes the recorded counters without regaining what it has lost.
    */
   readonly isRolledBack?: boolean;
 }
@@ -47,10 +47,10 @@ export function isSetBack(disk: DiskState, seen: SeenDisk): boolean {
 /** A disk remembers this many of its earlier runs. */
 const REMEMBERED_RUNS = 32;
 
-/** The state of a disk, with the runs before the present one. */
+/** The state of a disk together with its earlier runs. A run lasts from one start of the node to the next. */
 export interface Lineage {
   readonly disk: DiskState;
-  /** The latest comes first. `position` is the last one that the run has left on this disk. */
+  /** The earlier runs, the latest first. `position` is the last position that the run left on this disk. */
   readonly earlier: readonly Pick<DiskState, "start" | "position">[];
 }
 
@@ -60,8 +60,8 @@ export const lineageFields: Fields<Lineage> = {
 };
 
 /**
- * Returns the earlier runs of a disk at its start number `starts`, given its lineage at the last start that it has
- * stored. Starts in between have failed before any other node heard of them, and get an empty name.
+ * Returns a disk's earlier runs as of start number `starts`, given the lineage that was stored last. Any starts in
+ * between failed before another node heard of them, so they get an empty id.
  */
 export function earlierRuns(last: Lineage, starts: number, position: number): Lineage["earlier"] {
   const failed = Math.min(Math.max(starts - last.disk.starts - 1, 0), REMEMBERED_RUNS);
@@ -71,9 +71,9 @@ export function earlierRuns(last: Lineage, starts: number, position: number): Li
 }
 
 /**
- * Whether a disk lacks something that another node has `seen` of it. The counters of {@link isSetBack} alone would not
- * show that for long, because a rolled-back disk catches up with them when it is restarted a few times. So the run that
- * the other node has seen must also be one of the disk's own, and must have left at least as much on it.
+ * Returns whether a disk lacks data that another node has `seen` on it. The counters that {@link isSetBack} compares
+ * are not enough, because a rolled-back disk catches up with them after a few restarts. So the run that the other node
+ * has seen must also be in this disk's history, and must have reached at least the same position.
  */
 export function hasLostData({ disk, earlier }: Lineage, seen: SeenDisk): boolean {
   if (isSetBack(disk, seen)) return true;

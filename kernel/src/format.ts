@@ -5,17 +5,20 @@
 
 import type { Process, Vocabulary } from "./process.ts";
 
-/** Short, stable texts without line breaks. The functions do not throw and do not change their arguments. */
+/**
+ * Formats a protocol's values as short, stable texts without line breaks. The functions must not throw or change their
+ * arguments.
+ */
 export interface Format<V extends Vocabulary, P extends Process<V>> {
-  /** Begins with the word by which scripts select such messages: `append t1 after 1@1 [x] commit 1`. */
+  /** Formats a message, such as `append t1 after 1@1 [x] commit 1`. Scripts select messages by the first word. */
   message(message: V["Message"]): string;
   record(record: V["Record"]): string;
-  /** The same text with which scripts make the request. */
+  /** Formats a request exactly as a script would write it. */
   request(request: V["Request"]): string;
   response(response: V["Response"]): string;
   output(output: V["Output"]): string;
   note(note: V["Note"]): string;
-  /** The state of a process, as far as changes matter to the reader of a trace. */
+  /** Summarises a process's state. It includes only what the reader of a trace needs to see change. */
   state(process: P): string;
 }
 
@@ -68,7 +71,7 @@ function list(words: readonly string[], [open, close]: string): string {
   return `${open}${shown.join(" ")}${close}`;
 }
 
-/** Printable ASCII bytes as text; other bytes as their number. */
+/** Shows up to 32 bytes of printable ASCII as text. For any other input it shows only the length. */
 export function bytesText(bytes: Uint8Array): string {
   if (bytes.length > 32) return `${bytes.length} bytes`;
   let text = "";

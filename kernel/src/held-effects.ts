@@ -6,16 +6,17 @@ export class HeldEffects<E extends { readonly position: Position }> {
   private effects: E[] = [];
 
   /**
-   * @param effect - `position`: that of the last record persisted before the effect. It must not decrease from one
-   * effect to the next.
+   * Queues an effect until the records before it are durable.
+   * @param effect - Its `position` is that of the last record persisted before the effect. It must not decrease from
+   *   one effect to the next.
    */
   hold(effect: E): void {
     this.effects.push(effect);
   }
 
   /**
-   * All records up to `durable` are on stable storage. Removes and returns the effects that waited for them, in the
-   * order in which they were made. Performing them may hold further effects.
+   * Call this when all records up to `durable` are on stable storage. Removes and returns the effects that waited for
+   * those records, in their original order. The caller may queue further effects while it performs them.
    */
   release(durable: Position): readonly E[] {
     const { effects } = this;

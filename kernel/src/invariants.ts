@@ -11,11 +11,14 @@ import type { NodeId, Process, Vocabulary } from "./process.ts";
 
 type MessageOf<P> = P extends Process<infer V extends Vocabulary> ? V["Message"] : never;
 
-/** `P`: the class of the processes. Each method returns a description of the violation, or `undefined`. */
+/**
+ * A safety property of a protocol whose processes have the class `P`. Each method returns a description of the
+ * violation, or `undefined` if the property holds.
+ */
 export interface Invariant<P> {
-  /** Unique in the repository, and defined on the protocol's page: `raft-I3`. */
+  /** The invariant's id, such as `raft-I3`. It is unique in the repository, and defined on the protocol's page. */
   readonly name: string;
-  /** The sentence of the paper, or of the protocol's page. */
+  /** The invariant in words, as the paper or the protocol's page states it. */
   readonly sentence: string;
 
   /**
@@ -34,8 +37,7 @@ export interface Invariant<P> {
   checkMessage?(node: NodeId, message: MessageOf<P>, recovered: P): string | undefined;
 
   /**
-   * Called after each step of any node. Must not change fields.
-   *
+   * Checks what the nodes have on disk. Called after each step of any node, and must not change the invariant's fields.
    * @param recovered - Returns the process as recovered from a node's disk at this time, also for a node that is down.
    */
   checkDisks?(recovered: (node: NodeId) => P): string | undefined;
@@ -43,9 +45,9 @@ export interface Invariant<P> {
 
 /** A violated invariant. */
 export interface Broken {
-  /** {@link Invariant.name} */
+  /** The {@link Invariant.name} of the violated invariant. */
   readonly invariant: string;
-  /** The node and its violation in one line. */
+  /** One line that names the node and describes the violation. */
   readonly text: string;
 }
 
@@ -55,7 +57,7 @@ export class InvariantChecker<P> {
   private readonly ofMessages: readonly Invariant<P>[];
   private readonly ofDisks: readonly Invariant<P>[];
   private readonly recovered: ((node: NodeId) => P) | undefined;
-  /** The last process of each node. Another object means that the node has restarted. */
+  /** The process object that was last seen on each node. A different object means that the node has restarted. */
   private readonly processes: Map<NodeId, P> = new Map();
 
   /**
@@ -70,7 +72,7 @@ export class InvariantChecker<P> {
     this.recovered = recovered;
   }
 
-  /** A node has started or taken a step. */
+  /** Checks the invariants after a node has started or taken a step. */
   stepped(node: NodeId, process: P): Broken | undefined {
     const restarted = this.processes.get(node) !== process;
     if (restarted) this.processes.set(node, process);
@@ -86,7 +88,7 @@ export class InvariantChecker<P> {
     return undefined;
   }
 
-  /** A message leaves a node. */
+  /** Checks the invariants on messages when a message leaves a node. */
   sent(node: NodeId, message: MessageOf<P>): Broken | undefined {
     if (this.recovered === undefined || this.ofMessages.length === 0) return undefined;
     const recovered = this.recovered(node);

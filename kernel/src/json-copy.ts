@@ -1,17 +1,16 @@
-/** Values that JSON preserves. */
+/** Copies values, and rejects those that would not survive a round trip through JSON. */
 
-/** Far less than `JSON.stringify` can write. A cycle exceeds it. */
+/** Limit on nesting, which also detects cycles. It is far below the depth that `JSON.stringify` can write. */
 const MAX_DEPTH = 500;
 const ORDINARY = { writable: true, enumerable: true, configurable: true } as const;
 
 /**
- * A deep copy. Properties with the value `undefined` are left out.
- *
- * @param path - Of the value, for the error.
+ * Returns a deep copy of `value`. Properties with the value `undefined` are left out.
+ * @param path - Where the value is located. Error messages begin with this path.
  * @throws TypeError if JSON would change the value.
  */
 export function jsonCopy<T>(value: T, path: readonly string[]): T {
-  // The copy has the same structure.
+  // The cast is safe because the copy has the same structure as the value.
   return value === undefined ? value : (copyAt(value, [...path]) as T);
 }
 
@@ -46,7 +45,9 @@ function childAt(item: unknown, key: string | number, path: (string | number)[])
   return copy;
 }
 
-/** Also for objects of another realm, as test runners create them. */
+/**
+ * Returns whether `value` is a plain object. This also accepts objects from another realm, which test runners create.
+ */
 function isPlain(value: unknown): value is Record<string, unknown> {
   if (typeof value !== "object") return false;
   const prototype: unknown = Object.getPrototypeOf(value);

@@ -7,7 +7,7 @@
  */
 export class PendingMap<K, V> {
   private entries: Map<K, V> = new Map();
-  /** Calls of {@link set} since the last move. */
+  /** Number of calls of {@link set} since the entries last moved to a new `Map`. */
   private added = 0;
 
   get size(): number {
@@ -23,7 +23,7 @@ export class PendingMap<K, V> {
   }
 
   set(key: K, value: V): void {
-    // Each move is paid for by at least twice as many additions.
+    // Copy the map only after twice as many additions as it has entries, so that the amortised cost stays constant.
     if (++this.added > MIN_ADDED + 2 * this.entries.size) {
       this.entries = new Map(this.entries);
       this.added = 0;
@@ -35,12 +35,12 @@ export class PendingMap<K, V> {
     return this.entries.delete(key);
   }
 
-  /** A copy, in the order of addition. */
+  /** Returns a copy of the keys, in insertion order. */
   keys(): readonly K[] {
     return [...this.entries.keys()];
   }
 
-  /** A copy, in the order of addition. */
+  /** Returns a copy of the values, in insertion order. */
   values(): readonly V[] {
     return [...this.entries.values()];
   }

@@ -1,13 +1,12 @@
 /**
- * The contract between a protocol and its drivers.
+ * The contract between a protocol and its drivers, the code that runs it.
  *
- * A protocol is a class: its fields are its state and its handlers are its only entry points. It
- * owns no clock, socket, disk or random source: every handler gets a {@link Context} for one step.
- * Drivers decide the effect of its methods: a TCP socket, a simulated network, a branch of a
- * state-space search.
+ * A protocol is a class: its fields are its state and its handlers are its only entry points. It owns no clock, socket,
+ * disk or random source. Instead, every call of a handler (a "step") gets a {@link Context}. The driver decides what
+ * the context's methods do: they may use a TCP socket, a simulated network or a branch of a state-space search.
  *
- * The rules of both sides are numbered in `kernel/PROTOCOL.md`; the numbers (K1, K2, …) appear in
- * comments and in the driver conformance suite.
+ * The rules for both sides are numbered in `kernel/PROTOCOL.md`. The numbers (K1, K2, …) appear in comments and in the
+ * driver conformance suite.
  */
 
 /** The name of a node. Stable across restarts, ordered as a string. */
@@ -24,17 +23,17 @@ export type RequestId = number;
 
 /** The seven types of values that a protocol exchanges with its driver. */
 export interface Vocabulary {
-  /** Sent between nodes. */
+  /** The messages that nodes send to each other. */
   Message: unknown;
   /** Names of timers. Setting a timer again replaces it. */
   Timer: string;
-  /** Written to stable storage, and recovered in order after a restart. */
+  /** The records that a process writes to stable storage, and recovers in order after a restart. */
   Record: unknown;
   /** Requests of the node's local user. */
   Request: unknown;
   /** Responses to requests. */
   Response: unknown;
-  /** Passed to the layer above: for example a committed entry or a membership change. */
+  /** The values that a process passes to the layer above, such as a committed entry or a membership change. */
   Output: unknown;
   /** Facts for logs, metrics, timelines and coverage. */
   Note: unknown;
@@ -52,8 +51,8 @@ export type VocabularyOf<V extends Partial<Vocabulary>> = {
 /** The records of a checkpoint. */
 export interface Checkpoint<Record> extends Iterable<Record> {
   /**
-   * May be called outside of a step, once no recovery can return the records that these replace. It frees what only those
-   * need, and has no other effect (K7).
+   * Called once the checkpoint has replaced the earlier records for good, so that no recovery can return them. It may
+   * be called outside of a step. It frees what only those earlier records needed, and must have no other effect (K7).
    */
   completed?(): void;
 }
@@ -105,7 +104,9 @@ export interface Context<V extends Vocabulary> {
   /** Answers a local request. Allowed once per request. */
   reply(request: RequestId, response: V["Response"]): void;
 
-  /** Answers without waiting for the disk, for data that is durable on other nodes, such as a quorum. */
+  /**
+   * Answers without waiting for the local disk. Use it when the data is already durable elsewhere, such as on a quorum.
+   */
   replyEagerly(request: RequestId, response: V["Response"]): void;
 
   /** Passes a value to the layer above. */
@@ -152,15 +153,16 @@ export interface Process<V extends Vocabulary> {
   /** Every record up to and including `position` has reached stable storage. */
   onDurable?(ctx: Context<V>, position: Position): void;
 
-  /** The driver has no more pending input: batches are sent here. */
+  /** Called when the driver has no more pending input. This is the place to send batches. */
   onIdle?(ctx: Context<V>): void;
 
   /** A hint that a peer is unreachable. It may be wrong, late, or never come (K3). */
   onUnreachable?(ctx: Context<V>, peer: NodeId): void;
 
   /**
-   * Returns the form in which a message may overtake data that waits for a slow link (K22): the message itself, or a
-   * copy without its claims about earlier messages, which is sent in addition. Undefined if it keeps its place.
+   * Decides whether a message may overtake data that is queued on a slow link (K22). Return the message itself to let
+   * it overtake, or `undefined` to keep it in order. You can also return a copy that makes no claims about earlier
+   * messages. The copy then overtakes, and the original is still sent in order.
    */
   urgent?(message: V["Message"]): V["Message"] | undefined;
 }

@@ -51,7 +51,8 @@ test("the same seed gives the same draws, and another seed others", () => {
 });
 
 test("draws are uniformly distributed", () => {
-  // For 9 degrees of freedom the statistic exceeds 27.9 once in a thousand seeds, for 2 13.8.
+  // By chance, the statistic exceeds 27.9 for one seed in a thousand at 9 degrees of freedom. At 2 degrees the
+  // threshold is 13.8.
   for (const seed of [1, 2, 3]) {
     assert.ok(chiSquared(histogram(new Random(seed), 10, 100_000)) < 27.9);
     assert.ok(chiSquared(histogram(new Random(seed), 3, 100_000)) < 13.8);

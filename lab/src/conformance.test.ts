@@ -33,7 +33,7 @@ type Conditions = Pick<
 
 const DEADLINE_MS = 10_000;
 
-/** The simulator as a cluster for the suite. */
+/** Presents the simulator as a cluster for the driver conformance suite. */
 class SimulatedWorld implements Cluster {
   private readonly simulation: Simulation<ScriptVocabulary, Process<ScriptVocabulary>>;
   private readonly log: Map<NodeId, Seen[]>;
@@ -117,8 +117,8 @@ function simulator(seed: number, conditions: Conditions): Driver {
 }
 
 /**
- * The first seed has no faults, later ones have random conditions. No message is lost for good, as
- * the suite requires.
+ * Chooses the network and disk conditions for a seed. Seed 1 has no faults, and later seeds have random ones. No
+ * message is lost for good, because the conformance suite requires that.
  */
 function conditionsOf(seed: number): Conditions {
   const random = new Random(seed);

@@ -8,7 +8,7 @@ function range(from: number, to: number): readonly string[] {
   return Array.from({ length: to - from }, (_, i) => `r${from + i}`);
 }
 
-/** Restarts node a, and checks that it recovers a prefix with at least `durable` texts. */
+/** Crashes and restarts node a, and checks that it recovers a prefix of its records with at least `durable` texts. */
 async function recoverPrefix(cluster: TestCluster, durable: number): Promise<void> {
   const before = cluster.part("a");
   await cluster.nodes.crash("a");

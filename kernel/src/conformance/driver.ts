@@ -1,9 +1,9 @@
 /**
- * The interface for testing a driver. An adapter of a few hundred lines starts a small cluster on
- * the driver and records its effects.
+ * The interface through which the conformance suite tests a driver, the code that runs processes and carries out their
+ * effects. Each driver has an adapter of a few hundred lines that starts a small cluster and records its effects.
  *
- * The suite contains no fixed delays. It waits `until` a condition holds, in virtual or real time.
- * A slow machine makes the suite slow, but never fail.
+ * The suite contains no fixed delays. It waits `until` a condition holds, in virtual or real time, so a slow machine
+ * makes the suite slow but does not make it fail.
  */
 
 import type { NodeId, Process, RequestId } from "../process.ts";
@@ -13,9 +13,12 @@ import type { ScriptVocabulary, TimedReport, ScriptOutput } from "./script.ts";
 export type Seen =
   /** A call of `ctx.note`. */
   | { readonly type: "note"; readonly note: TimedReport }
-  /** An output, when the layer above received it. */
+  /** An output, recorded at the moment when the layer above received it. */
   | { readonly type: "output"; readonly output: ScriptOutput }
-  /** A response, when the local user received it. `request` is the result of {@link Cluster.request}. */
+  /**
+   * A response, recorded at the moment when the local user received it. `request` is the id that {@link
+   * Cluster.request} returned.
+   */
   | { readonly type: "reply"; readonly request: RequestId; readonly response: ScriptOutput };
 
 /** A driver that can start clusters, one at a time. */
@@ -27,13 +30,11 @@ export interface Driver {
   readonly holdsDisk: boolean;
 
   /**
-   * Starts a cluster in which all `nodes` are running, with empty disks and the names of the
-   * others.
+   * Starts a cluster in which all `nodes` are running. Each has an empty disk and knows the names of the other nodes.
    *
-   * Messages between two running nodes arrive once they are connected. They may be delayed,
-   * reordered and duplicated. The suite repeats the first message until it arrives, so it may be
-   * lost while nodes connect.
-   *
+   * Messages between two running nodes arrive once the nodes are connected, but may be delayed, reordered and
+   * duplicated. Messages may be lost while the nodes connect, because the suite repeats the first message until it
+   * arrives.
    * @param create - Creates the process of a node at each of its starts.
    */
   open(
@@ -66,9 +67,9 @@ export interface Cluster {
   start(node: NodeId): Promise<void>;
 
   /**
-   * No later write of this node becomes durable until `releaseDisk`. Writes in flight may still
-   * complete, and the driver may hold other disks, too. Called only while the node is running and
-   * has nothing to write.
+   * Stalls a node's disk: no later write becomes durable until `releaseDisk`. Writes in flight may still complete, and
+   * the driver may stall other disks, too. The suite calls this only while the node is running and has nothing to
+   * write.
    */
   holdDisk(node: NodeId): void;
 
@@ -76,9 +77,9 @@ export interface Cluster {
   releaseDisk(node: NodeId): void;
 
   /**
-   * Runs the cluster until `holds` returns true, and resolves to true; to false after a timeout of
-   * the driver (some seconds of real or virtual time). `holds` is fast and depends only on `seen`
-   * and on the processes. It is called first, and again after every recorded effect.
+   * Runs the cluster until `holds` returns true, and then resolves to true. Resolves to false after the driver's
+   * timeout (some seconds of real or virtual time). `holds` is fast and depends only on `seen` and on the processes. It
+   * is called once at the start, and again after every recorded effect.
    *
    * The promise is rejected if a handler throws or a node stops by itself.
    */
@@ -93,11 +94,11 @@ export interface Cluster {
 
 /** A test of one rule. */
 export interface Case {
-  /** The rule of `kernel/PROTOCOL.md` that it tests: "K4". */
+  /** The number of the rule in `kernel/PROTOCOL.md` that the case tests, such as "K4". */
   readonly rule: string;
-  /** A sentence that states a fact. Unique in the suite. */
+  /** The name of the case: a sentence that states a fact. It is unique in the suite. */
   readonly title: string;
-  /** `heldDisk`: only for drivers with {@link Driver.holdsDisk}. */
+  /** A case that needs `heldDisk` runs only on drivers with {@link Driver.holdsDisk}. */
   readonly needs: "nothing" | "heldDisk";
   /**
    * Starts a cluster, runs the test, and closes the cluster.

@@ -13,14 +13,17 @@ import {
 } from "./script.ts";
 import { inOrderOnce, type Scenario, type TestCluster } from "./test-cluster.ts";
 
-/** Connects a to b, waits until a's disk is idle, and holds it. */
+/** Connects node a to node b, waits until a's disk is idle, and then stalls that disk. */
 async function holdConnected(cluster: TestCluster): Promise<void> {
   await cluster.connect("a", "b");
   await cluster.settle("a");
   cluster.nodes.holdDisk("a");
 }
 
-/** Waits until an eager message of a has overtaken the held effects. */
+/**
+ * Sends an eager message from node a and waits until node b has it. An eager message overtakes the effects that wait
+ * for the disk.
+ */
 async function overtake(cluster: TestCluster): Promise<void> {
   cluster.perform("a", setTimer("overtake", 15, [sendEagerly("b", "eager")], 200));
   await cluster.until("an eager message does not wait for the disk", () =>

@@ -1,6 +1,6 @@
 /**
- * Mutation tests of the suite: a small correct driver, and variants with one bug each. The correct
- * one passes, and the suite finds each bug.
+ * Mutation tests of the conformance suite. This file has a small correct driver, and variants of it with one bug each.
+ * The correct driver must pass the suite, and each variant must fail.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

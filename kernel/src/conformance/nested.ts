@@ -1,6 +1,7 @@
 /**
- * A process that embeds a {@link Scripted} part and has its own texts in the same log. Every case
- * of the suite runs with and without it, since a part must behave the same in both (K8).
+ * A process (the "whole") that embeds a {@link Scripted} process (the "part"), and persists texts of its own in the
+ * same log. Every case of the suite runs with and without this wrapper, because a process must behave the same when it
+ * is embedded (K8).
  */
 
 import { Embedded, type Embedding } from "../embed.ts";
@@ -17,14 +18,16 @@ import { Scripted } from "./scripted.ts";
 
 type Ctx = Context<ScriptVocabulary>;
 
-/** After an output of the part with this prefix, the whole persists the text as its own. */
+/**
+ * When the embedded process outputs a text with this prefix, the outer process persists that text as its own record.
+ */
 export const FOR_WHOLE = "whole: ";
 
 export class Nested
   implements Process<ScriptVocabulary>, Embedding<ScriptVocabulary, ScriptVocabulary>
 {
   readonly part: Scripted = new Scripted();
-  /** The whole's own texts. */
+  /** The texts that the outer process has persisted itself. */
   private readonly texts: string[] = [];
 
   recover(record: ScriptRecord): void {
@@ -62,7 +65,7 @@ export class Nested
     this.part.onUnreachable(this.partContext(ctx), peer);
   }
 
-  // The part's effects (Embedding).
+  // The methods of `Embedding`, which translate the embedded process's effects.
 
   message(message: ScriptMessage): ScriptMessage {
     return { type: "part", message };

@@ -1,8 +1,8 @@
 /**
- * The vocabulary of the conformance suite: small programs of effects, which a {@link Scripted} process receives as
- * requests, and its reports of events.
+ * The types of the conformance suite. A test sends a small program of effects to a {@link Scripted} process as a
+ * request, and the process reports the events that it sees.
  *
- * A program is data, so messages and timers can contain one. Codecs for drivers are included.
+ * A program is plain data, so messages and timers can contain one. This file also has the codecs that drivers need.
  */
 
 import { bool, bytes, type Codec, list, struct, text, uint, union } from "../codec.ts";
@@ -13,7 +13,7 @@ export type Program = readonly Effect[];
 
 export type Effect =
   | { readonly type: "persist"; readonly text: string }
-  /** Sends `text` and `size` bytes derived from it; the receiver runs `next`. */
+  /** Sends `text` together with `size` bytes that are derived from the text. The receiver runs the program `next`. */
   | {
       readonly type: "send";
       readonly to: NodeId;
@@ -39,7 +39,7 @@ export type Effect =
   | { readonly type: "checkpoint" }
   | { readonly type: "choose"; readonly count: number }
   | { readonly type: "note"; readonly text: string }
-  /** Checks all messages received so far again. */
+  /** Checks again that the messages and recovered records received so far are undamaged. */
   | { readonly type: "inspect" }
   /** Runs `next` from `onDurable`, once everything persisted so far is durable. */
   | { readonly type: "whenDurable"; readonly next: Program }
@@ -53,7 +53,7 @@ export type ScriptMessage =
       readonly body: Uint8Array;
       readonly next: Program;
     }
-  /** A message of the part, in the whole's message type. */
+  /** A message of the embedded process, wrapped in the outer process's message type. */
   | { readonly type: "part"; readonly message: ScriptMessage };
 
 export type ScriptRecord =
@@ -62,14 +62,17 @@ export type ScriptRecord =
   | { readonly type: "image"; readonly first: boolean; readonly texts: readonly string[] }
   | { readonly type: "part"; readonly record: ScriptRecord };
 
-/** A response or an output, with the form in which it was sent, so that a whole can pass it on in the same form. */
+/**
+ * A response or an output. It records whether it was sent eagerly, so that an outer process can pass it on in the same
+ * way.
+ */
 export interface ScriptOutput {
   readonly text: string;
   readonly eager: boolean;
 }
 
 export type Report =
-  /** Contains all recovered records in order. */
+  /** The process has started. `records` has all recovered records in order. */
   | { readonly type: "started"; readonly records: readonly ScriptRecord[] }
   | { readonly type: "request"; readonly id: RequestId }
   | { readonly type: "message"; readonly from: NodeId; readonly text: string }
@@ -81,13 +84,13 @@ export type Report =
   | { readonly type: "armed"; readonly name: string; readonly delayMs: number }
   | { readonly type: "chose"; readonly count: number; readonly value: number }
   | { readonly type: "noted"; readonly text: string }
-  /** Messages and records that no longer encode to the original bytes. */
+  /** The result of an `inspect` effect. `damaged` names the messages and records whose bytes have changed. */
   | { readonly type: "inspected"; readonly count: number; readonly damaged: readonly string[] }
   /** A handler was called while another was running. */
   | { readonly type: "overlapped" }
-  /** The whole received an output of its part. */
+  /** The outer process received an output of the process that it embeds. */
   | { readonly type: "partOutput"; readonly text: string }
-  /** The whole's own texts at its start. */
+  /** The texts of its own that the outer process had at its start. */
   | { readonly type: "whole"; readonly texts: readonly string[] };
 
 /** A report with the number of its step and the local time. */
@@ -103,7 +106,7 @@ export interface ScriptVocabulary {
   Note: TimedReport;
 }
 
-/** `size` bytes derived from `text`, so that damage is detected. */
+/** Returns `size` bytes that are derived from `text`, so that a receiver can detect damage. */
 export function bodyOf(text: string, size: number): Uint8Array {
   const body = new Uint8Array(size);
   let state = 1 + size;
@@ -156,7 +159,7 @@ export const recordCodec: Codec<ScriptRecord> = union<ScriptRecord>({
   part: [3, { record: recursive(() => recordCodec) }],
 });
 
-/** For drivers that transfer requests, responses or outputs as bytes. */
+/** The codecs of programs and outputs are for drivers that transfer requests, responses or outputs as bytes. */
 export const programCodec: Codec<Program> = program;
 export const outputCodec: Codec<ScriptOutput> = struct<ScriptOutput>({ text, eager: bool });
 

@@ -31,17 +31,17 @@ interface TimedTask extends Task {
   readonly times: number;
 }
 
-/** Number of a process's checkpoints with a started and with a closed iterator. */
+/** Counts how many iterators over a process's checkpoints the driver has started, and how many it has closed. */
 export interface Readers {
   opened: number;
   closed: number;
 }
 
-/** Additional bytes of each record, so that drivers need their buffers. */
+/** Bytes of padding in each record, so that the tests exercise the drivers' buffers. */
 const RECORD_BYTES = 64;
 
 export class Scripted implements Process<ScriptVocabulary> {
-  /** The texts persisted since the first start, as far as they were recovered. */
+  /** The texts that this process has recovered, followed by those that it has persisted since. */
   texts: string[] = [];
   readonly readers: Readers = { opened: 0, closed: 0 };
   private readonly records: ScriptRecord[] = [];

@@ -9,7 +9,7 @@ import { casesOf } from "./test-cluster.ts";
 import { stepScenarios } from "./steps.ts";
 import { timerScenarios } from "./timers.ts";
 
-/** A driver must pass every case that it supports. */
+/** All cases of the conformance suite. A driver must pass every case that it supports. */
 export const conformance: readonly Case[] = [
   ...stepScenarios,
   ...networkScenarios,

@@ -17,14 +17,14 @@ import {
 } from "./script.ts";
 import { Scripted } from "./scripted.ts";
 
-/** A case for one or both kinds of processes. */
+/** The definition of a test, which can run with plain processes, with embedded (nested) processes, or with both. */
 export interface Scenario {
   readonly rule: string;
   readonly title: string;
   readonly needs?: Case["needs"];
-  /** The kinds of processes that run it; default: both. */
+  /** Restricts the test to one kind of process. By default it runs with both. */
   readonly only?: "plain" | "nested";
-  /** Another process than a scripted one for one node. */
+  /** Gives one node a custom process in place of the scripted one. */
   readonly custom?: { readonly node: NodeId; readonly create: () => Process<ScriptVocabulary> };
   play(cluster: TestCluster): Promise<void>;
 }
@@ -33,13 +33,16 @@ type ReportOf<T extends Report["type"]> = Extract<Report, { type: T }> &
   Pick<TimedReport, "step" | "now">;
 
 const NODES: readonly NodeId[] = ["a", "b"];
-/** Time in which an unwanted event would happen. */
+/** How long a test waits to see that an unwanted event does not happen. */
 const WAIT_MS = 60;
 /** Interval between attempts to deliver a message. */
 const AGAIN_MS = 15;
 const ATTEMPTS = 200;
 
-/** The case with scripted processes, and the case in which each is embedded in a whole. */
+/**
+ * Turns a scenario into its cases: one with plain scripted processes, and one in which each is embedded in an outer
+ * process.
+ */
 export function casesOf(scenario: Scenario): readonly Case[] {
   const { rule, title, needs = "nothing", only } = scenario;
   const plain = { rule, title, needs, run: (driver: Driver) => playOn(scenario, driver, false) };
@@ -88,7 +91,7 @@ export class TestCluster {
     return this.nodes.request(node, effects);
   }
 
-  /** The scripted process of a node since its last start. */
+  /** Returns the scripted process that the node created at its last start. */
   part(node: NodeId): Scripted {
     return this.parts.get(node)!;
   }
@@ -169,7 +172,9 @@ export class TestCluster {
     return this.latestReports(node, "persisted");
   }
 
-  /** The texts recovered at the last start, after a check of their form. */
+  /**
+   * Returns the texts that a node recovered at its last start. Also checks that the checkpoint's records came first.
+   */
   recovered(node: NodeId): readonly string[] {
     const { records } = this.latestReports(node, "started")[0]!;
     this.check(isImageThenTexts(records), "a checkpoint is recovered first, completely, and once");

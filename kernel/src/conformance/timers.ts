@@ -8,7 +8,7 @@ function isDue(now: number, armed: number, delayMs: number): boolean {
   return now > armed + delayMs - 1;
 }
 
-/** Sets a timer after all others and waits until it fires. */
+/** Sets a timer that is due after all of the test's other timers, and waits until it fires. */
 async function marker(cluster: TestCluster): Promise<void> {
   await cluster.while("a");
 }

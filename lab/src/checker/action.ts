@@ -5,12 +5,12 @@ import { type Format, type NodeId, plainText, unreachable, type Vocabulary } fro
 import { STEP } from "../notation.ts";
 
 export type Action<V extends Vocabulary> = {
-  /** The results of `choose`, if it was called. */
+  /** The values that `ctx.choose` returned in this step, if it was called. */
   readonly choices?: readonly number[];
 } & (
   | ({ readonly type: "deliver" | "duplicate" | "drop" } & Envelope<V>)
   | { readonly type: "timeout"; readonly node: NodeId; readonly timer: V["Timer"] }
-  /** `ask`: index of the request among those of the node. */
+  /** A node receives a request. `ask` is the request's index among that node's requests. */
   | {
       readonly type: "ask";
       readonly node: NodeId;

@@ -170,7 +170,7 @@ test("in a synchronous model, timers fire after a message that had no effect", (
 test("a history variable can become null", () => {
   const { unreached } = check<TestVocabulary, Adder, number | null>({
     ...(model() as Omit<AdderModel, "always" | "atEnd" | "history" | "sometimes">),
-    // The last response, until a node outputs something.
+    // The history variable holds the last response, until a node outputs something.
     history: {
       initial: 0,
       after(last, _node, event) {
@@ -245,7 +245,7 @@ test("a crash keeps any prefix of the pending records, and drops the effects tha
     always({ nodes, history }) {
       const b = nodes[1]!;
       recovered.add(`${b.process!.total} ${b.recovered.total}`);
-      // All numbers that b has sent are on its disk.
+      // Every number that node b has sent must be on its disk.
       return b.recovered.total < history ? "an output is lost" : undefined;
     },
   });
@@ -344,7 +344,7 @@ test("every choice is explored, and a run contains its choices", () => {
   ]);
   assert.equal(Path.along(random, violation!.trace).broken, "twelve");
   const all = check({ ...random, always: () => undefined });
-  // Two initial states with three choices each, one of which changes only the timer.
+  // There are two initial states with three choices each. One of the choices changes only the timer.
   assert.equal(all.states, 8);
 });
 
@@ -435,6 +435,7 @@ test("symmetry reduction is exact with many nodes as with few", () => {
     assert.equal(coverage, "exhaustive");
     return states;
   });
-  // The classes are given by the number of sent and of received messages: (n + 1)(n + 2) / 2.
+  // Symmetric states form one class for each pair of counts of sent and received messages, so there are (n + 1)(n + 2)
+  // / 2.
   assert.deepEqual(sizes, [10, 15, 21, 28]);
 });

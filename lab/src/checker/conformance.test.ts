@@ -15,7 +15,7 @@ import { Path } from "./path.ts";
 
 type Scripted = Process<ScriptVocabulary>;
 
-/** In ticks of a millisecond. */
+/** How long the suite may wait for a condition, in ticks of one millisecond. */
 const MAX_WAIT_TICKS = 10_000;
 
 interface DueTimer {
@@ -31,8 +31,8 @@ interface Asked {
 }
 
 /**
- * A random run of a model as a cluster for the suite. The checker explores timeouts at any time;
- * here a timer fires only when it is due.
+ * Presents one random run of a model as a cluster for the driver conformance suite. The model checker lets a timer fire
+ * at any time, but here a timer fires only when it is due.
  */
 class OneRun implements Cluster {
   private readonly path: Path<ScriptVocabulary, Scripted>;
@@ -184,7 +184,7 @@ class OneRun implements Cluster {
   }
 }
 
-/** Copies the current state into the objects that the suite refers to. */
+/** Copies a process's current state into the object that the conformance suite holds for it. */
 function mirror(known: object, now: object): void {
   const target = known as { [field: string]: unknown };
   for (const [field, value] of Object.entries(now)) {

@@ -1,9 +1,12 @@
-/** The states of one depth, stored one after another in chunks of integers. */
+/**
+ * The queue of the breadth-first search. It holds the states of one depth, packed one after another into chunks of
+ * integers.
+ */
 
 import type { Body } from "./space.ts";
 
 const CHUNK = 1 << 16;
-/** Header of a record: number of the state, length, and two halves of its fingerprint. */
+/** Number of integers in a record's header: the state's id, its length, and the two halves of its fingerprint. */
 const HEAD = 4;
 const READ = new Int32Array(0);
 
@@ -19,7 +22,7 @@ export class Frontier {
     const room = HEAD + length;
     let chunk = this.chunks.at(-1);
     if (chunk === undefined || this.used + room > chunk.length) {
-      // A record of length -1 ends a chunk.
+      // A -1 in place of the next record marks the end of a chunk.
       if (chunk !== undefined && this.used < chunk.length) chunk[this.used] = -1;
       chunk = new Int32Array(Math.max(CHUNK, room));
       this.chunks.push(chunk);
@@ -34,11 +37,11 @@ export class Frontier {
     this.count++;
   }
 
-  /** Reads the next state into `body`, which is valid until the next read. Returns its number. */
+  /** Reads the next state into `body`, which is valid until the next read. Returns the state's id. */
   read(body: Body): number {
     let chunk = this.chunks[this.readingChunk]!;
     if (this.readingAt >= chunk.length || chunk[this.readingAt] === -1) {
-      // Releases chunks that were read.
+      // Drop the chunk that has been read, so that its memory can be freed.
       this.chunks[this.readingChunk] = READ;
       chunk = this.chunks[++this.readingChunk]!;
       this.readingAt = 0;

@@ -5,10 +5,10 @@
 
 import { shortFingerprint } from "@quorate/kernel";
 
-/** All distinct values so far. */
+/** A table of all distinct values seen so far. A value's id is its index in the table. */
 export class Interner<T> {
   private readonly items: T[] = [];
-  /** The number for each fingerprint, or several numbers if fingerprints collide. */
+  /** Maps a fingerprint to the value's id, or to several ids if fingerprints collide. */
   private readonly numbers = new Map<number, number | number[]>();
 
   get size(): number {
@@ -19,7 +19,7 @@ export class Interner<T> {
     return this.items[number]!;
   }
 
-  /** Returns the number of a value, which is new if no earlier value is equal. */
+  /** Returns a value's id. If no earlier value is equal to it, the value gets a new id. */
   intern(value: T): number {
     const key = shortFingerprint(value);
     const known = this.numbers.get(key);

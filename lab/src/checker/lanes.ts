@@ -1,11 +1,14 @@
 /**
- * Fingerprints of states as two 32-bit halves (lanes). Each pair of an index and a number in the
- * state has a pseudo-random value, and the fingerprint is the sum of these values (Zobrist 1970). A
- * step changes few numbers, so the fingerprint is updated by a few additions; the sum also suits
- * unordered messages.
+ * Computes the fingerprint of a state as two 32-bit halves (lanes). A state is a list of integers. Each pair of an
+ * index and the integer there has a pseudo-random value, and the fingerprint is the sum of these values (Zobrist 1970).
+ * A step changes few integers, so a few additions update the fingerprint. A sum also suits messages whose order does
+ * not matter.
  */
 
-/** The index used for all unordered messages. Higher than any other index. */
+/**
+ * The index under which all unordered messages are hashed, so that their order has no effect. It is higher than any
+ * other index.
+ */
 export const IN_FLIGHT: number = 1 << 20;
 
 export function lowLane(place: number, value: number): number {

@@ -1,6 +1,6 @@
 /**
- * The representation of a cluster's state as a list of integers: the numbers of the nodes' states,
- * the history, the remaining budgets, then the sorted numbers of the messages in flight.
+ * The model checker stores a cluster's state as a list of integers. A header has the ids of the nodes' states, the id
+ * of the history and the remaining budgets. The sorted ids of the messages in flight follow.
  */
 
 import type { Process, Vocabulary } from "@quorate/kernel";
@@ -13,7 +13,7 @@ interface TimerBudget {
   readonly place: number;
 }
 
-/** Indexes in the header; -1 for unlimited or unused ones. */
+/** The index of each counter in a state's header. The index is -1 if the counter is unlimited or unused. */
 export interface Layout {
   readonly nodes: number;
   readonly history: number;
@@ -23,14 +23,14 @@ export interface Layout {
   readonly timeouts: number;
   readonly timeoutsOf: readonly TimerBudget[];
   readonly hints: number;
-  /** Number of ticks so far. The other budgets count down. */
+  /** Index of the number of clock ticks so far. This counter counts up, whereas the other budgets count down. */
   readonly ticks: number;
   readonly maxTicks: number;
-  /** Number of requests made to each node that has any. */
+  /** For each node, the index of the number of requests that it has received, or -1 if the model has none for it. */
   readonly asked: readonly number[];
   /** Length of the header, after which the messages follow. */
   readonly length: number;
-  /** Initial values from index `history` on. */
+  /** The header's initial values, starting at the index `history`. */
   readonly initial: readonly number[];
 }
 
@@ -49,7 +49,7 @@ export function layoutOf<V extends Vocabulary, P extends Process<V>, H>(
     crashes: limited(budgets.crashes),
     drops: limited(budgets.drops),
     duplicates: limited(budgets.duplicates),
-    // A budget of 0 is a limit, too.
+    // Timeouts are unlimited by default, so a budget of 0 needs a counter, too.
     timeouts: timeouts === undefined ? -1 : place(timeouts),
     timeoutsOf: Object.entries(timeoutsOf).map(([timer, budget]) => ({
       timer,

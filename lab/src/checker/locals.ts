@@ -1,7 +1,7 @@
 /**
- * All distinct states of single nodes, and the outcome of every event in each. Each step of the protocol is computed
- * only once, however many states of the cluster contain it. This makes the search fast, since a node has few states,
- * but a cluster many.
+ * Caches all distinct states of single nodes, and the outcome of every event in each of them. So the protocol's code
+ * runs only once for each step, however many states of the cluster contain that node state. This makes the search fast,
+ * because a node has few states and a cluster has many.
  */
 
 import { fingerprint, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
@@ -22,16 +22,16 @@ import {
 
 /** One possible outcome of a step. */
 export interface Outcome {
-  /** Number of the node's next state. */
+  /** Id of the node's next state. */
   readonly next: number;
-  /** Numbers of the messages sent. */
+  /** Ids of the messages that the step sent. */
   readonly sent: readonly number[];
-  /** Numbers of the events for history variables. */
+  /** Ids of the step's events that history variables observe. */
   readonly seen: readonly number[];
   readonly marks: readonly string[];
-  /** The choices made. */
+  /** The values that `ctx.choose` returned in the step. */
   readonly choices: readonly number[];
-  /** The step had no effect. */
+  /** Whether the step had no effect. */
   readonly idle: boolean;
   readonly failure: string | undefined;
   readonly bound: string | undefined;
@@ -41,7 +41,7 @@ export interface Local<V extends Vocabulary, P> extends NodeState<V, P> {
   readonly node: number;
 }
 
-/** A message with its ends as numbers; `to` is -1 for an unknown node. */
+/** A message with the indexes of its sender and its receiver. `to` is -1 for an unknown node. */
 export interface Packet<V extends Vocabulary> {
   readonly envelope: Envelope<V>;
   readonly from: number;
@@ -53,7 +53,7 @@ export interface SeenEvent<V extends Vocabulary, P> {
   readonly event: HistoryEvent<V, P>;
 }
 
-/** Kinds of events. A kind and its argument are combined in one number. */
+/** The kinds of events that a node can handle. `codeOf` packs a kind, its argument and the tick into one cache key. */
 export const KIND = {
   deliver: 0,
   timeout: 1,
@@ -78,14 +78,14 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
   readonly timers: Interner<V["Timer"]> = new Interner();
   /** The requests to each node, in order. */
   readonly asks: readonly (readonly Ask<V, P>[])[];
-  /** Number of steps computed by the protocol itself. */
+  /** Number of steps for which the protocol's code really ran, because they were not in the cache. */
   steps = 0;
   private readonly model: Model<V, P, H>;
   private readonly settings: StepSettings;
   private readonly indices: ReadonlyMap<NodeId, number>;
-  /** Outcomes of each event by state. */
+  /** The cache of outcomes, indexed by the id of the node's state and then by the event's code. */
   private readonly outcomes: Map<number, readonly Outcome[]>[] = [];
-  /** Numbers of the set timers by state. */
+  /** Ids of the pending timers, indexed by the id of the node's state. */
   private readonly armed: (readonly number[])[] = [];
 
   constructor(model: Model<V, P, H>) {
@@ -96,7 +96,7 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
     this.asks = nodes.map((id) => asks.filter(({ node }) => node === id));
   }
 
-  /** The number of the initial state of a node that was never started. */
+  /** Returns the id of the state of a node that has never been started. */
   blank(node: number): number {
     return this.intern(node, blank<V, P>(this.model.create(this.model.nodes[node]!)));
   }
@@ -105,7 +105,8 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
     const { process, image, pending } = state;
     const timers = state.timers.toSorted(byText);
     const held = this.model.network === "ordered" ? state.held : inAnyOrder(state.held);
-    // Without `onDurable`, positions have no effect (K11, K17).
+    // A process without `onDurable` cannot act on log positions, so states that differ only in the position are merged
+    // (K11, K17).
     const position = image.onDurable === undefined ? 0 : state.position;
     return this.states.intern({ node, process, image, timers, pending, held, position });
   }
@@ -143,7 +144,7 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
       case KIND.timeout:
         return { type: "timeout", timer: this.timers.at(argument) };
       case KIND.ask:
-        // Numbered per node, so that symmetric nodes stay symmetric.
+        // Request ids are counted per node, so that symmetric nodes stay symmetric.
         return { type: "ask", id: argument + 1, request: this.asks[node]![argument]!.request };
       case KIND.sync:
         return { type: "sync", count: argument };
@@ -212,7 +213,9 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
   }
 }
 
-/** Sorts held messages if their order does not matter. */
+/**
+ * Sorts the messages that wait for the disk into a canonical order, for networks in which their order does not matter.
+ */
 function inAnyOrder<V extends Vocabulary>(held: readonly Held<V>[]): readonly Held<V>[] {
   if (held.length < 2) return held;
   const sends = held

@@ -23,21 +23,27 @@ import type { ActionFormat, Envelope } from "./action.ts";
  */
 export type Network = "bag" | "merging" | "persistent" | "ordered";
 
-/** The maximum number of each kind of event in one run. Omitted ones never happen. */
+/**
+ * The maximum number of each kind of event in one run. If a budget is omitted, the event never happens. Only timeouts
+ * are unlimited by default.
+ */
 export interface Budgets {
-  /** Crashes, with every possible suffix of lost records. */
+  /** Maximum number of crashes. For each crash, the checker tries every suffix of records that could be lost. */
   readonly crashes?: number;
-  /** Lost messages. Only useful for ordered links, since elsewhere a loss equals a long delay. */
+  /**
+   * Maximum number of lost messages. This is only useful for ordered links, because elsewhere a loss equals a long
+   * delay.
+   */
   readonly drops?: number;
-  /** Messages that are delivered but stay in the network. */
+  /** Maximum number of times that a message is delivered but also stays in the network. */
   readonly duplicates?: number;
-  /** Expired timers; default: unlimited. */
+  /** Maximum number of timers that fire. Default: unlimited. */
   readonly timeouts?: number;
-  /** Expired timers by name. */
+  /** Maximum number of times that each named timer fires. */
   readonly timeoutsOf?: Readonly<Record<string, number>>;
-  /** Hints that a peer is unreachable (`onUnreachable`). */
+  /** Maximum number of hints that a peer is unreachable (`onUnreachable`). */
   readonly hints?: number;
-  /** Steps of the common clock, each of {@link Model.tickMs}. */
+  /** Maximum number of times that the nodes' shared clock advances, each time by {@link Model.tickMs}. */
   readonly ticks?: number;
   /**
    * Maximum number of messages in flight. Any message may then be lost at any time. Steps that would exceed it are
@@ -52,28 +58,31 @@ export type Disk = "instant" | "asynchronous";
 export interface Ask<V extends Vocabulary, P> {
   readonly node: NodeId;
   readonly request: V["Request"];
-  /** Excludes states in which the request would only be rejected. */
+  /**
+   * Limits the request to states in which this returns true. Use it to skip states in which the request would only be
+   * rejected.
+   */
   when?(process: P): boolean;
 }
 
 /** A node as invariants see it. */
 export interface NodeView<P> {
   readonly id: NodeId;
-  /** Undefined while the node is down. */
+  /** The running process, or `undefined` while the node is down. */
   readonly process: P | undefined;
   /** The process as recovered from this node's disk. */
   readonly recovered: P;
 }
 
-/** A state of the cluster as invariants see it. Valid during one call. */
+/** A state of the cluster as invariants see it. The view is only valid during the call that receives it. */
 export interface View<V extends Vocabulary, P, H> {
   readonly nodes: readonly NodeView<P>[];
   readonly history: H;
-  /** Messages in flight, created on demand. */
+  /** Returns the messages in flight. The list is only built when it is needed. */
   readonly messages: () => readonly Envelope<V>[];
 }
 
-/** An effect or event of a node, for history variables. */
+/** Something that a node received or did, as history variables see it. */
 export type HistoryEvent<V extends Vocabulary, P> =
   | { readonly type: "request"; readonly id: RequestId; readonly request: V["Request"] }
   | { readonly type: "reply"; readonly id: RequestId; readonly response: V["Response"] }
@@ -100,13 +109,17 @@ export interface History<V extends Vocabulary, P, H> {
 }
 
 /**
- * Symmetric nodes: exchanging them changes only names. Only allowed if neither the protocol nor an invariant depends
- * on the order of ids, and requests treat the nodes alike. In states, messages, timers and the history, the name of
- * such a node must be a separate text, or be delimited by colons (`doubt:a`).
+ * Declares nodes as interchangeable, so that the checker visits only one of the states that differ just in these nodes'
+ * names. This is only allowed if neither the protocol nor an invariant depends on the order of ids, and the requests
+ * treat the nodes alike. In states, messages, timers and the history, such a node's name must be a whole string, or be
+ * delimited by colons (`doubt:a`).
  */
 export interface Symmetry {
   readonly nodes: readonly NodeId[];
-  /** Fields of processes that contain all these nodes, such as the list of members, and need no renaming. */
+  /**
+   * Names of process fields that contain all of the symmetric nodes, such as the list of members, and so need no
+   * renaming.
+   */
   readonly alike?: readonly string[];
 }
 
@@ -119,7 +132,7 @@ export interface Model<V extends Vocabulary, P extends Process<V>, H = undefined
   readonly format?: ActionFormat<V>;
   readonly asks?: readonly Ask<V, P>[];
   readonly budgets?: Budgets;
-  /** Messages that never arrive, for a model of only a part of a protocol. */
+  /** Returns true for messages that never arrive. Use it to model only a part of a protocol. */
   loses?(envelope: Envelope<V>): boolean;
   /**
    * `instant`: records are durable at the end of the step. `asynchronous`: any prefix of the pending records may
@@ -127,30 +140,35 @@ export interface Model<V extends Vocabulary, P extends Process<V>, H = undefined
    */
   readonly disk?: Disk | ((node: NodeId) => Disk);
   /**
-   * `atOnce`: a crashed node restarts in the same step. This covers all cases in which crashed nodes restart, since
-   * being down equals a long delay. `later`: crash and restart are steps of their own. `never`: a crashed node stays
-   * down. Default: `atOnce`.
+   * What happens after a crash. Default: `atOnce`.
+   *
+   * - `atOnce`: the node restarts in the same step. This covers all runs in which crashed nodes restart, because being
+   *   down equals a long delay.
+   * - `later`: the crash and the restart are separate steps.
+   * - `never`: the node stays down.
    */
   readonly restarts?: "atOnce" | "later" | "never";
   /**
-   * A timer fires only when no message is in flight, and messages of a crashed node may be lost. So a timeout means that
-   * the other node has crashed. By default a timer fires at any moment.
+   * Assumes a synchronous network: a timer fires only when no message is in flight, and a crashed node's messages may
+   * be lost. A timeout then means that the other node has crashed. By default a timer can fire at any moment.
    */
   readonly synchronous?: boolean;
   /** Duration of a tick in milliseconds. */
   readonly tickMs?: number;
   /** Returns the name of the bound that a process exceeds. Steps into such a state are not explored. */
   beyond?(process: P, node: NodeId): string | undefined;
-  /** Checked after every step, and on the recovered state of each disk. */
+  /** The invariants to check after every step, and on the recovered state of each disk. */
   readonly invariants?: readonly Invariant<P>[];
   readonly history?: History<V, P, H>;
   /** Returns the name of the invariant that a state violates. */
   always?(view: View<V, P, H>): string | undefined;
   /** Returns the name of the invariant that a final state violates. */
   atEnd?(view: View<V, P, H>): string | undefined;
-  /** States that the search must reach; otherwise the model checks less than intended. */
+  /** Named conditions that some visited state must satisfy. If none does, the model checks less than intended. */
   readonly sometimes?: Readonly<Record<string, (view: View<V, P, H>) => boolean>>;
-  /** Returns the mark for a note. Every mark in {@link marks} must be reached. */
+  /**
+   * Maps a process's note to the name of a coverage point (a "mark"). Some run must reach every name in {@link marks}.
+   */
   markOf?(note: V["Note"], node: NodeId): string | undefined;
   readonly marks?: readonly string[];
   readonly symmetry?: Symmetry;

@@ -9,8 +9,8 @@ import { Space } from "./space.ts";
 import { Steps } from "./steps.ts";
 
 /**
- * Returns the actions that the checker would try next, without those that exceed a bound. Budgets count from the end of
- * the run, except those of requests and ticks.
+ * Returns the actions that the checker would try after `path`, except those that exceed a bound. The budgets start
+ * afresh at the end of the path. Only the requests and clock ticks that the path has used still count.
  */
 export function nextActions<V extends Vocabulary, P extends Process<V>, H>(
   model: Model<V, P, H>,

@@ -1,9 +1,9 @@
 /**
- * One node of a model, and the result of one step: a driver of the kernel's contract for a single node. All effects
- * are data.
+ * The model checker's driver for a single node. It runs one step of a process and returns all effects as data.
  *
- * A disk is represented by the recovered process: {@link NodeState.image} is the process after `recover` of all
- * durable records. Disks with the same recovered state are equal, whatever their records (K13, K19).
+ * A disk is represented by the process that would be recovered from it: {@link NodeState.image} is the process after
+ * `recover` has been called with all durable records. So two disks are equal if they recover to the same state,
+ * whatever their records are (K13, K19).
  */
 
 import {
@@ -44,7 +44,7 @@ export interface Held<V extends Vocabulary> {
 
 /** The state of a node between steps. Immutable. */
 export interface NodeState<V extends Vocabulary, P> {
-  /** Undefined while the node is down. */
+  /** The running process, or `undefined` while the node is down. */
   readonly process: P | undefined;
   readonly image: P;
   /** Names of the timers that are set. */
@@ -73,10 +73,10 @@ export interface StepResult<V extends Vocabulary, P> {
   readonly visible: readonly VisibleEvent<V>[];
   /** Timers set in this step, for drivers with a clock. */
   readonly armed: readonly Armed<V>[];
-  /** The choices made, and the number of options of each. */
+  /** The value that each call of `ctx.choose` returned. `options` has the number of alternatives of each call. */
   readonly taken: readonly number[];
   readonly options: readonly number[];
-  /** The assertion that failed: the process ended in this step (K18). */
+  /** The message of the assertion that failed, if any. A failed assertion stops the process (K18). */
   readonly failure: string | undefined;
 }
 
@@ -90,7 +90,7 @@ export interface StepSettings {
   readonly disk: (node: NodeId) => Disk;
   /** Whether a crash and the start that follows it are one step. */
   readonly restartsAtOnce: boolean;
-  /** Whether a held message equal to another one has no effect. */
+  /** Whether a message that waits for the disk is dropped if an equal message is already waiting. */
   readonly mergesMessages: boolean;
 }
 
@@ -99,7 +99,10 @@ export function blank<V extends Vocabulary, P>(image: P): NodeState<V, P> {
   return { process: undefined, image, timers: [], pending: [], held: [], position: 0 };
 }
 
-/** Computes one step. If an assertion of the process fails, the process ends: see {@link StepResult.failure}. */
+/**
+ * Runs one step of a node. If an assertion in the process fails, the process stops and {@link StepResult.failure} has
+ * the message.
+ */
 export function runStep<V extends Vocabulary, P extends Process<V>>(
   settings: StepSettings,
   node: NodeId,
@@ -120,7 +123,7 @@ export function runStep<V extends Vocabulary, P extends Process<V>>(
   return step.result(failure);
 }
 
-/** The context of one step. It collects effects and returns given choices. */
+/** The context of one step. It collects the process's effects, and answers `choose` with the values in `script`. */
 class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
   readonly self: NodeId;
   readonly now: number;
@@ -275,7 +278,7 @@ class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
   }
 
   checkpoint(): void {
-    // The checkpoint is never completed, which the protocol cannot detect (K7).
+    // The model checker ignores checkpoints. That is allowed, because a driver may never complete one (K7).
   }
 
   setTimer(timer: V["Timer"], delayMs: number, jitterMs = 0): void {

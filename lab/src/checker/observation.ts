@@ -11,11 +11,14 @@ import type { Envelope } from "./action.ts";
 export interface Observation<P, H> {
   readonly history: H;
   readonly invariants: readonly Invariant<P>[];
-  /** The description of the first violation after a step, in parts, so that names of nodes can be replaced. */
+  /**
+   * The description of the first violation after a step. It is split into words, so that symmetry reduction can rename
+   * the nodes in it.
+   */
   readonly broken: readonly string[] | undefined;
 }
 
-/** Whether the model has a history variable or invariants with fields. */
+/** Returns whether the model has a history variable or invariants, which must observe every step. */
 export function observes<V extends Vocabulary, P extends Process<V>, H>({
   history,
   invariants,
@@ -31,7 +34,10 @@ export function firstObservation<V extends Vocabulary, P extends Process<V>, H>(
   return { history: history?.initial as H, invariants, broken: undefined };
 }
 
-/** The messages that enter the network: not those to unknown nodes, and of parts that are not modelled. */
+/**
+ * Returns the messages that enter the network. It leaves out messages to unknown nodes, and those that the model's
+ * `loses` discards.
+ */
 export function carried<V extends Vocabulary, P extends Process<V>, H>(
   model: Model<V, P, H>,
   sent: readonly Envelope<V>[],
@@ -41,7 +47,7 @@ export function carried<V extends Vocabulary, P extends Process<V>, H>(
   );
 }
 
-/** The messages of a step, if an invariant checks them. */
+/** Returns the messages of a step if any invariant checks messages, and an empty list otherwise. */
 export function checkedMessages<V extends Vocabulary, P extends Process<V>, H>(
   { invariants = [] }: Model<V, P, H>,
   sent: readonly Envelope<V>[],

@@ -1,4 +1,7 @@
-/** Observations of runs as small integers, and the effect of each event on them. */
+/**
+ * Gives each distinct observation (the history variable and the invariants' fields) a small integer id, and caches how
+ * each event changes it.
+ */
 
 import type { Process, Vocabulary } from "@quorate/kernel";
 
@@ -15,7 +18,10 @@ export class Observations<V extends Vocabulary, P extends Process<V>, H> {
   private readonly seenEvents: Interner<SeenEvent<V, P>>;
   private readonly values: Interner<Observation<P, H>> = new Interner();
   private readonly steps = new Map<number, number>();
-  /** The invariant that each value violates: null for none, a hole if not checked yet. */
+  /**
+   * For each observation id, the invariant that it violates. The entry is null if there is none, and missing if it has
+   * not been checked yet.
+   */
   private readonly breaches: (string | null)[] = [];
 
   constructor(model: Model<V, P, H>, seenEvents: Interner<SeenEvent<V, P>>) {
@@ -38,7 +44,7 @@ export class Observations<V extends Vocabulary, P extends Process<V>, H> {
     return now;
   }
 
-  /** Returns the name of the invariant that a value violates. */
+  /** Returns the name of the invariant that the observation with this id violates. */
   broken(number: number): string | undefined {
     const known = this.breaches[number];
     if (known !== undefined) return known ?? undefined;

@@ -41,7 +41,7 @@ export class Path<V extends Vocabulary, P extends Process<V>, H = undefined> {
   /** Number of requests made to each node. */
   readonly asked: number[];
   ticks = 0;
-  /** The assertion that failed, if any. No action is possible afterwards. */
+  /** The message of the assertion that failed, if any. No action is possible afterwards. */
   failure: string | undefined;
   private readonly model: Model<V, P, H>;
   private readonly started: boolean[];
@@ -55,7 +55,10 @@ export class Path<V extends Vocabulary, P extends Process<V>, H = undefined> {
     this.observation = firstObservation(model);
   }
 
-  /** Performs actions in order. Nodes that the first ones do not start are started before. */
+  /**
+   * Creates a run by performing `actions` in order. Any node that the leading `start` actions do not start is started
+   * automatically.
+   */
   static along<V extends Vocabulary, P extends Process<V>, H>(
     model: Model<V, P, H>,
     actions: readonly Action<V>[],

@@ -4,13 +4,15 @@ import type { NodeId } from "@quorate/kernel";
 
 export interface Renaming {
   readonly names: ReadonlyMap<NodeId, string>;
-  /** Fields that are not changed. */
+  /** Names of the fields whose contents are not renamed. */
   readonly fields: ReadonlySet<string>;
   /** Whether several nodes may get the same name. Maps and sets then become sorted lists of entries. */
   readonly merge: boolean;
 }
 
-/** A copy in which all names are replaced, both separate texts and parts between colons. */
+/**
+ * Returns a copy in which all node names are replaced, both as whole strings and as parts of a string between colons.
+ */
 export function renamed<T>(value: T, how: Renaming): T {
   return rename(value, how) as T;
 }
@@ -35,7 +37,10 @@ function rename(value: unknown, how: Renaming): unknown {
   return target;
 }
 
-/** Names in timers and other texts are delimited by colons: `doubt:a`. */
+/**
+ * Renames the nodes in one string. Within a longer string, such as the timer `doubt:a`, a node's name is delimited by
+ * colons.
+ */
 function renameText(text: string, { names }: Renaming): string {
   const whole = names.get(text);
   if (whole !== undefined) return whole;

@@ -18,11 +18,11 @@ import { FingerprintTable } from "./table.ts";
 export interface CheckOptions<V extends Vocabulary> {
   /** Maximum number of states. Default: two hundred million. */
   readonly maxStates?: number;
-  /** Called from time to time; returning `stop` ends the search. */
+  /** Called periodically during the search. Return `stop` to end the search. */
   readonly onProgress?: (progress: Progress) => "stop" | void;
   /** Whether to use symmetry reduction, if the model declares symmetric nodes. Default: true. */
   readonly reduce?: boolean;
-  /** Actions before the search, which begins in the state after them. */
+  /** Actions to perform first. The search begins in the state that they lead to. */
   readonly from?: readonly Action<V>[];
 }
 
@@ -44,23 +44,23 @@ export interface Verdict<V extends Vocabulary> {
    * bounds}. `stopped`: the search was ended early.
    */
   readonly coverage: "exhaustive" | "bounded" | "stopped";
-  /** Number of steps that were not explored because of each bound. */
+  /** For each bound, the number of steps that were not explored because of it. */
   readonly bounds: ReadonlyMap<string, number>;
   /** Probability that a state was missed because of a fingerprint collision. */
   readonly collisionProbability: number;
   readonly violation: Violation<V> | undefined;
-  /** Marks and required states that no run has reached. */
+  /** The model's coverage points (`marks`) and required states (`sometimes`) that no run has reached. */
   readonly unreached: readonly string[];
   /**
-   * The number of states that a search without symmetry reduction would count. Only available with few symmetric
-   * nodes.
+   * The number of states that a search without symmetry reduction would count. It is only available if there are few
+   * symmetric nodes.
    */
   readonly represented: number;
   /** Number of final states, in which nothing more can happen. */
   readonly ends: number;
   /** Number of distinct states of single nodes. */
   readonly nodeStates: number;
-  /** Number of steps computed by the protocol. */
+  /** Number of steps for which the protocol's code ran. All other steps came from a cache. */
   readonly protocolSteps: number;
 }
 
@@ -72,7 +72,9 @@ export interface Violation<V extends Vocabulary> {
   readonly lines: readonly string[];
 }
 
-/** A violation in a state, or during a step from it. */
+/**
+ * A violated invariant. `within` is true if it was violated during a step from `state`, and false if in `state` itself.
+ */
 interface Breach {
   readonly invariant: string;
   readonly state: number;
@@ -113,7 +115,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
   private represented = 0;
   private number = 0;
   private breach: Breach | undefined;
-  /** The actions before each initial state. */
+  /** The actions that lead to each initial state, by the state's id. */
   private readonly roots = new Map<number, readonly Action<V>[]>();
   /** Whether fingerprints are updated incrementally. */
   private readonly sums: boolean;
@@ -177,7 +179,10 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
     if (request === "stop") this.stopped = true;
   }
 
-  /** Handles one step. Returns whether the search is over. */
+  /**
+   * Handles the step that `steps` currently describes, and records the state after it. Returns whether the search is
+   * over.
+   */
   private visit(): boolean {
     const { steps, scratch } = this;
     const { outcome } = steps;
@@ -223,7 +228,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
     this.scratch.length = numbers.length;
   }
 
-  /** Adds the state in `scratch`, if it is new. */
+  /** Records the state in `scratch` as visited, unless it is already known. Returns whether it was new. */
   private arrive(parent: number): boolean {
     const { scratch } = this;
     this.canon?.reduce(scratch);
@@ -233,7 +238,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
     return number >= 0;
   }
 
-  /** Checks the new state in `scratch`, and adds it to the next depth. */
+  /** Checks the invariants on the new state in `scratch`, and queues it for the next depth. */
   private settle(number: number): void {
     const { scratch, space } = this;
     this.next.push(number, scratch);
@@ -248,7 +253,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
     }
   }
 
-  /** Handles a final state. */
+  /** Counts a state in which no step is possible, and checks the model's `atEnd` condition on it. */
   private finish(body: Body): void {
     this.ends++;
     const broken = this.model.atEnd?.(this.space.view(body));
@@ -257,8 +262,8 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /**
-   * Reconstructs the run to a violation. With symmetry reduction, stored states represent others, so the steps are
-   * computed again with consistent names.
+   * Reconstructs the run that leads to a violation. With symmetry reduction, a stored state stands for all of its
+   * renamings, so the steps are computed again to keep the node names consistent along the run.
    */
   private trace({ state, within }: Breach): readonly Action<V>[] {
     const numbers: number[] = [];
@@ -293,7 +298,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
     return trace;
   }
 
-  /** Whether the state in `scratch` has this number, or is represented by that state. */
+  /** Returns whether the state in `scratch` is the visited state with this id, or is symmetric to it. */
   private isIn(number: number): boolean {
     this.canon?.reduce(this.scratch);
     this.space.fingerprint(this.scratch);

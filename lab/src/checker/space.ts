@@ -14,7 +14,10 @@ import type { Model, NodeView, View } from "./model.ts";
 import { brokenByDisks } from "./observation.ts";
 import type { Path } from "./path.ts";
 
-/** A list of integers within a larger one. */
+/**
+ * One state of the cluster, stored as `length` integers in `data` from index `at`. `low` and `high` are the halves of
+ * its fingerprint.
+ */
 export interface Body {
   data: Int32Array;
   at: number;
@@ -42,7 +45,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
   readonly histories: Observations<V, P, H>;
   private readonly model: Model<V, P, H>;
   readonly mergesMessages: boolean;
-  /** Whether the order of messages matters. Then fingerprints are always computed from the whole state. */
+  /** Whether the order of messages matters. If it does, fingerprints are always computed from the whole state. */
   readonly ordered: boolean;
   private readonly checksStates: boolean;
 
@@ -110,7 +113,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     return [...states, ...header, ...all];
   }
 
-  /** A new state with its fingerprint. */
+  /** Builds a state from its integers, and computes its fingerprint. */
   body(numbers: readonly number[]): Body {
     const data = Int32Array.from(numbers);
     const body = { data, at: 0, length: data.length, low: 0, high: 0 };
@@ -134,7 +137,10 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     body.high = high;
   }
 
-  /** An ordered message is identified by its position in its link. */
+  /**
+   * Returns the offset that makes a message's hash depend on its position in its own link, not on its position in the
+   * whole state.
+   */
   private shift({ data, at }: Body, place: number): number {
     const header = this.layout.length;
     const link = this.linkOf(data[at + place]!);
@@ -143,7 +149,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     return IN_FLIGHT - first;
   }
 
-  /** Returns the number of the link of a message. */
+  /** Returns the id of the link (the pair of sender and receiver) on which a message travels. */
   linkOf(packet: number): number {
     const { from, to } = this.locals.packets.at(packet);
     return from * this.layout.nodes + to;

@@ -1,7 +1,6 @@
 /**
- * Enumerates the steps from a state. `expand` describes each step in the fields of this object,
- * which are valid until the next step, so that no object is created for states that are already
- * known.
+ * Enumerates the steps that are possible from a state. `expand` describes each step in this object's own fields, which
+ * are valid until the next step. This avoids allocating objects for states that turn out to be known already.
  */
 
 import { invariant, type Process, type Vocabulary } from "@quorate/kernel";
@@ -44,11 +43,14 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
   private packet = -1;
   private removes = false;
   private history = 0;
-  /** Changed indexes, and their new values. */
+  /** The header indexes that the current step changes. `values` has their new values. */
   private readonly changed: number[] = [0, 0];
   private readonly values: number[] = [0, 0];
   private changes = 0;
-  /** Whether the current state has any step, and whether to stop the search. */
+  /**
+   * `moved` says whether any step is possible from the current state, and `stopped` whether the visitor has ended the
+   * search.
+   */
   private moved = false;
   private stopped = false;
   private readonly space: Space<V, P, H>;
@@ -121,7 +123,9 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     this.expandAsks(node, visit);
   }
 
-  /** Whether timers wait for messages: those to nodes that are up arrive in time. */
+  /**
+   * Whether timers must not fire yet. In a synchronous model, all messages to running nodes arrive before any timeout.
+   */
   private get isWaiting(): boolean {
     if (this.model.synchronous !== true) return false;
     const { data, at, length } = this.from;
@@ -230,7 +234,10 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     return true;
   }
 
-  /** Visits the step once for each outcome. `only`: the outcome if no node takes the step. */
+  /**
+   * Visits the current step once for each of its possible outcomes. Pass `only` as the outcome of a step that no node
+   * handles, such as a tick or a dropped message.
+   */
   private visitOutcomes(only: Outcome | undefined, visit: Visit): void {
     const { ticks, history } = this.space.layout;
     if (only !== undefined) {
@@ -248,7 +255,10 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     }
   }
 
-  /** Whether other events wait for this one: the next request, the next message of the link, or timers. */
+  /**
+   * Whether the current event must be taken even if it has no effect, because it blocks other events: the next request,
+   * the next message on an ordered link, or the timers of a synchronous model.
+   */
   private get isAwaited(): boolean {
     if (this.kind === KIND.ask) return true;
     return this.removes && (this.space.ordered || this.model.synchronous === true);
@@ -262,7 +272,7 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     if (visit()) this.stopped = true;
   }
 
-  /** Computes the fingerprint of the state after the step from that of the state before it. */
+  /** Computes the fingerprint of the state after the step by updating the fingerprint of the state before it. */
   private sum(): void {
     const { outcome, node } = this;
     let { low, high } = this.from;
@@ -315,7 +325,7 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     return this.inFlight > this.from.length - this.space.layout.length;
   }
 
-  /** Maximum length of the state after the step. */
+  /** Upper bound on the number of integers in the state after the step. */
   get room(): number {
     return this.from.length + this.outcome.sent.length;
   }
@@ -344,7 +354,10 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     return length;
   }
 
-  /** Inserts a message, sorted by number or at the end of its link. */
+  /**
+   * Inserts a message into a state: in the order of ids, or at the end of its link if the network is ordered. Returns
+   * the new length.
+   */
   private insert(into: Int32Array, at: number, length: number, packet: number): number {
     const link = this.space.ordered ? this.space.linkOf(packet) : 0;
     let place = length;
@@ -365,7 +378,7 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     if (this.manner === "tick") return { type: "tick" };
     if (this.packet >= 0) {
       const { envelope } = this.space.locals.packets.at(this.packet);
-      // Only messages have these kinds.
+      // The cast is safe because a step that involves a message has one of these three kinds.
       const type = this.manner as "deliver" | "duplicate" | "drop";
       return { type, ...envelope, ...chosen };
     }

@@ -21,7 +21,7 @@ import type { Body, Space } from "./space.ts";
 /** `to[i]` is the new index of node `i`. Only symmetric nodes change their index. */
 type Permutation = readonly number[];
 
-/** The permuted form of each number, computed on demand. */
+/** One permutation, with caches that map the id of a node state, message or history to the id of its permuted form. */
 interface Images {
   readonly renaming: Renaming;
   readonly to: Permutation;
@@ -33,7 +33,10 @@ interface Images {
 /** Maximum number of symmetric nodes for which all permutations are computed. */
 const FEW = 4;
 
-/** Replaces all names when nodes are compared. */
+/**
+ * When nodes are compared, the node's own name is replaced by `SELF`, and the names of the other symmetric nodes by
+ * `OTHER`.
+ */
 const OTHER = "other";
 const SELF = "self";
 
@@ -45,12 +48,17 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   private readonly fields: ReadonlySet<string>;
   private readonly images = new Map<string, Images>();
   private readonly looks: Interner<unknown> = new Interner();
-  /** The hash of each node state or message without names, from the view of each node. */
+  /**
+   * Caches an anonymised id for each node state (and, in `packetLooks`, each message) from each node's point of view.
+   */
   private readonly localLooks: number[][] = [];
   private readonly packetLooks: number[][] = [];
-  /** All permutations, if there are few nodes. */
+  /** All permutations of the symmetric nodes, or `undefined` if there are more than `FEW` of them. */
   private readonly all: readonly Images[] | undefined;
-  /** Number of states that the last one represents, itself included. Only with few nodes. */
+  /**
+   * Number of states that the most recently reduced state stands for, itself included. It is only computed if there are
+   * few symmetric nodes.
+   */
   orbit = 1;
   private best: number[] = [];
   private candidate: number[] = [];
@@ -73,7 +81,9 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     this.all = orders.map((order) => this.imagesOf(this.permutationOf(order)));
   }
 
-  /** Replaces a state in place by its representative. The fingerprint is not updated. */
+  /**
+   * Replaces a state in place by the canonical representative of its symmetry class. The fingerprint is not updated.
+   */
   reduce(body: Body): void {
     const all = this.all ?? this.orders(body).map((order) => this.imagesOf(order));
     let fixing = 0;
@@ -96,7 +106,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     return true;
   }
 
-  /** The permutations that sort the nodes by their hashes, without equivalent ones. */
+  /** Returns the permutations that sort the nodes by their hashes, leaving out those that would give the same state. */
   private orders(body: Body): readonly Permutation[] {
     const groups = new Map<number, number[]>();
     for (const node of this.alike) {
@@ -115,7 +125,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     return orders.map((order) => this.permutationOf(order));
   }
 
-  /** `order`: the symmetric nodes in their new order. */
+  /** Builds the permutation that puts the symmetric nodes into the given order. */
   private permutationOf(order: readonly number[]): Permutation {
     const to = this.ids.map((_, i) => i);
     for (const [i, node] of order.entries()) to[node] = this.alike[i]!;
@@ -169,7 +179,10 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     ));
   }
 
-  /** A value in which the node itself is marked, and all other symmetric nodes have the same name. */
+  /**
+   * Returns an anonymised copy of a value, in which `node` is called `SELF` and all other symmetric nodes are called
+   * `OTHER`.
+   */
   private faceless(value: object, node: number): unknown {
     const names = new Map(
       this.alike.map((i) => [this.ids[i]!, i === node ? SELF : OTHER] as const),
@@ -267,7 +280,7 @@ function sortTail(numbers: number[], from: number): void {
   }
 }
 
-/** All orders of the nodes, where members of one set are not distinguished. */
+/** Returns all orders of the nodes, treating the members of each set as interchangeable. */
 function arrangementsOf(sets: readonly (readonly number[])[]): readonly (readonly number[])[] {
   if (sets.every((set) => set.length === 0)) return [[]];
   return sets.flatMap((set, i) => {

@@ -11,10 +11,16 @@ export class FingerprintTable {
   private low: Int32Array = new Int32Array(FIRST_CAPACITY);
   private high: Int32Array = new Int32Array(FIRST_CAPACITY);
   private parents: Int32Array = new Int32Array(FIRST_CAPACITY);
-  /** Hash table with open addressing: numbers of states plus one, at most half full. */
+  /**
+   * A hash table with open addressing that is at most half full. A slot holds a state's id plus one, or 0 if it is
+   * empty.
+   */
   private slots: Int32Array = new Int32Array(2 * FIRST_CAPACITY);
 
-  /** Adds a state. Returns its number, or -1 if it is known. `parent`: -1 for initial states. */
+  /**
+   * Adds a state by its fingerprint. Returns the new id, or -1 if the state is already known. `parent` is the
+   * predecessor's id, or -1 for an initial state.
+   */
   add(low: number, high: number, parent: number): number {
     const mask = this.slots.length - 1;
     let slot = low & mask;

@@ -5,11 +5,11 @@ import { invariant } from "@quorate/kernel";
 /** An event of a process. */
 export interface Mark {
   readonly process: string;
-  /** Index in the order of all events, from 0. */
+  /** The event's index among all events of the diagram, starting at 0. */
   readonly at: number;
-  /** Text above the line: the event. */
+  /** Text above the process's line, which names the event. */
   readonly title: string;
-  /** Text below the line: a clock or a value. */
+  /** Text below the process's line, such as a clock or a value. */
   readonly state: string;
 }
 
@@ -19,12 +19,12 @@ export interface Arrow {
   readonly to: Mark | { readonly lostTo: string };
 }
 
-/** A sent message, for {@link Recorder.receive}. */
+/** The event that sent a message. Pass it to {@link Recorder.receive} to draw the arrow. */
 export type Sent = Mark;
 
 /** Records the events of a run. */
 export class Recorder {
-  /** From top to bottom. */
+  /** The processes' names, in the order in which they are drawn from top to bottom. */
   readonly processes: readonly string[];
   readonly marks: Mark[] = [];
   readonly arrows: Arrow[] = [];

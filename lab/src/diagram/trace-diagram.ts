@@ -6,10 +6,15 @@ import type { TraceEvent } from "../trace/trace.ts";
 import { Recorder, type Sent } from "./history.ts";
 import { spaceTime } from "./space-time.ts";
 
-/** Number of words of a message, so that the diagram stays narrow. The trace has all of them. */
+/**
+ * Only this many words of a message are shown, so that the diagram stays narrow. The text trace has the whole message.
+ */
 const WORDS = 2;
 
-/** @param events - Not more than some dozens, since each takes a column. */
+/**
+ * Draws a trace's events as an SVG space-time diagram.
+ * @param events - At most a few dozen, because each event takes a column.
+ */
 export function traceDiagram(events: readonly TraceEvent[], nodes: readonly NodeId[]): string {
   const shown = nodes.filter((node) => events.some((event) => event.node === node));
   const diagram = new Recorder(shown);

@@ -1,6 +1,7 @@
 /**
- * Mutation testing: a known bug is planted in the production class, and the lab must find it within a number of
- * events. A passing test of a correct protocol proves little unless it fails for these bugs.
+ * Mutation testing for the simulator. A known bug is planted in a production class, and the simulator must find it
+ * within a budget of events. That a correct protocol passes a test proves little unless the same test fails for these
+ * bugs.
  */
 
 import { runOfSeed } from "../run/fleet.ts";
@@ -12,13 +13,13 @@ import type { Bug, Subject } from "../subject.ts";
 export interface ExamOptions {
   /** Maximum number of events for one bug, in all its scenarios together. */
   readonly budget?: number;
-  /** Maximum number of events for shrinking its run; 0: do not shrink. */
+  /** Maximum number of events to spend on shrinking the failing run. With 0, the run is not shrunk. */
   readonly shrinkBudget?: number;
   /** The first seed. Default 1; tests use a seed that is known to find the bug. */
   readonly firstSeed?: number;
 }
 
-/** Number of further runs after a bug was found, since a shorter run is easier to read. */
+/** Number of extra runs after a bug has been found. They look for a shorter failing run, which is easier to read. */
 const MORE_RUNS = 40;
 
 export const EXAM_BUDGET = 5_000_000;
@@ -66,12 +67,16 @@ function runOf(subject: Subject, bug: Bug, firstSeed: number, nth: number): Run 
   return runOfSeed(subject, seed, { given: bug.settings ?? {}, scenario, bug: bug.name });
 }
 
-/** The shortest run with the same violation, among those after the run that found the bug. */
+/**
+ * Tries `MORE_RUNS` more runs after the one that found the bug, and returns the shortest that violates the same
+ * invariant.
+ */
 function shortestOf(subject: Subject, bug: Bug, found: Found, firstSeed: number): Run {
   let { run, finding } = found;
   for (let nth = found.runs; nth < found.runs + MORE_RUNS; nth++) {
     const other = runOf(subject, bug, firstSeed, nth);
-    // A run with a spent budget is no shorter, and the spent budget is not a violation.
+    // Stop the run once it is as long as the best so far. Running out of budget is not the same violation, so that run
+    // is skipped.
     const sooner = play(subject, other, { budget: finding.step }).finding;
     if (sooner?.invariant !== finding.invariant) continue;
     run = other;

@@ -1,4 +1,7 @@
-/** The checks in the tests of every subject. Each returns a description of the problem, or `undefined`. */
+/**
+ * The standard checks that every simulated protocol's tests use. Each returns a description of the problem, or
+ * `undefined`.
+ */
 
 import { runOfSeed, Tally } from "../run/fleet.ts";
 import { play } from "../run/play.ts";
@@ -6,7 +9,10 @@ import { encodeRun } from "../run/run.ts";
 import type { Bug, Settings, Subject } from "../subject.ts";
 import { examine } from "./exam.ts";
 
-/** The runs of seeds 1 to `seeds` must keep the invariants, and with `needsMarks` reach every mark. */
+/**
+ * Checks that the runs of seeds 1 to `seeds` keep the invariants. With `needsMarks`, they must together also reach
+ * every coverage point (mark).
+ */
 export function seedsProblem(
   subject: Subject,
   seeds: number,
@@ -26,7 +32,10 @@ export function seedsProblem(
   return unreached.length === 0 ? undefined : `no run has reached ${unreached.join(", ")}`;
 }
 
-/** A planted bug must be found, as a violation of an invariant that it is expected to break. */
+/**
+ * Checks that the simulator finds a planted bug, and that the violated invariant is one that the bug is expected to
+ * break.
+ */
 export function bugProblem(subject: Subject, bug: Bug, firstSeed: number = 1): string | undefined {
   const { found, events } = examine(subject, bug, { firstSeed });
   if (found === undefined) return `not found in ${events} events`;

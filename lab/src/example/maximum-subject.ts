@@ -1,4 +1,7 @@
-/** The subject of `Maximum` for the lab: the smallest complete one. `docs/guides/lab.md` explains it. */
+/**
+ * Describes the `Maximum` protocol to the simulator. It is the smallest complete `Subject`, and `docs/guides/lab.md`
+ * explains it.
+ */
 
 import {
   type Broken,

@@ -1,18 +1,18 @@
 /**
- * Distorts messages of correct nodes for hostile members. Each value is replaced by one of the same type: a number by
- * an extreme or a close one, a string by an earlier one from the same field, bytes by damaged ones. So the messages
- * pass the decoder and test the code behind it.
+ * Creates the messages of Byzantine members by distorting messages of correct nodes. Each value is replaced by another
+ * of the same type: a number by an extreme or a nearby one, a string by an earlier one from the same field, and bytes
+ * by damaged ones. Such messages pass the decoder, so they test the code behind it.
  */
 
 import type { Random } from "@quorate/kernel";
 
-/** Values kept for each field, and messages. */
+/** Number of sample values that are kept for each field, and also the number of whole messages that are kept. */
 const KEPT = 64;
 const EXTREMES = [0, 1, 2, 3, 255, 65_536, 2 ** 31, 2 ** 32, 2 ** 40, 2 ** 48 - 1];
 
 export class Distortion {
   private readonly random: Random;
-  /** Values of each field, and messages under the empty name. */
+  /** Sample values by field name. Whole messages are stored under the empty name. */
   private readonly seen: Map<string, unknown[]> = new Map();
 
   constructor(random: Random) {
@@ -42,7 +42,10 @@ export class Distortion {
     );
   }
 
-  /** @param changes - Approximate number of values to replace. */
+  /**
+   * Returns a copy of `value` with some of its parts replaced.
+   * @param changes - Approximate number of values to replace.
+   */
   private distorted(value: unknown, field: string, changes: number): unknown {
     const { random } = this;
     if (value instanceof Uint8Array) return this.bytes(value);

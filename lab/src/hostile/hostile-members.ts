@@ -18,7 +18,7 @@ export class HostileMembers {
   private readonly distortion: Distortion;
   private readonly members: Set<NodeId> = new Set();
 
-  /** @param codec - The encoding on the wire. */
+  /** @param codec - The codec of the protocol's messages. Without one, no member can be hostile. */
   constructor(random: Random, codec: Codec<unknown> | undefined) {
     this.codec = codec;
     this.random = random;
@@ -42,7 +42,7 @@ export class HostileMembers {
     return isHonest ? message : (this.received(this.distortion.next()) ?? message);
   }
 
-  /** The message as the receiver decodes it; `undefined` if it cannot. */
+  /** Encodes and decodes a message, as the network would. Returns `undefined` if the codec rejects it. */
   private received(message: unknown): unknown {
     if (this.codec === undefined) return undefined;
     try {
@@ -54,8 +54,9 @@ export class HostileMembers {
   }
 
   /**
-   * Whether to ignore an error of a node: the node is hostile, or it rejects an invalid message. That message may come
-   * from a correct node that a hostile one has misled.
+   * Returns whether a node's error should be ignored. That is so if the node is hostile, or if it rejects an invalid
+   * message while there are hostile members. The message may even come from a correct node that a hostile one has
+   * misled.
    */
   excuses(node: NodeId, error: unknown): boolean {
     return this.members.has(node) || (this.exist && error instanceof MalformedInput);

@@ -1,26 +1,28 @@
 /**
- * A configuration of the search: the position in time, the state, and the pending operations that
- * have already taken effect.
+ * A node of the linearizability search (a "configuration"): a position in the history, the object's state, and the
+ * pending operations that have already taken effect.
  */
 
 import type { Item } from "./timeline.ts";
 
 export interface Configuration<Op> {
-  /** Events before this position are processed. */
+  /** Position in the history. All events before it have been processed. */
   position: number;
   state: number;
-  /** The number of the state's name, or negative if it has none. */
+  /** The id of the name that the model gives to the state, or a negative number if it gives none. */
   readonly name: number;
-  /** Bits of the pending operations that have taken effect: first those that write, then those that only read. */
+  /**
+   * A bit set of the pending operations that have taken effect. The words for writes come first, then those for reads.
+   */
   readonly done: number[];
-  /** For each effect, how many unknown operations with it have taken effect. */
+  /** Counts the operations with an unknown outcome that have taken effect, separately for each distinct effect. */
   readonly used: Counts;
-  /** Whether the last event is an unknown operation with an effect that no read has seen. */
+  /** Whether the last operation to take effect has an unknown outcome, and no read has seen its effect yet. */
   idle: boolean;
   /** Number of operations that have taken effect so far. */
   length: number;
   readonly parent: Configuration<Op> | undefined;
-  /** The operations since the parent, in order. */
+  /** The operations that have taken effect since the parent configuration, in order. */
   readonly happened: Item<Op>[];
   /** The next configuration with the same hash. */
   next: Configuration<Op> | undefined;
@@ -30,7 +32,7 @@ export function isDone<Op>(configuration: Configuration<Op>, item: Item<Op>): bo
   return item.word >= 0 && (configuration.done[item.word]! & item.bit) !== 0;
 }
 
-/** The indices of all operations in the order of their effects. */
+/** Returns the indices of all operations that have taken effect, in the order in which they did. */
 export function orderOf<Op>(configuration: Configuration<Op>): readonly number[] {
   const order: number[] = [];
   for (let at: Configuration<Op> | undefined = configuration; at !== undefined; at = at.parent) {
@@ -40,9 +42,9 @@ export function orderOf<Op>(configuration: Configuration<Op>): readonly number[]
 }
 
 /**
- * Visited configurations, without dominated ones. One configuration dominates another if position,
- * state and completed writes are equal, it has completed at least the same reads, and it has used
- * no more unknown operations. Then every continuation of the other is also possible for it.
+ * The set of visited configurations, which also rejects dominated ones. Configuration A dominates B if both have the
+ * same position, state and completed writes, A has completed at least B's reads, and A has used no more operations with
+ * an unknown outcome. Every continuation of B is then also possible from A.
  */
 export class Visited<Op> {
   private readonly writerWords: number;
@@ -82,7 +84,10 @@ export class Visited<Op> {
   }
 }
 
-/** The number of times each unknown effect was used, in chunks that configurations share. */
+/**
+ * For each distinct effect, the number of operations with an unknown outcome that have been used. The counts are stored
+ * in chunks, which configurations share.
+ */
 export type Counts = readonly (readonly number[])[];
 
 const CHUNK = 32;
@@ -105,7 +110,7 @@ export function counted(counts: Counts, at: number): Counts {
   return chunks;
 }
 
-/** Whether no count is higher than the corresponding one. */
+/** Returns whether no count in `a` is higher than the corresponding count in `b`. */
 function isWithin(a: Counts, b: Counts): boolean {
   if (a === b) return true;
   for (let i = 0; i < a.length; i++) {

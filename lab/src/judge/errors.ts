@@ -1,8 +1,10 @@
-/** Errors in histories from outside. */
+/** The errors for a malformed history that a user supplies. */
 
 import { unreachable } from "@quorate/kernel";
 
-/** Position in the history: index of the operation from 0, and line from 1 if there are lines. */
+/**
+ * Where in a history an error is: the operation's index, from 0, and the line number, from 1, if the input has lines.
+ */
 export interface HistoryPosition {
   readonly operation: number;
   readonly line?: number;
@@ -26,7 +28,7 @@ export type HistoryFault =
       readonly limit: number;
     };
 
-/** Thrown for an invalid history. `fault` is the member of the union. */
+/** Thrown for an invalid history. `fault` says what is wrong and where. */
 export class HistoryError extends Error {
   override readonly name = "HistoryError";
   readonly fault: HistoryFault;

@@ -1,6 +1,6 @@
 /**
- * Compares the linearizability checker with a simple one on small random histories, and tests it
- * alone on large ones.
+ * Compares the linearizability checker with a brute-force checker on small random histories, and tests it alone on
+ * large ones.
  */
 
 import assert from "node:assert/strict";
@@ -13,7 +13,7 @@ import { judge, type Verdict } from "./judge.ts";
 import type { Value } from "./models/key-value.ts";
 import { after, legalHistory, type Mix, mutated } from "./sample.ts";
 
-/** Whether an operation would have this result with the given value. */
+/** Returns whether an operation's recorded result is correct if the key had the value `before`. */
 function agrees(before: Value, operation: Operation): boolean {
   if (operation.ret === undefined) return true;
   if (operation.type === "get") return before === operation.value;
@@ -42,7 +42,7 @@ function explainable(
   );
 }
 
-/** The index of the first operation of a key, ordered by return, with an inexplicable result. */
+/** Returns the index of the first operation on a key, in the order of returns, whose result no legal order explains. */
 function firstInexplicable(history: readonly Operation[], key: string): number {
   const mine = history.filter((operation) => operation.key === key);
   const returned = mine

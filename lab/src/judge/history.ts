@@ -9,14 +9,14 @@ import { HistoryError, kindOf, type HistoryPosition } from "./errors.ts";
 import type { Value } from "./models/key-value.ts";
 
 /**
- * `ok`: completed. `fail`: definitely had no effect. `info`: unknown; it may take effect at any
- * time after its call, or never.
+ * The outcome of an operation. `ok` means that it completed, and `fail` that it definitely had no effect. `info` means
+ * that the outcome is unknown: it may take effect at any time after its call, or never.
  */
 export type Status = "ok" | "fail" | "info";
 
 /** Fields of all operations. */
 export interface Timing {
-  /** The client: any text, which does not affect the result. */
+  /** Identifies the client. It may be any text, and does not affect the verdict. */
   readonly client?: unknown;
   readonly key: string;
   /**
@@ -26,18 +26,20 @@ export interface Timing {
   readonly call: number;
   /** Time after the response was received. Null or omitted: there was none, and the outcome is unknown. */
   readonly ret?: number | null;
-  /** Default: `ok`. */
+  /** The operation's outcome. Default: `ok`. */
   readonly status?: Status;
 }
 
 /** The request, with the result if there is one. */
 export type Request =
-  /** `value`: the value read, null for a missing key. */
+  /** A read. `value` is the value that it returned, or null if the key was missing. */
   | { readonly type: "get"; readonly key: string; readonly value?: Value }
   | { readonly type: "put"; readonly key: string; readonly value: Value }
   | { readonly type: "del"; readonly key: string }
   | { readonly type: "append"; readonly key: string; readonly value: string }
-  /** `from` null: expects a missing key. `result`: whether the swap succeeded. */
+  /**
+   * A compare-and-swap. If `from` is null, it expects the key to be missing. `result` says whether the swap succeeded.
+   */
   | {
       readonly type: "cas";
       readonly key: string;
@@ -48,7 +50,7 @@ export type Request =
 
 export type Operation = Timing & Request;
 
-/** Limits for histories from outside. */
+/** Size limits for histories that users supply. */
 export interface Limits {
   /** Maximum length of a history as text. */
   readonly characters: number;
@@ -67,8 +69,7 @@ export function readHistory(input: unknown, limits: Limits = LIMITS): readonly O
 }
 
 /**
- * Reads a text or an array of values, one operation each.
- *
+ * Reads a history from a text or an array, and converts each value into an operation with `read`.
  * @throws HistoryError that names the line, or an error of `read`.
  */
 export function readEach<T>(
@@ -80,7 +81,7 @@ export function readEach<T>(
   if (!Array.isArray(values))
     throw new HistoryError({ code: "notAHistory", found: kindOf(values) });
   if (values.length > limits.operations) throw tooMany(limits);
-  // `Array.from` also visits holes.
+  // Unlike `map`, `Array.from` also visits the holes of a sparse array.
   return Array.from<unknown, T>(values, (value, operation) => {
     const line = lines?.[operation];
     return read(value, line === undefined ? { operation } : { operation, line });
@@ -140,7 +141,10 @@ function check(value: unknown, place: HistoryPosition): Operation {
 
 type Expect = (field: string, expected: string, holds: boolean) => void;
 
-/** Checks the common fields. `answered`: whether a result is required. */
+/**
+ * Validates the fields that all operations have. In the result, `answered` says whether the operation must have a
+ * result.
+ */
 export function checkTiming(
   value: unknown,
   place: HistoryPosition,
@@ -166,7 +170,9 @@ export function checkTiming(
   return { fields, expect, answered: ret !== undefined && (status ?? "ok") === "ok" };
 }
 
-/** Checks the fields of one type of operation. `answered`: whether a result is required. */
+/**
+ * Validates the fields that depend on the operation's type. `answered` says whether the operation must have a result.
+ */
 function checkRequest(
   { type, value, from, to, result }: Fields,
   answered: boolean,

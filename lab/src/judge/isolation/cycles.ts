@@ -57,7 +57,7 @@ function lower(low: Map<number, number>, node: number, value: number): void {
 }
 
 /**
- * A shortest cycle in a component in which the first edge has a type in `first`, and the others
+ * Returns a shortest cycle within the component `knot` whose first edge has a type in `first`, and whose other edges
  * have types in `then`.
  */
 export function cycle(

@@ -7,6 +7,8 @@ import { type Append, type List, type Observed } from "./versions.ts";
 import { type Element, nameOf, type Transaction } from "./transactions.ts";
 
 /**
+ * The ways in which a second transaction can depend on a first:
+ *
  * - `ww`: the second appended after the first.
  * - `wr`: the second read an element that the first appended.
  * - `rw`: the first read a list before the second appended to it.
@@ -18,7 +20,7 @@ export interface Edge {
   readonly from: number;
   readonly to: number;
   readonly type: Dependency;
-  /** A description of the reason. */
+  /** Why this dependency exists, in words for the report. */
   readonly because: string;
 }
 
@@ -77,7 +79,7 @@ function listEdges(list: List, committed: ReadonlySet<number>, add: Add): void {
   }
 }
 
-/** The appends that directly follow a read with this number of elements. */
+/** Returns the appends that directly follow a read that saw `length` elements. */
 function nextAppends(
   { order, appends }: List,
   length: number,
@@ -88,7 +90,7 @@ function nextAppends(
   return next === undefined ? [] : [next];
 }
 
-/** A minimal set of edges: each call is linked to the latest returns before it. */
+/** Returns a minimal set of edges for the real-time order: each call is linked only to the latest returns before it. */
 function realTime(transactions: readonly Transaction[]): readonly (readonly [number, number])[] {
   const moments: { readonly time: number; readonly isReturn: boolean; readonly index: number }[] =
     [];

@@ -7,7 +7,7 @@ import { HistoryError } from "../errors.ts";
 import { judgeIsolation } from "./isolation.ts";
 import type { MicroOperation, Transaction } from "./transactions.ts";
 
-/** Concurrent transactions, with an order that only follows from their data. */
+/** Builds transactions that all overlap in time, so that only their data determines their order. */
 function together(...values: readonly (readonly MicroOperation[])[]): Transaction[] {
   return values.map((value) => ({ type: "txn", value, call: 0, ret: 1 }));
 }
@@ -206,7 +206,10 @@ test("the error for an invalid transaction contains its line and field", () => {
   );
 });
 
-/** A store with sequential transactions is serializable. One wrong read is found. */
+/**
+ * A store that runs transactions one at a time is serializable, and the checker must find a single wrong read in its
+ * history.
+ */
 test("random serial histories have no anomalies, and a truncated read is found", () => {
   const random = new Random(3);
   let spoilt = 0;

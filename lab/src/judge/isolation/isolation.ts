@@ -11,32 +11,33 @@ import { readTransactions, type Transaction } from "./transactions.ts";
 import { observe, type ReadAnomaly } from "./versions.ts";
 
 /**
- * Names as in Adya's thesis. With `-realtime`, the cycle includes the order in real time.
+ * The anomalies that are dependency cycles, named as in Adya's thesis. The suffix `-realtime` means that the cycle
+ * includes a real-time edge.
  *
  * - `G0`: writes of two transactions are interleaved.
- * - `G1c`: circular information flow.
- * - `G-single`: one transaction missed a write of another and depends on it: read skew.
- * - `G2`: several transactions missed writes of others: write skew.
+ * - `G1c`: information flows in a circle.
+ * - `G-single`: one transaction missed another's write, and also depends on that transaction (read skew).
+ * - `G2`: several transactions missed each other's writes (write skew).
  */
 export type CycleAnomaly = "G0" | "G1c" | "G-single" | "G2";
 
 export interface Anomaly {
   readonly type: ReadAnomaly | CycleAnomaly | `${CycleAnomaly}-realtime`;
-  /** Transactions by index, in the order of the cycle if it is one. */
+  /** Indices of the transactions involved. For a cycle, they are in the cycle's order. */
   readonly transactions: readonly number[];
-  /** One line for each of them. */
+  /** The explanation in words. For a cycle, it has one line for each transaction. */
   readonly steps: readonly string[];
 }
 
 export interface IsolationVerdict {
-  /** The history is consistent with strict serializability, or violates it. */
+  /** Whether the history is consistent with strict serializability. */
   readonly verdict: "strict-serializable" | "illegal";
   readonly anomalies: readonly Anomaly[];
   /** The weakest level that the anomalies violate. All stronger levels are violated, too. */
   readonly rulesOut: Level | undefined;
 }
 
-/** Ordered from the weakest to the strongest. */
+/** The isolation levels, from the weakest to the strongest. */
 export type Level =
   | "read-uncommitted"
   | "read-committed"
