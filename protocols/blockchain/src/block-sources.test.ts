@@ -5,7 +5,7 @@ import { BlockSources } from "./block-sources.ts";
 
 const BLOCK = { hash: "h", height: 1 };
 
-/** The nodes that are asked after these have announced a block. */
+/** Lets `nodes` announce a block, and returns the nodes that are then asked for it, in order. */
 function askedAfter(sources: BlockSources, now: number, ...nodes: readonly string[]): string[] {
   for (const node of nodes) sources.add(node, BLOCK);
   const next = sources.take(now, () => true);

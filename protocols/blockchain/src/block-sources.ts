@@ -1,8 +1,10 @@
 /**
- * Decides which node is asked for missing blocks. One request is awaited at a time, so a block usually arrives once.
+ * Decides which node to ask for missing blocks. Only one request is awaited at a time, so a block usually arrives only
+ * once.
  *
- * A node may announce blocks and withhold them. If its answer is late or has nothing new, it is _slow_ until an answer has:
- * it is asked last, and its answer is not awaited. So it delays this node once, and not with each block.
+ * A node may announce blocks and then withhold them. If its answer is late or contains nothing new, it counts as _slow_
+ * until it delivers a new block. A slow node is asked last, and its answer is not awaited. It can therefore delay this
+ * node only once, not for every block.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -11,13 +13,13 @@ import type { BlockId } from "./block.ts";
 
 /** A block that another node has. */
 interface Offer extends BlockId {
-  /** The height to ask from, if blocks of that node have shown it. */
+  /** The height to fetch from, if blocks received earlier from that node have shown where to continue. */
   readonly from?: number;
 }
 
 interface Source {
   offer: Offer | undefined;
-  /** Time of the request that it has not answered. */
+  /** When the node was sent its unanswered request; undefined if none is pending. */
   askedAt: number | undefined;
   isSlow: boolean;
 }
@@ -25,9 +27,9 @@ interface Source {
 const SOURCES_MAX = 256;
 
 export class BlockSources {
-  /** In the order of their offers. */
+  /** The nodes that have offered blocks, ordered by their latest offer, oldest first. */
   private readonly sources: Map<NodeId, Source> = new Map();
-  /** No other node is asked until this one has answered, or is slow. */
+  /** The node whose answer is awaited. No other node is asked until it has answered or is marked as slow. */
   private awaited: NodeId | undefined;
   /** Time after which a node that has not answered may be asked again. */
   private readonly retryMs: number;
@@ -36,7 +38,10 @@ export class BlockSources {
     this.retryMs = retryMs;
   }
 
-  /** Replaces the last offer of a node, unless that continues a search or a series of batches. */
+  /**
+   * Records that a node has a block. The offer replaces the node's previous one, unless the previous one continues a
+   * search for a fork point or a series of batches.
+   */
   add(node: NodeId, offer: Offer): void {
     const source = this.sources.get(node) ?? { offer, askedAt: undefined, isSlow: false };
     if (source.offer?.from === undefined) source.offer = offer;
@@ -46,7 +51,10 @@ export class BlockSources {
     if (this.sources.size > SOURCES_MAX) this.sources.delete(oldest!);
   }
 
-  /** Removes and returns the offer to ask for now, if there is one. `isAwaited`: {@link expire} must follow. */
+  /**
+   * Removes and returns the offer to fetch next, if there is one. If `isAwaited` is true, the caller must set a timeout
+   * that calls {@link expire}.
+   */
   take(
     now: number,
     isMissing: (offer: Offer) => boolean,
@@ -70,7 +78,10 @@ export class BlockSources {
     return this.sources.get(node)?.askedAt !== undefined;
   }
 
-  /** @param hasNews - Whether the answer had a block that this node lacked. */
+  /**
+   * Records that a node has answered.
+   * @param hasNews - Whether the answer had a block that this node lacked.
+   */
   answered(node: NodeId, hasNews: boolean): void {
     if (this.awaited === node) this.awaited = undefined;
     const source = this.sources.get(node)!;
@@ -78,7 +89,7 @@ export class BlockSources {
     source.isSlow = !hasNews;
   }
 
-  /** The awaited answer is late. It is still accepted. */
+  /** Stops waiting for a late answer and marks its node as slow. The answer is still accepted if it arrives. */
   expire(): void {
     const source = this.awaited === undefined ? undefined : this.sources.get(this.awaited);
     if (source !== undefined) source.isSlow = true;
@@ -86,7 +97,9 @@ export class BlockSources {
   }
 }
 
-/** The lowest is asked first. */
+/**
+ * Ranks a source; the lowest rank is asked first. Slow nodes come last, and a fetch in progress goes before a new one.
+ */
 function rankOf({ isSlow, offer }: Source): number {
   return (isSlow ? 2 : 0) + (offer?.from === undefined ? 1 : 0);
 }

@@ -1,6 +1,6 @@
 /**
- * The blocks since the last archived one. They form a tree, in which the chain is the branch that ends at the head.
- * Blocks up to the final one have no siblings.
+ * Holds the blocks since the last archived one. Competing blocks form a tree, and the canonical chain is the branch
+ * that ends at the head. There are no forks up to the last final block.
  */
 
 import { invariant } from "@quorate/kernel";
@@ -14,9 +14,9 @@ export interface Entry<S> {
   readonly block: Block;
   /** The state of the engine after this block. */
   readonly state: S;
-  /** Changes of validators in the payload, as the execution layer has reported them. */
+  /** The validator changes that the payload makes, as reported by the execution layer. */
   updates: readonly Validator[];
-  /** Whether execution has accepted this block, and so all blocks before it. */
+  /** Whether the execution layer has accepted this block, which implies that it accepted all ancestors too. */
   isValid: boolean;
   /** Whether the block is in the log. */
   isStored: boolean;
@@ -26,14 +26,17 @@ export function idOf({ hash, block }: Entry<unknown>): BlockId {
   return { hash, height: block.height };
 }
 
-/** How a chain has changed: first `removed`, the newest first; then `added`, the oldest first. */
+/**
+ * How the chain changed when the head moved: it lost the blocks `removed` (newest first), then gained `added` (oldest
+ * first).
+ */
 export interface Switch {
   readonly removed: readonly Hash[];
   readonly added: readonly Hash[];
 }
 
 export class BlockTree<S> {
-  /** In the order in which they were added, so a block comes after its parent. */
+  /** All blocks by hash, in insertion order, so a block always comes after its parent. */
   private readonly entries: Map<Hash, Entry<S>> = new Map();
   private rootHash: Hash;
   private finalHash: Hash;
@@ -63,7 +66,7 @@ export class BlockTree<S> {
     return this.entries.size;
   }
 
-  /** Whether some blocks have no verdict yet. */
+  /** Whether some block still waits for the execution layer to validate it. */
   get isWaiting(): boolean {
     for (const { isValid } of this.entries.values()) if (!isValid) return true;
     return false;
@@ -73,7 +76,7 @@ export class BlockTree<S> {
     return this.entries.get(hash);
   }
 
-  /** Adds a block after its parent. */
+  /** Adds a block whose parent is already in the tree. */
   add(entry: Entry<S>): void {
     invariant(this.entries.has(entry.block.parent), "a block is added after its parent");
     this.entries.set(entry.hash, entry);
@@ -83,7 +86,7 @@ export class BlockTree<S> {
     return [...this.entries.values()].filter(({ block }) => block.parent === hash);
   }
 
-  /** Removes a block and all that follow it. */
+  /** Removes a block and all its descendants. */
   remove(hash: Hash): void {
     const removed = new Set([hash]);
     for (const { hash, block } of this.entries.values()) {
@@ -110,7 +113,7 @@ export class BlockTree<S> {
     return { removed, added: added.toReversed() };
   }
 
-  /** Makes the block of the chain at this height final, and removes all branches without it. */
+  /** Finalizes the canonical block at this height, and removes all branches that do not contain it. */
   finalize(height: number): void {
     const old = this.final.block.height;
     if (height <= old) return;
@@ -124,7 +127,7 @@ export class BlockTree<S> {
     }
   }
 
-  /** Makes a final block the root, and removes all that do not follow it. */
+  /** Makes a final block the new root, and removes every block that does not descend from it. */
   prune(hash: Hash): void {
     const kept = new Set([hash]);
     for (const { hash, block } of this.entries.values()) {
@@ -133,7 +136,7 @@ export class BlockTree<S> {
     }
     this.rootHash = hash;
     this.root.isValid = true;
-    // While a log is recovered, head and final block are still at the old root.
+    // During recovery from the log, the head and the final block still point to the old root.
     if (!kept.has(this.finalHash)) this.finalHash = hash;
     if (!kept.has(this.headHash)) this.headHash = hash;
   }

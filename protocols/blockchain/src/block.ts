@@ -1,23 +1,23 @@
-/** Blocks, which are the same for all engines except for their seals. */
+/** The block format. All consensus engines share it; only the `seal` field differs between them. */
 
 import type { Seal } from "./seals.ts";
 import type { Hash, Address, Signature } from "./crypto.ts";
 
-/** All that light clients need of a block. */
+/** A block without its payload. Light clients need only the headers. */
 export interface Header {
   /** The hash of the block before; "" for the first block. */
   readonly parent: Hash;
   readonly height: number;
   /** Unix time in whole seconds, greater than the parent's. */
   readonly timestamp: number;
-  /** Receives the fees. */
+  /** The address of the node that proposed the block. It receives the block's fees. */
   readonly proposer: Address;
   readonly payloadHash: Hash;
   /** Hash of the engine's state before this block, so that a node or a light client can begin at any block. */
   readonly stateHash: Hash;
-  /** What the rules of the engine need. Its `type` is that of the engine. */
+  /** The engine-specific fields that the consensus rules check. The seal's `type` names the engine. */
   readonly seal: Seal;
-  /** Signatures over the hash, which therefore does not cover them. */
+  /** Signatures over the block's hash. The hash therefore does not cover this field. */
   readonly proof: Proof;
 }
 
@@ -28,7 +28,7 @@ export interface Block extends Header {
 export interface Proof {
   /** Proof of stake: the round in which the block was committed. */
   readonly round: number;
-  /** Of the proposer, or of the validators that have committed the block. */
+  /** The proposer's signature, or under proof of stake the signatures of the validators that committed the block. */
   readonly signatures: readonly Signed[];
 }
 
@@ -42,7 +42,7 @@ export interface BlockId {
   readonly height: number;
 }
 
-/** The first blocks with at most so many bytes of payload together, and at least one. */
+/** Returns the longest prefix of `blocks` whose payloads fit into `bytesMax`, but at least the first block. */
 export function firstBatch(blocks: readonly Block[], bytesMax: number): readonly Block[] {
   let bytes = 0;
   const end = blocks.findIndex(({ payload }, i) => {

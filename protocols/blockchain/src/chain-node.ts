@@ -1,13 +1,16 @@
 /**
- * What all engines have in common: a tree of blocks, their validation, the choice of the head, and the exchange of blocks
- * with other nodes. An engine adds its {@link Rules}, and decides when this node proposes.
+ * The base class of all consensus engines. It keeps the block tree, validates blocks, chooses the head (the fork
+ * choice), and exchanges blocks with other nodes. An engine adds its {@link Rules}, and decides when this node
+ * proposes.
  *
- * A block is checked against the rules as soon as its parent is known, then by execution once the parent is valid. Only
- * then is it stored, can become the head, and is announced. So correct nodes send only correct blocks.
+ * A block is checked against the consensus rules as soon as its parent is known, and by the execution layer once the
+ * parent is valid. Only then is the block stored, announced, and able to become the head. So correct nodes send only
+ * valid blocks.
  *
- * A node sends its own blocks to its peers, and announces each new head to them and to its neighbours. A node that lacks that
- * block asks for the blocks after its own head, or for earlier ones if those do not fit. A block with an unknown parent is not
- * kept: it arrives again with its branch.
+ * A node sends its own blocks to its peers (the other validators). It announces each new head to them and to its gossip
+ * neighbours. A node that lacks the announced block asks for the blocks after its own head, and for earlier ones if
+ * those belong to another branch. A block with an unknown parent is dropped, because it arrives again when its branch
+ * is fetched.
  */
 
 import {
@@ -44,7 +47,7 @@ import { stateAfter } from "./verification.ts";
 
 export type Ctx = Context<EngineVocabulary>;
 
-/** Requests that concern blocks of this node. Each engine has its own answers. */
+/** The requests about producing this node's own blocks, which each engine handles in its own way. */
 export type OwnRequest = Extract<
   EngineRequest,
   { readonly type: "built" | "propose" | "vote" | "mined" }
@@ -52,7 +55,7 @@ export type OwnRequest = Extract<
 export type OwnTimer = Exclude<Timer, "status" | "fetch">;
 export type Verdict = Extract<EngineRequest, { readonly type: "verdict" }>;
 
-/** Invalid blocks that are remembered, so that they are not executed again. */
+/** How many hashes of invalid blocks are remembered, so that those blocks are not executed again. */
 const INVALID_MAX = 1_024;
 
 export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig> implements Engine {
@@ -64,18 +67,18 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   /** Unix time when `ctx.now` was 0; undefined until execution has sent the time. */
   private epochMs: number | undefined;
 
-  /** Where the blocks come from that execution has not judged yet. */
+  /** The node that sent each block, so that it can be blamed if the execution layer rejects the block. */
   private readonly senders: BoundedMap<Hash, NodeId> = new BoundedMap(INVALID_MAX);
   private readonly faults: PeerFaults = new PeerFaults();
 
   protected peers: readonly NodeId[];
-  /** Those that are no peers, with the head that each has announced last. */
+  /** The gossip neighbours that are not also peers, each with the last head that it announced. */
   private neighbours: Map<NodeId, Hash | undefined> = new Map();
   private readonly sources: BlockSources;
   /** Nodes for which archived blocks are being read. */
   private readonly reading: Set<NodeId> = new Set();
 
-  /** Records since the last checkpoint. */
+  /** Number of log records written since the last checkpoint. */
   private written = 0;
 
   constructor(config: C, rules: Rules<S>) {
@@ -100,9 +103,12 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     return this.rules.validatorsOf(this.tree.head.state);
   }
 
-  // The start.
+  // Recovery and startup.
 
-  /** @throws ForeignChain if the log has another first block, or is of another engine. */
+  /**
+   * Replays one record of the log after a restart.
+   * @throws ForeignChain if the log has a different genesis block, or was written by a different engine.
+   */
   recover(record: Record): void {
     switch (record.type) {
       case "root":
@@ -122,7 +128,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
       case "archived":
         return this.tree.prune(record.hash);
       default:
-        // Proof of stake has further records.
+        // Only proof of stake writes other record types, so this log belongs to a different engine.
         throw new ForeignChain();
     }
   }
@@ -133,7 +139,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     ctx.setTimer("status", 0, this.config.statusMs);
   }
 
-  // Execution.
+  // Requests from the execution layer.
 
   onRequest(ctx: Ctx, id: RequestId, request: EngineRequest): void {
     ctx.reply(id, this.answer(ctx, request));
@@ -175,10 +181,13 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   protected abstract onOwnRequest(ctx: Ctx, request: OwnRequest): EngineResponse;
 
-  /** Decides when this node proposes. Called when the clock has changed, and when the last block has been judged. */
+  /**
+   * Decides when this node proposes next. Called when the clock is set, and when the last pending block has been
+   * validated.
+   */
   protected abstract schedule(ctx: Ctx): void;
 
-  /** Validators that have misbehaved, as a block proves. */
+  /** Returns the validators whose misbehaviour the block proves. */
   protected offendersOf(_header: Header): readonly Address[] {
     return [];
   }
@@ -190,7 +199,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     else {
       this.tree.remove(hash);
       this.invalid.set(hash, true);
-      // A correct node sends only what its own execution has accepted.
+      // Blame the sender, because a correct node sends only blocks that its own execution layer has accepted.
       const sender = this.senders.get(hash);
       if (sender !== undefined) this.blame(ctx, sender);
       ctx.note({ type: "invalid", hash, height: entry.block.height });
@@ -216,18 +225,21 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   private validate(ctx: Ctx, { hash, block }: Entry<S>): void {
-    // Eager: a question depends on no record.
+    // Output eagerly, without waiting for the disk, because this request depends on no log record.
     ctx.outputEagerly({ type: "validate", hash, block, offenders: this.offendersOf(block) });
   }
 
-  /** A block of this node leaves when it is on stable storage: after a crash, the node must not sign another one. */
+  /**
+   * Sends this node's own block to its peers. The message leaves only once the block is on stable storage, so that the
+   * node cannot forget it in a crash and sign a competing one.
+   */
   protected publish(ctx: Ctx, block: Block): void {
     for (const peer of this.peers) ctx.send(peer, { type: "block", block });
   }
 
-  // The head.
+  // Fork choice.
 
-  /** Whether `a` is a better head than `b`. Of two blocks with the same weight, the first one received stays. */
+  /** Whether `a` is a better head than `b`. If both have the same weight, the block received first stays the head. */
   protected prefers(a: Entry<S>, b: Entry<S>): boolean {
     return this.rules.weightOf(a.state) > this.rules.weightOf(b.state);
   }
@@ -248,16 +260,17 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     ctx.output({ type: "head", head: this.head, finalized: this.finalized, ...change });
   }
 
-  // Blocks of this node.
+  // Proposing blocks.
 
-  /** Unix time; undefined if it is not known yet. */
+  /** The current Unix time in milliseconds; undefined until the execution layer has sent the time. */
   protected unixMs(ctx: Ctx): number | undefined {
     return this.epochMs === undefined ? undefined : this.epochMs + ctx.now;
   }
 
   /**
-   * Milliseconds until the next block may be proposed. If the clock of the last proposer was ahead of this node's, one period is
-   * enough: a single fast clock must not delay every block. But other nodes ignore a block that is too far ahead.
+   * Milliseconds until the next block may be proposed. The wait is capped at one period, so that one proposer with a
+   * fast clock does not delay every later block. It is longer only if the new block would be more than `maxAheadMs` in
+   * the future, since other nodes would ignore it.
    */
   protected untilNext(ctx: Ctx, periodS: number): number {
     const periodMs = periodS * 1000;
@@ -265,7 +278,10 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     return Math.max(0, Math.min(periodMs, waitMs), waitMs - this.config.maxAheadMs);
   }
 
-  /** Adds a correct block after the head. If it is of this node, it is published once execution has accepted it. */
+  /**
+   * Adds a block that obeys the rules on top of the head. If this node proposed it, it is published once the execution
+   * layer has accepted it.
+   */
   protected insert(ctx: Ctx, block: Block, hash: Hash): void {
     const { head } = this.tree;
     const state = this.rules.next(head.state, block);
@@ -273,7 +289,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     this.place(ctx, head, { hash, block, state });
   }
 
-  // Blocks of other nodes.
+  // Receiving blocks from other nodes.
 
   onMessage(ctx: Ctx, from: NodeId, message: Message): void {
     if (this.faults.isBanned(ctx.now, from)) return;
@@ -285,12 +301,15 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     }
   }
 
-  /** Counts a fault of a peer. */
+  /** Counts a fault against a peer, which is banned after too many. */
   protected blame(ctx: Ctx, peer: NodeId): void {
     if (this.faults.add(ctx.now, peer)) ctx.note({ type: "banned", peer });
   }
 
-  /** @throws MalformedInput for a message that no correct node sends. */
+  /**
+   * Handles a message from a node that is not banned.
+   * @throws MalformedInput for a message that no correct node sends.
+   */
   protected handle(ctx: Ctx, from: NodeId, message: Message): void {
     switch (message.type) {
       case "block":
@@ -308,13 +327,17 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     }
   }
 
-  /** @throws MalformedInput if the block breaks a rule: correct nodes do not send it. */
+  /**
+   * Checks a block from another node and adds it to the tree. If its parent is unknown, the parent is queued for
+   * fetching instead.
+   * @throws MalformedInput if the block breaks a rule, because correct nodes never send such a block.
+   */
   private receive(ctx: Ctx, from: NodeId, block: Block): "new" | "known" | "unusable" {
     const { tree, config } = this;
     if (block.height <= tree.final.block.height) return "known";
     const hash = hashOf(config.crypto, block);
     if (tree.get(hash) !== undefined) return "known";
-    // If it is too early, it arrives again with the status of a peer.
+    // A block from the future can be dropped: a peer's next status message makes this node fetch it again.
     if (this.invalid.has(hash) || this.isEarly(ctx, block)) return "unusable";
     const parent = tree.get(block.parent);
     if (parent === undefined) {
@@ -336,7 +359,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     return timestamp * 1000 > (this.unixMs(ctx) ?? 0) + this.config.maxAheadMs;
   }
 
-  /** The state after a block, or the rule that it breaks. */
+  /** Returns the consensus state after a block, or the text of the rule that the block breaks. */
   protected stateAfter(parent: Entry<S>, block: Block): S | string {
     const { crypto } = this.config;
     if (crypto.hash(block.payload) !== block.payloadHash) return "a header has the payload's hash";
@@ -372,7 +395,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   protected abstract onOwnTimer(ctx: Ctx, timer: OwnTimer): void;
 
-  /** All blocks are judged, and the head may be new to the peers. */
+  /** Tells the peers about the head, which may be new to them. Called once all pending blocks are validated. */
   protected announce(ctx: Ctx): void {
     this.sendStatus(ctx, this.peers);
   }
@@ -392,22 +415,26 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     return height > this.finalized.height && !this.invalid.has(hash) && !this.tree.get(hash);
   }
 
-  /** Asks for missing blocks. One batch at a time: the next one is requested when the last one is judged. */
+  /**
+   * Asks another node for missing blocks, one batch at a time. The next batch is requested once the previous one is
+   * validated.
+   */
   private fetch(ctx: Ctx): void {
     if (this.tree.isWaiting) return;
     const next = this.sources.take(ctx.now, (offer) => this.lacks(offer));
     if (next === undefined) return;
     const { node, offer, isAwaited } = next;
     const { batchBlocks, fetchMs, hedgeMs } = this.config;
-    // Eager: a question depends on no record.
+    // Send eagerly, without waiting for the disk, because this request depends on no log record.
     ctx.sendEagerly(node, { type: "fetch", from: offer.from ?? this.startFor(offer.height) });
     if (!isAwaited) return this.fetch(ctx);
     ctx.setTimer("fetch", offer.height > this.head.height + batchBlocks ? fetchMs : hedgeMs);
   }
 
   /**
-   * The height from which to ask for a missing block. If this node is behind, the blocks follow its head. Otherwise they are
-   * on another branch: the distance back doubles until the first of them has a known parent.
+   * Returns the height from which to fetch, given the height of a missing block. If this node is simply behind, it
+   * fetches from just after its head. Otherwise the block is on another branch, and the distance back doubles with each
+   * attempt until the first fetched block has a known parent.
    */
   private startFor(missing: number): number {
     const { head, finalized } = this;
@@ -415,14 +442,17 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     return Math.max(missing - 2 * (head.height - missing) - 1, finalized.height + 1);
   }
 
-  /** Blocks that are no longer here are read from the archive. */
+  /**
+   * Answers another node's request for blocks. Blocks that have left the tree are read from the execution layer's
+   * archive.
+   */
   private onFetch(ctx: Ctx, to: NodeId, from: number): void {
     const { tree, config } = this;
     if (from > tree.root.block.height) {
       const blocks = tree.chain(from, from + config.batchBlocks - 1).map(({ block }) => block);
       return this.sendBlocks(ctx, to, blocks);
     }
-    // Its earlier request is not answered yet.
+    // Allow only one pending archive read for each requesting node.
     if (this.reading.has(to)) return;
     this.reading.add(to);
     const count = Math.min(config.batchBlocks, tree.root.block.height - from + 1);
@@ -463,7 +493,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     this.write(ctx, { type: "archived", hash: entry.hash });
   }
 
-  /** Persists, and offers a checkpoint now and then. */
+  /** Appends a record to the log, and offers a checkpoint after every `checkpointRecords` records. */
   protected write(ctx: Ctx, record: Record): void {
     ctx.persist(record);
     if (++this.written < this.config.checkpointRecords) return;
@@ -482,7 +512,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   private rootEntry({ block, state, updates }: ChainCheckpoint): Entry<S> {
     const hash = hashOf(this.config.crypto, block);
-    // A log and a checkpoint have the state of the engine that made them.
+    // The cast is safe because a log or a checkpoint holds the state of the engine that wrote it.
     return { hash, block, state: state as S, updates, isValid: true, isStored: true };
   }
 }

@@ -1,4 +1,4 @@
-/** Settings of every engine, their units, and what moving them up or down does. */
+/** The settings that all consensus engines share, with their units and the effect of changing them. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -11,36 +11,45 @@ export interface ChainConfig {
   readonly crypto: Crypto;
   /** The key with which this node signs. Without one, the node only follows the chain. */
   readonly signer?: Signer;
-  /** The first block. The same on every node. */
+  /** The genesis block. Must be the same on every node. */
   readonly genesis: Block;
   /**
-   * Where a new node begins instead, without the blocks before. Execution must have the state after this block. Take it from a
-   * node that you trust, or verify it with `beginAt`.
+   * A block at which a new node starts instead of the genesis block, skipping everything before it. The execution layer
+   * must have the state after this block. Take the checkpoint from a node that you trust, or verify it with `beginAt`.
    */
   readonly checkpoint?: ChainCheckpoint;
   /**
-   * The nodes that receive each block and vote of this one, until the first `peers`: the other validators. A follower needs
-   * none, but neighbours from `ChainGossip`.
+   * The other validators, which receive each of this node's blocks and votes. A `peers` request replaces this list. A
+   * node that only follows the chain needs no peers; it gets neighbours from `ChainGossip` instead.
    */
   readonly peers: readonly NodeId[];
 
   /**
-   * A block is final for this node once so many follow it. Lower frees memory and gives clients an answer earlier; too
-   * low, and nodes that were separated for that long keep different chains for ever. Not for proof of stake, where blocks
-   * are final at once.
+   * This node treats a block as final once this many blocks follow it. A lower value frees memory and answers clients
+   * sooner. But nodes that are partitioned for more blocks than this keep different chains for ever. Proof of stake
+   * ignores the setting, because its blocks are final at once.
    */
   readonly finalityDepth: number;
 
-  /** How far the timestamp of a block may be ahead of this node's clock. The block is ignored until then. */
+  /**
+   * How far a block's timestamp may be ahead of this node's clock. A block that is further ahead is ignored until the
+   * clock catches up.
+   */
   readonly maxAheadMs: number;
 
-  /** How often a node sends its head to its peers: how long a lost message may go unnoticed. */
+  /** Interval at which a node sends its head to its peers. It bounds how long a lost message can go unnoticed. */
   readonly statusMs: number;
   /** How long a node may take to answer a request for blocks, before it is asked again. */
   readonly fetchMs: number;
-  /** After this time another node is asked as well, if at most a batch is missing. Too low: blocks arrive twice. */
+  /**
+   * If a request for blocks is unanswered for this long, a second node is asked as well, provided that at most one
+   * batch is missing. If the value is too low, blocks arrive twice.
+   */
   readonly hedgeMs: number;
-  /** Most blocks in one message, and most bytes of payload, unless a single block has more. */
+  /**
+   * Maximum number of blocks in one message. `batchBytes` limits their total payload, but a single larger block is
+   * still sent.
+   */
   readonly batchBlocks: number;
   readonly batchBytes: number;
 
@@ -52,7 +61,7 @@ export interface ChainConfig {
 export interface ChainCheckpoint {
   readonly block: Block;
   readonly state: ConsensusState;
-  /** The changes of validators by its payload. */
+  /** The validator changes that the block's payload makes. */
   readonly updates: readonly Validator[];
 }
 
@@ -70,7 +79,10 @@ export const CHAIN_DEFAULTS: Omit<
   checkpointRecords: 1_000,
 };
 
-/** @throws RangeError that names the setting which makes no sense. */
+/**
+ * Checks that every numeric setting is a positive integer; `finalityDepth` may also be 0.
+ * @throws RangeError that names the invalid setting.
+ */
 export function checkSettings(settings: object): void {
   for (const [name, value] of Object.entries(settings) as [string, unknown][]) {
     const least = name === "finalityDepth" ? 0 : 1;

@@ -8,7 +8,10 @@ export type Address = string;
 
 export type Signature = string;
 
-/** Pure functions. Production uses real ones, and simulators a fake that is fast. The object must be frozen. */
+/**
+ * Hashing and signature verification, as pure functions. Production uses real cryptography, and simulators use a fast
+ * fake. The object must be frozen.
+ */
 export interface Crypto {
   hash(bytes: Uint8Array): Hash;
   /** Returns false for a malformed address or signature, and never throws. */

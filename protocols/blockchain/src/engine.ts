@@ -35,7 +35,10 @@ import type { Hash, Address } from "./crypto.ts";
 import type { Block, BlockId } from "./block.ts";
 
 export type EngineOutput =
-  /** Asks for a payload of a block with these fields, on the state after `parent`, which is the head. */
+  /**
+   * Asks the execution layer to build the payload for a block with these fields, on the state after `parent`, which is
+   * the current head.
+   */
   | {
       readonly type: "build";
       readonly parent: Hash;
@@ -50,7 +53,7 @@ export type EngineOutput =
       readonly type: "validate";
       readonly hash: Hash;
       readonly block: Block;
-      /** As in `build`. */
+      /** Validators whose misbehaviour the block proves; execution may burn their stake. */
       readonly offenders: readonly Address[];
     }
   /**
@@ -65,13 +68,13 @@ export type EngineOutput =
       readonly added: readonly Hash[];
     }
   /**
-   * Proof of work: asks for a nonce such that the work function of the header and the nonce is at most `target`. A search
-   * for an earlier header ends.
+   * Proof of work: asks for a nonce for which the work function of header and nonce is at most `target`. It cancels the
+   * search for any earlier header.
    */
   | { readonly type: "mine"; readonly header: Hash; readonly target: bigint }
   /**
-   * Asks for archived blocks of the heights `from`, `from + 1`, … for another node: at most `count`, the oldest first, and
-   * none after the first ones with more than `bytes` together.
+   * Asks for archived blocks to send to the node `to`, starting at height `from`, oldest first. The answer has at most
+   * `count` blocks, and stops as soon as their total size exceeds `bytes`.
    */
   | {
       readonly type: "read";
@@ -84,9 +87,15 @@ export type EngineOutput =
 export type EngineRequest =
   /** The time of day. Sent after each start, and whenever the clock of the host has been set. */
   | { readonly type: "clock"; readonly unixMs: number }
-  /** The nodes that receive each block and vote of this one, from now on. After a start, those of the configuration. */
+  /**
+   * Replaces the list of nodes that receive each of this node's blocks and votes. After a restart, the configured list
+   * applies again.
+   */
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }
-  /** Further nodes to which new heads are announced, from now on: the output of `ChainGossip`. After a start, none. */
+  /**
+   * Replaces the list of additional nodes to which new heads are announced. Pass the `neighbours` output of
+   * `ChainGossip` here. The list is empty after a restart.
+   */
   | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[] }
   /** The answer to `build`, with its `parent` and `timestamp`. */
   | {
@@ -96,8 +105,8 @@ export type EngineRequest =
       readonly payload: Uint8Array;
     }
   /**
-   * The answer to `validate`. `updates`, for proof of stake: new powers of validators, as this payload changes them; 0 removes one.
-   * They count from the second block after it.
+   * The answer to `validate`. Under proof of stake, `updates` lists the new voting power of each validator that the
+   * payload changes; 0 removes a validator. The changes take effect two blocks later.
    */
   | {
       readonly type: "verdict";
@@ -105,15 +114,20 @@ export type EngineRequest =
       readonly isValid: boolean;
       readonly updates?: readonly Validator[];
     }
-  /** Execution keeps all final blocks up to this height. */
+  /** Tells the engine that execution has stored all final blocks up to this height, so the engine may forget them. */
   | { readonly type: "archived"; readonly height: number }
-  /** The answer to `read`: fewer blocks, if some are missing. */
+  /** The answer to `read`. It may have fewer blocks than requested if some are missing from the archive. */
   | { readonly type: "blocks"; readonly to: NodeId; readonly blocks: readonly Block[] }
   /** The answer to `mine`. */
   | { readonly type: "mined"; readonly header: Hash; readonly nonce: number }
-  /** Proof of work: the search continues with a new payload, since there are new transactions. */
+  /**
+   * Proof of work: tells the engine that there are new transactions, so that it continues mining with a new payload.
+   */
   | { readonly type: "propose" }
-  /** Proof of authority: this signer votes to add or remove another one, until that has happened or the node restarts. */
+  /**
+   * Proof of authority: makes this signer vote to add or remove the candidate. It keeps voting until the change has
+   * happened or the node restarts.
+   */
   | { readonly type: "vote"; readonly candidate: Address; readonly authorize: boolean };
 
 /** `refused`: the node has no key, is no signer, or may not propose yet. */
@@ -129,12 +143,18 @@ export type EngineVocabulary = VocabularyOf<{
   Note: Note;
 }>;
 
-/** A node of any engine. The fields are for status pages; changes are output. */
+/**
+ * A node that runs any of the consensus engines. The fields are meant for status pages; to follow changes, listen to
+ * the outputs.
+ */
 export interface Engine extends Process<EngineVocabulary> {
   readonly head: BlockId;
   readonly finalized: BlockId;
-  /** The last time that this node lacked more than one batch of blocks: the heights of its own head then, and of the peer's. */
+  /**
+   * Describes the last time that this node was more than one batch of blocks behind: `from` is the height of its own
+   * head then, and `to` that of the peer's head.
+   */
   readonly catchUp: { readonly from: number; readonly to: number } | undefined;
-  /** Those that may propose and vote on the next block. Empty for proof of work. */
+  /** The validators that may propose and vote on the next block. Empty for proof of work. */
   readonly validators: readonly Validator[];
 }

@@ -1,4 +1,4 @@
-/** A node has the data of another chain than that of its settings. */
+/** Thrown when a node's data directory holds a different chain than the one that its settings describe. */
 export class ForeignChain extends Error {
   override readonly name = "ForeignChain";
 

@@ -13,12 +13,12 @@ function shortHash(hash: Hash): string {
   return hash.replace(/^0x/, "").slice(0, 6);
 }
 
-/** `7 of b after 3fa0c1`. */
+/** Formats a block by height, proposer and parent, such as `7 of b after 3fa0c1`. */
 function blockText({ height, proposer, parent }: Block): string {
   return height === 0 ? "the first block" : `${height} of ${proposer} after ${shortHash(parent)}`;
 }
 
-/** `7:3fa0c1`. */
+/** Formats a block's height and hash, such as `7:3fa0c1`. */
 export function idText({ height, hash }: BlockId): string {
   return `${height}:${shortHash(hash)}`;
 }
@@ -50,7 +50,7 @@ function proposalText({ height, round, block, validRound }: Proposal): string {
   return `${height}/${round} block ${blockText(block)}${valid}`;
 }
 
-/** `prevote 7/0 3fa0c1 by a`. */
+/** Formats a vote with its height, round and block, such as `prevote 7/0 3fa0c1 by a`. */
 function voteText({ kind, height, round, hash, voter }: Vote): string {
   return `${kind} ${height}/${round} ${hash === "" ? "nil" : shortHash(hash)} by ${voter}`;
 }

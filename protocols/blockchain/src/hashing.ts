@@ -24,19 +24,22 @@ export function hashOf(crypto: Crypto, header: Hashed): Hash {
   return crypto.hash(encode(HASHED, header));
 }
 
-/** Of the state of an engine, as headers contain it. */
+/** Hashes an engine's consensus state, for the `stateHash` field of a header. */
 export function stateHashOf(crypto: Crypto, state: ConsensusState): Hash {
   return crypto.hash(encode(stateCodec, state));
 }
 
-/** What the first block of a chain takes from execution. */
+/** The parts of the genesis block that the execution layer provides. */
 export interface First {
   /** Unix time in seconds. */
   readonly timestamp: number;
   readonly payload: Uint8Array;
 }
 
-/** @param seal - The validators, or what else the engine begins with. */
+/**
+ * Creates the genesis block of a chain.
+ * @param seal - The engine's initial settings, such as the first validators.
+ */
 export function genesisBlock(crypto: Crypto, seal: Seal, { timestamp, payload }: First): Block {
   return {
     parent: "",

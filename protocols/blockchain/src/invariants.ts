@@ -1,4 +1,4 @@
-/** What must hold on all nodes: numbered in docs/internals/protocols/blockchain.md. */
+/** The invariants that must hold across all nodes. They are numbered in docs/internals/protocols/blockchain.md. */
 
 import { BoundedMap, type Invariant, type NodeId } from "@quorate/kernel";
 
@@ -19,14 +19,17 @@ export interface ObservedChain {
   readonly rules: Pick<Rules<unknown>, "weightOf">;
 }
 
-/** What those of proof of stake see besides. */
+/** The additional state that the proof-of-stake invariants see. */
 export interface ObservedVotes {
   readonly height: number;
   readonly votes: VoteBook;
   readonly validators: readonly Validator[];
 }
 
-/** Number of blocks that are compared: more than nodes are behind each other. */
+/**
+ * How many blocks the invariants remember for comparison. It must exceed the distance by which nodes lag behind each
+ * other.
+ */
 const BLOCKS_MAX = 4_096;
 
 class FinalBlocksStay implements Invariant<ObservedChain> {
@@ -45,7 +48,7 @@ class FinalBlocksStay implements Invariant<ObservedChain> {
   }
 }
 
-/** A node that could forget its block would sign another one in its place. */
+/** If a node published a block before storing it, it could forget the block in a crash and sign a competing one. */
 class OwnBlocksAreDurable implements Invariant<ObservedChain> {
   readonly name = "blockchain-F2";
   readonly sentence = "a node publishes a block of its own once that is on stable storage";
@@ -59,7 +62,7 @@ class OwnBlocksAreDurable implements Invariant<ObservedChain> {
   }
 }
 
-/** Two blocks on one parent would let a signer decide on two branches at once. */
+/** A signer that signed two blocks on the same parent would support two branches at once. */
 class OneBlockOnEachParent implements Invariant<ObservedChain> {
   readonly name = "authority-S1";
   readonly sentence = "a signer signs one block after each parent, whatever crashes in between";
@@ -79,7 +82,7 @@ class OneBlockOnEachParent implements Invariant<ObservedChain> {
 class HeadIsHeaviest implements Invariant<ObservedChain> {
   readonly name = "blockchain-F3";
   readonly sentence = "no valid block has a heavier chain than the head";
-  /** Head and number of blocks when a node was checked last. */
+  /** Each node's head and block count at its last check, so that an unchanged tree is not checked again. */
   private readonly checked: Map<NodeId, string> = new Map();
 
   check(node: NodeId, { tree, rules }: ObservedChain): string | undefined {
@@ -102,7 +105,10 @@ function isSame(a: Block, b: Block): boolean {
   );
 }
 
-/** Two votes in one round could belong to two decisions. Here, the address of a node is its name. */
+/**
+ * Two votes in the same step of a round could help to decide two different blocks. The check assumes that a node's
+ * address equals its name.
+ */
 class OneVoteInEachStep implements Invariant<ObservedVotes> {
   readonly name = "stake-S1";
   readonly sentence = "a validator votes once in each step of a round, whatever crashes in between";
@@ -132,7 +138,9 @@ class VotesAreDurable implements Invariant<ObservedVotes> {
   }
 }
 
-/** Otherwise the next round could decide on another block than the last one. */
+/**
+ * Checks Tendermint's locking rule. Without it, a later round could decide a different block than an earlier round did.
+ */
 class LocksAreKept implements Invariant<ObservedVotes> {
   readonly name = "stake-S3";
   readonly sentence =
@@ -163,7 +171,10 @@ class LocksAreKept implements Invariant<ObservedVotes> {
     return undefined;
   }
 
-  /** Since a round. Faulty validators are not observed, so those of a quorum that are correct suffice. */
+  /**
+   * Whether the vote's block may have had a prevote quorum in round `since` or later. Faulty validators are not
+   * observed, so the prevotes of a quorum's correct members are enough.
+   */
   private hadQuorum(
     { height, round, hash }: Vote,
     since: number,
@@ -181,17 +192,17 @@ function ownVotes(node: NodeId, message: Message): readonly Vote[] {
   return message.type === "votes" ? message.votes.filter(({ voter }) => voter === node) : [];
 }
 
-/** Of every engine. Made anew for each run. */
+/** Creates the invariants that hold for every engine. They keep state, so create new ones for each run. */
 export function chainInvariants(): readonly Invariant<ObservedChain>[] {
   return [new FinalBlocksStay(), new OwnBlocksAreDurable(), new HeadIsHeaviest()];
 }
 
-/** Of proof of authority, besides. Made anew for each run. */
+/** Creates the additional invariants of proof of authority. They keep state, so create new ones for each run. */
 export function authorityInvariants(): readonly Invariant<ObservedChain>[] {
   return [new OneBlockOnEachParent()];
 }
 
-/** Of proof of stake, besides. Made anew for each run. */
+/** Creates the additional invariants of proof of stake. They keep state, so create new ones for each run. */
 export function stakeInvariants(): readonly Invariant<ObservedVotes>[] {
   return [new OneVoteInEachStep(), new VotesAreDurable(), new LocksAreKept()];
 }

@@ -1,4 +1,7 @@
-/** Merkle trees, by the vectors of the reference implementation of Certificate Transparency, and all small trees. */
+/**
+ * Tests Merkle trees against the test vectors of Certificate Transparency's reference implementation, and exhaustively
+ * on small trees.
+ */
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -46,7 +49,7 @@ test("trees have the published roots", () => {
 
 const treeOf = (size: number) => ({ size, root: merkleRoot(sha256, LEAVES.slice(0, size)) });
 
-/** Any change must make a proof wrong. */
+/** Yields corrupted variants of a proof. Verification must reject every one of them. */
 function* damaged(proof: readonly Uint8Array[]): Generator<readonly Uint8Array[]> {
   yield [...proof, LEAVES[0]!];
   for (const i of proof.keys()) {

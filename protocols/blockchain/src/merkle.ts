@@ -8,8 +8,7 @@
 export type BytesHash = (bytes: Uint8Array) => Uint8Array;
 
 /**
- * The hash of a leaf, as all other functions take it.
- *
+ * Hashes a leaf. All other functions in this file take leaves in this hashed form.
  * @example
  * const { createHash } = await import("node:crypto");
  * const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
@@ -22,8 +21,7 @@ export function leafHash(hash: BytesHash, leaf: Uint8Array): Uint8Array {
 }
 
 /**
- * The root of the tree with these hashes of leaves.
- *
+ * Computes the root of the tree with the given leaf hashes.
  * @example
  * const { createHash } = await import("node:crypto");
  * const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
@@ -108,8 +106,7 @@ function rootWith(
 }
 
 /**
- * Proves that a tree begins with the first `size` of its leaves, which were a tree before.
- *
+ * Proves that the tree is an append-only extension of the older tree made of its first `size` leaves.
  * @example
  * const { createHash } = await import("node:crypto");
  * const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
@@ -131,8 +128,7 @@ export function consistencyProof(
 }
 
 /**
- * Whether `after` has grown from `before`, and nothing was changed or removed.
- *
+ * Whether the proof shows that `after` only appends leaves to `before`, with nothing changed or removed.
  * @example
  * const { createHash } = await import("node:crypto");
  * const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
@@ -151,7 +147,10 @@ export function isConsistent(
   return roots !== undefined && isSame(roots[0], before.root) && isSame(roots[1], after.root);
 }
 
-/** The roots of both trees, according to a proof. `whole`: the old tree, if it may be a part of the new one. */
+/**
+ * Computes the roots of the old and the new tree from a consistency proof. `whole` is the old root, as long as the old
+ * tree may still be a complete subtree of the new one.
+ */
 function bothRoots(
   hash: BytesHash,
   old: number,
@@ -176,7 +175,7 @@ function bothRoots(
   return roots && [inner(hash, other, roots[0]), inner(hash, other, roots[1])];
 }
 
-/** The largest power of two below the size of a tree: that many leaves are on the left. */
+/** Number of leaves in the left subtree: the largest power of two below the tree's size. */
 function leftSize(size: number): number {
   let left = 1;
   while (left * 2 < size) left *= 2;

@@ -1,4 +1,4 @@
-/** Messages, records, timers and notes of all engines, on one page. */
+/** The messages, log records, timers and trace notes of all consensus engines. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -8,7 +8,7 @@ import type { Address, Hash, Signature } from "./crypto.ts";
 import type { ConsensusState } from "./state.ts";
 
 export type Message =
-  /** A new block of the sender. */
+  /** A new block that the sender has proposed. */
   | { readonly type: "block"; readonly block: Block }
   /** The head of the sender's chain. */
   | { readonly type: "status"; readonly head: BlockId }
@@ -16,19 +16,22 @@ export type Message =
   | { readonly type: "fetch"; readonly from: number }
   /** Consecutive blocks of the sender's chain, and the height of its head. */
   | { readonly type: "blocks"; readonly blocks: readonly Block[]; readonly height: number }
-  /** Proof of stake: a proposal of its sender. */
+  /** Proof of stake: the sender's proposal for a round (Tendermint's PROPOSAL). */
   | { readonly type: "proposal"; readonly proposal: Proposal }
-  /** Votes for one height, of the sender and of others. */
+  /** Proof of stake: prevotes and precommits for one height, both the sender's own and those that it relays. */
   | { readonly type: "votes"; readonly height: number; readonly votes: readonly Vote[] };
 
-/** A proposal in a round of one height. */
+/** A block proposed in one round of one height. */
 export interface Proposal {
   readonly height: number;
   readonly round: number;
   readonly block: Block;
   /** The earlier round in which the block had a quorum of prevotes, or -1. */
   readonly validRound: number;
-  /** Of the proposer of this round, which may be another one than that of the block. */
+  /**
+   * Signature of this round's proposer. If a block from an earlier round is proposed again, that may differ from the
+   * block's own proposer.
+   */
   readonly signature: Signature;
 }
 
@@ -37,29 +40,35 @@ export type Record =
   | ({ readonly type: "root"; readonly state: ConsensusState } & Executed)
   /** A valid block. Its parent is in an earlier record. */
   | ({ readonly type: "block" } & Executed)
-  /** Execution keeps this block and all before it. */
+  /** The execution layer has archived this block and all before it, so the engine may forget them. */
   | { readonly type: "archived"; readonly hash: Hash }
-  /** Proof of stake: this validator has voted, and votes in no other way in the same round. */
+  /**
+   * Proof of stake: a vote that this validator has cast. It is logged so that the validator cannot vote differently in
+   * the same step after a restart.
+   */
   | { readonly type: "vote"; readonly vote: Vote }
-  /** This validator has locked a block, which had these prevotes. */
+  /** Proof of stake: this validator has locked a block. `votes` is the quorum of prevotes that justified the lock. */
   | { readonly type: "lock"; readonly block: Block; readonly votes: readonly Vote[] }
-  /** This validator has made a proposal, and makes no other one in the same round. */
+  /**
+   * Proof of stake: a proposal by this validator. It is logged so that the validator cannot make a different one in the
+   * same round after a restart.
+   */
   | { readonly type: "proposal"; readonly proposal: Proposal };
 
-/** A valid block, and the changes of validators by its payload. */
+/** A valid block, and the validator changes that its payload makes. */
 interface Executed {
   readonly block: Block;
   readonly updates: readonly Validator[];
 }
 
 export type Timer =
-  /** Sends the head to all peers, and to neighbours with another one. */
+  /** Time to send the head to all peers, and to the neighbours that last announced a different head. */
   | "status"
   /** The answer to `fetch` is late. */
   | "fetch"
   /** It is time for the next block. */
   | "propose"
-  /** Proof of stake: the timeouts of a round, and the repetition of votes. */
+  /** Proof of stake: the three timeouts of a round, and the timer that retransmits votes. */
   | "proposeTimeout"
   | `${VoteKind}Timeout`
   | "resend";
@@ -70,11 +79,11 @@ export type Note =
   | { readonly type: "reorganised"; readonly height: number; readonly depth: number }
   /** Execution has refused the payload of a block. */
   | { readonly type: "invalid"; readonly height: number; readonly hash: Hash }
-  /** The chain of a peer contradicts a final block of this node: one of them must be replaced. */
+  /** A peer's chain contradicts a block that is final on this node. One of the two chains has to be replaced. */
   | { readonly type: "diverged"; readonly peer: NodeId }
   /** A peer has sent too many faulty messages or blocks, and is ignored for a time. */
   | { readonly type: "banned"; readonly peer: NodeId }
-  /** Proof of stake: a height needs a further round. */
+  /** Proof of stake: a round did not decide this height, so another round has begun. */
   | { readonly type: "round"; readonly height: number; readonly round: number }
   /** A validator has voted twice in one round. */
   | { readonly type: "equivocated"; readonly voter: Address };

@@ -1,6 +1,6 @@
 /**
- * Faults of peers: messages that no correct node sends, and blocks that execution has refused, which cost most. A peer
- * with too many of them is ignored for a time.
+ * Counts each peer's faults, and bans a peer for a while after too many. A fault is a message that no correct node
+ * sends, or a block that the execution layer rejects. Such blocks are the most expensive kind of fault to detect.
  */
 
 import { BoundedMap, type NodeId } from "@quorate/kernel";
@@ -12,7 +12,7 @@ const PEERS_MAX = 1_024;
 
 interface Faults {
   readonly count: number;
-  /** When the last one was found. */
+  /** When the peer's latest fault was detected. */
   readonly at: number;
 }
 

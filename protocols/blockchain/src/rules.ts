@@ -1,16 +1,20 @@
-/** The rules of an engine as functions of the headers alone. Nodes and light clients share them. */
+/**
+ * The consensus rules of an engine. They depend on block headers alone, so full nodes and light clients can share them.
+ */
 
 import type { Header } from "./block.ts";
 import type { Validator } from "./seals.ts";
 import type { Address, Crypto, Hash } from "./crypto.ts";
 
 export interface Rules<S> {
-  /** The state after the first block. @throws RangeError if no chain can begin with it. */
+  /**
+   * Returns the consensus state after the genesis block.
+   * @throws RangeError if no chain can begin with this block.
+   */
   initial(genesis: Header): S;
 
   /**
-   * The state after `header`, or a sentence with the rule that it breaks.
-   *
+   * Returns the consensus state after `header`, or a sentence that names the rule that the header breaks.
    * @param before - The state after the parent.
    */
   next(before: S, header: Header): S | string;
@@ -21,11 +25,11 @@ export interface Rules<S> {
   /** Total weight of the chain: the heaviest one wins. */
   weightOf(state: S): bigint;
 
-  /** Those that may propose and vote after a block with this state. */
+  /** The validators that may propose and vote on the next block, given the state after the current one. */
   validatorsOf(state: S): readonly Validator[];
 }
 
-/** Used by engines with one signature for each block: that of its proposer. */
+/** Checks the proof of a block in engines where only the proposer signs it. */
 export function isSignedByProposer(crypto: Crypto, header: Header, hash: Hash): boolean {
   const { signatures } = header.proof;
   const [signed] = signatures;

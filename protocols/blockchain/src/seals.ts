@@ -1,15 +1,18 @@
-/** What each engine adds to a header. */
+/** Seals: the engine-specific part of a block header. */
 
 import type { Address, Hash, Signature } from "./crypto.ts";
 
 export type Seal = AuthoritySeal | StakeSeal | WorkSeal;
 
-/** Proof of authority. */
+/** The header fields of proof of authority. */
 export interface AuthoritySeal {
   readonly type: "authority";
-  /** The proposer's vote, if it has one. */
+  /** The proposer's vote to add or remove a signer, if it casts one. */
   readonly vote: SignerVote | undefined;
-  /** All signers, in the first block and at the end of each epoch: there a new node may begin. Otherwise empty. */
+  /**
+   * The full signer list in the genesis block and at the end of each epoch, so that a new node can start there. Empty
+   * in all other blocks.
+   */
   readonly signers: readonly Address[];
 }
 
@@ -19,18 +22,18 @@ export interface SignerVote {
   readonly authorize: boolean;
 }
 
-/** Proof of stake. */
+/** The header fields of proof of stake. */
 export interface StakeSeal {
   readonly type: "stake";
-  /** Changes of power by the parent's payload. In the first block, all validators. */
+  /** The changes in voting power that the parent's payload made. The genesis block lists all validators here. */
   readonly updates: readonly Validator[];
   /** Proofs that validators have voted twice. */
   readonly evidence: readonly Equivocation[];
-  /** Validators without a vote for the parent, as far as the proposer has received them. */
+  /** The validators whose precommit for the parent block the proposer has not received. */
   readonly absent: readonly Address[];
 }
 
-/** Proof of work. */
+/** The header fields of proof of work. */
 export interface WorkSeal {
   readonly type: "work";
   /** The target in compact form. */
@@ -50,7 +53,7 @@ export interface Vote {
   readonly kind: VoteKind;
   readonly height: number;
   readonly round: number;
-  /** Of the block; "" is a vote for none (nil). */
+  /** Hash of the block voted for. "" is a nil vote, which supports no block. */
   readonly hash: Hash;
   readonly voter: Address;
   readonly signature: Signature;

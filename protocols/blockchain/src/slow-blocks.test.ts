@@ -29,7 +29,10 @@ function validator(self: string): Engine {
   return new ProofOfStake({ ...configOf(self), genesis: stakeGenesis(crypto, powers, FIRST) });
 }
 
-/** Runs a chain with a slow first block. Returns the nodes that have proposed one, and the lowest head. */
+/**
+ * Runs a chain whose first block is slow to execute. Returns the nodes that proposed a first block, and the lowest head
+ * among the nodes.
+ */
 function run(create: (self: string) => Engine, slowMs: (node: string) => number, down?: string) {
   const proposers: string[] = [];
   const ask = (node: string, request: EngineRequest) => simulation.request(node, request, () => {});
@@ -46,7 +49,7 @@ function run(create: (self: string) => Engine, slowMs: (node: string) => number,
         answer(node, height === 1, { type: "built", parent, timestamp, payload: FIRST.payload });
       } else if (output.type === "validate") {
         const { hash, block } = output;
-        // Execution keeps the results of its blocks.
+        // The execution layer caches results, so only a block that it has not built or executed before is slow.
         const isNew = block.proposer !== node && !executed.has(node + hash);
         executed.add(node + hash);
         answer(node, isNew && block.height === 1, { type: "verdict", hash, isValid: true });

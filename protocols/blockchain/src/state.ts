@@ -10,9 +10,9 @@ export type ConsensusState = AuthorityState | StakeState | WorkState;
 export interface AuthorityState {
   readonly type: "authority";
   readonly weight: number;
-  /** Of the last block. */
+  /** Timestamp of the last block, in Unix seconds. */
   readonly timestamp: number;
-  /** Sorted. */
+  /** The current signers, sorted by address. */
   readonly signers: readonly Address[];
   /** Proposers of the last ⌊N/2⌋ blocks, the oldest first: they may not sign the next one. */
   readonly recent: readonly Address[];
@@ -27,9 +27,9 @@ export interface Ballot extends SignerVote {
 export interface StakeState {
   readonly type: "stake";
   readonly height: number;
-  /** Those that decide on the next block, sorted by address. */
+  /** The validators that decide on the next block, sorted by address. */
   readonly validators: readonly Seat[];
-  /** Validators that have voted twice. They never return. */
+  /** Validators that were removed for voting twice. They can never rejoin. */
   readonly expelled: readonly Address[];
   /** Former validators that can still be punished for their last votes. */
   readonly departed: readonly Departure[];
@@ -37,18 +37,18 @@ export interface StakeState {
 
 export interface Departure {
   readonly address: Address;
-  /** Of the last block on which it could vote. */
+  /** Height of the last block on which the validator could vote. */
   readonly height: number;
 }
 
 export interface WorkState {
   readonly type: "work";
-  /** Expected number of attempts for the whole chain. */
+  /** Total work of the chain: the expected number of hash attempts needed to mine all its blocks. */
   readonly work: bigint;
   readonly height: number;
   /** Target of the block, in compact form. */
   readonly bits: number;
-  /** When the first block of this period was found. */
+  /** Timestamp of the first block in the current difficulty period. */
   readonly periodFrom: number;
   /** Timestamps of the last 11 blocks, the oldest first. */
   readonly recent: readonly number[];

@@ -18,13 +18,19 @@ export interface Verified<S> {
   readonly state: S;
 }
 
-/** A header to begin at, and the state before it, which the header has the hash of. */
+/**
+ * A header at which verification can start, and the consensus state before it. The header's `stateHash` authenticates
+ * that state.
+ */
 export interface Checkpoint<S> {
   readonly header: Header;
   readonly before: S;
 }
 
-/** The state after a header, or the rule that it breaks. The proof is not checked. */
+/**
+ * Returns the consensus state after a header, or the rule that the header breaks. Signatures and proof of work are not
+ * checked here.
+ */
 export function stateAfter<S extends ConsensusState>(
   rules: Rules<S>,
   crypto: Crypto,
@@ -38,7 +44,7 @@ export function stateAfter<S extends ConsensusState>(
   return rules.next(state, header);
 }
 
-/** Verifies the header after `last`. Returns the rule that it breaks otherwise. */
+/** Verifies the header that follows `last`. Returns the verified header, or the text of the rule that it breaks. */
 export function verifyNext<S extends ConsensusState>(
   rules: Rules<S>,
   crypto: Crypto,
@@ -52,7 +58,10 @@ export function verifyNext<S extends ConsensusState>(
   return { hash, header, state };
 }
 
-/** Begins at a header with a hash that the caller trusts. Returns what is wrong otherwise. */
+/**
+ * Starts verification at a checkpoint whose hash the caller trusts. Returns the verified header, or a sentence that
+ * says what is wrong.
+ */
 export function beginAt<S extends ConsensusState>(
   rules: Rules<S>,
   crypto: Crypto,

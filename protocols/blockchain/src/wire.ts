@@ -1,4 +1,7 @@
-/** Encodings of blocks, messages and records. Tags are for ever: append, never renumber. */
+/**
+ * The binary encodings of blocks, messages and log records. The numeric tags are part of the format: add new ones, but
+ * never renumber them.
+ */
 
 import {
   bool,
@@ -22,10 +25,10 @@ import type { Validator, Seal, SignerVote, Equivocation, Vote } from "./seals.ts
 import type { Message, Proposal, Record } from "./messages.ts";
 import type { Seat } from "./stake/validators.ts";
 
-/** Heights and Unix times of this size can be added without loss. */
+/** Encodes heights and Unix times. The bound keeps their sums exact in a JavaScript number. */
 const NUMBER = uintBelow(2 ** 48);
 
-/** Powers of this size can be added without loss. */
+/** Encodes voting power. The bound keeps sums of powers exact in a JavaScript number. */
 const POWER = uintBelow(2 ** 40);
 
 const SIGNER_VOTE = { candidate: text, authorize: bool };
@@ -70,7 +73,7 @@ const HEADER = {
 
 export const blockCodec: Codec<Block> = struct<Block>({ ...HEADER, payload: bytes });
 
-/** Hexadecimal. */
+/** Encodes a bigint as hexadecimal text. */
 const BIG: Codec<bigint> = {
   write: (writer, value) => text.write(writer, value.toString(16)),
   read(reader) {

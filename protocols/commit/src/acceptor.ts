@@ -1,9 +1,11 @@
 /**
- * An acceptor of Paxos Commit. A transaction has one instance of Paxos for each participant; the acceptor gives one
- * promise for all of them. In the first ballot each participant proposes `prepared` for its own instance. In a later
- * ballot the leader proposes a value for every instance at once. So the accepted values are stored as one ballot and
- * the participants that are `prepared` in it. The other instances are free in the first ballot, and `aborted` in a
- * later one.
+ * An acceptor of Paxos Commit (Gray and Lamport, "Consensus on Transaction Commit", 2006). A transaction has one Paxos
+ * instance for each participant, and the acceptor makes one promise that covers all of them.
+ *
+ * In the first ballot, each participant proposes `prepared` for its own instance. In a later ballot, the leader
+ * proposes a value for every instance at once. The accepted values can therefore be stored as one ballot plus the list
+ * of participants that are `prepared` in it. An instance that is not listed has no value yet in the first ballot, and
+ * is `aborted` in a later one.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -17,13 +19,15 @@ interface Instances {
   readonly participants: readonly NodeId[];
   promised: Ballot;
   accepted: Accepted;
-  /** Participants at which the transaction has ended, as far as they have reported. */
+  /** The participants that have reported that the transaction has ended for them. */
   readonly ended: Set<NodeId>;
 }
 
 const NOTHING: Accepted = { ballot: FIRST_BALLOT, prepared: [] };
 
-/** Transactions of a coordinator's epoch with lower sequence numbers have ended everywhere. */
+/**
+ * A coordinator's low-water mark: all transactions of this epoch with a lower sequence number have ended on every node.
+ */
 interface Floor {
   readonly epoch: number;
   readonly sequence: number;
@@ -33,7 +37,10 @@ export class Acceptor {
   protected readonly transactions: Map<TxId, Instances> = new Map();
   private readonly floors: Map<NodeId, Floor> = new Map();
 
-  /** Phase 1. Returns false if this ballot, or a higher one, was promised before. */
+  /**
+   * Paxos phase 1: promises to accept no lower ballot. Returns false if this ballot, or a higher one, was promised
+   * before.
+   */
   promise(tx: TxId, participants: readonly NodeId[], ballot: Ballot): boolean {
     const instances = this.instancesOf(tx, participants);
     if (instances === undefined || !isLower(instances.promised, ballot)) return false;
@@ -41,12 +48,17 @@ export class Acceptor {
     return true;
   }
 
-  /** Includes the highest ballot promised, and the values accepted in the highest ballot. */
+  /**
+   * Returns a transaction's state, including the highest ballot promised and the values accepted in the highest ballot.
+   */
   get(tx: TxId): Readonly<Instances> | undefined {
     return this.transactions.get(tx);
   }
 
-  /** Phase 2. Returns all values accepted in this ballot, or `undefined` if a higher one was promised. */
+  /**
+   * Paxos phase 2: accepts values. Returns all values accepted in this ballot so far, or `undefined` if a higher ballot
+   * was promised.
+   */
   accept(
     tx: TxId,
     participants: readonly NodeId[],
@@ -62,8 +74,8 @@ export class Acceptor {
   }
 
   /**
-   * Removes the transactions of the same epoch as `tx` with sequence numbers below `floor`. Returns whether the epoch
-   * is new: earlier transactions of the coordinator are {@link orphans} then.
+   * Forgets the transactions from the same coordinator and epoch as `tx` whose sequence numbers are below `floor`.
+   * Returns whether the epoch is new, in which case the coordinator's earlier transactions have become {@link orphans}.
    */
   raiseFloor(tx: TxId, floor: number): boolean {
     const { coordinator, epoch } = parseTxId(tx)!;
@@ -77,12 +89,15 @@ export class Acceptor {
     return known?.epoch !== epoch;
   }
 
-  /** Transactions of coordinators that have restarted since. No floor will rise above them. */
+  /**
+   * Transactions whose coordinator has restarted since it began them. Floors apply only within an epoch, so no floor
+   * will ever remove them.
+   */
   get orphans(): readonly TxId[] {
     return [...this.transactions.keys()].filter((tx) => this.latestEpochOf(tx) !== undefined);
   }
 
-  /** The epoch of the coordinator, if it has restarted since it named the transaction. */
+  /** Returns the coordinator's current epoch if it has restarted since it began `tx`, and otherwise undefined. */
   latestEpochOf(tx: TxId): number | undefined {
     const { coordinator, epoch } = parseTxId(tx)!;
     const latest = this.floors.get(coordinator)?.epoch ?? epoch;
@@ -90,8 +105,9 @@ export class Acceptor {
   }
 
   /**
-   * Removes an orphan once it has ended at all participants: none of them will lead a ballot again. A coordinator that
-   * has not restarted may still lead one, since it may not have the outcome.
+   * Records that an orphaned transaction has ended at a participant. Once it has ended at all of them it is removed,
+   * because none will lead a ballot again. Other transactions must stay: their coordinator is still running, may not
+   * know the outcome, and may lead a ballot.
    */
   endedAt(tx: TxId, participant: NodeId): void {
     const instances = this.transactions.get(tx);

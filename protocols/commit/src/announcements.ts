@@ -1,4 +1,4 @@
-/** Outcomes that this node has decided, until every participant has acknowledged them. */
+/** Keeps each outcome that this node has decided until every participant has acknowledged it. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -34,7 +34,7 @@ export class Announcements {
     this.all.delete(tx);
   }
 
-  /** Returns whether this was the last acknowledgement. */
+  /** Records a participant's acknowledgement. Returns whether it was the last one missing. */
   acknowledge(tx: TxId, participant: NodeId): boolean {
     const waiting = this.all.get(tx)?.waiting;
     if (waiting === undefined || !waiting.delete(participant) || waiting.size > 0) return false;
@@ -42,7 +42,7 @@ export class Announcements {
     return true;
   }
 
-  /** Without the participants that have acknowledged. */
+  /** Returns the records for a checkpoint. They list only the participants that have not acknowledged yet. */
   image(): readonly Record[] {
     return [...this.all].map(([tx, { outcome, waiting }]) => {
       return { type: "decided", tx, outcome, participants: [...waiting] };

@@ -1,6 +1,7 @@
 /**
- * Atomic commitment: all nodes that a transaction touches commit, or none does. A transaction manager uses this
- * interface with any protocol; docs/internals/protocols/commit.md numbers the guarantees.
+ * The interface of atomic commitment: either all nodes that a transaction touches commit, or none does. A transaction
+ * manager uses the same interface for two-phase commit, three-phase commit and Paxos Commit. The guarantees are
+ * numbered in docs/internals/protocols/commit.md.
  */
 
 import type { NodeId, Process, VocabularyOf } from "@quorate/kernel";
@@ -11,11 +12,17 @@ import type { Outcome, TxId, Vote } from "./outcome.ts";
 export type CommitRequest =
   /** Starts a transaction with this node as the coordinator. */
   | { readonly type: "begin" }
-  /** Commits at all participants or at none. The response is the outcome; after a crash there is none. */
+  /**
+   * Commits at all participants or at none. The response carries the outcome. If this node crashes first, no response
+   * is sent.
+   */
   | { readonly type: "commit"; readonly tx: TxId; readonly participants: readonly NodeId[] }
   /** Aborts a transaction that no participant was asked to prepare. */
   | { readonly type: "abort"; readonly tx: TxId }
-  /** The resource's answer to `prepare`. With yes, the resource guarantees that it can commit, even after a crash. */
+  /**
+   * The local resource's answer to `prepare`. By voting yes, the resource guarantees that it can commit, even after a
+   * crash.
+   */
   | { readonly type: "vote"; readonly tx: TxId; readonly vote: Vote }
   /** The resource has applied the outcome durably. */
   | { readonly type: "applied"; readonly tx: TxId };
@@ -30,7 +37,7 @@ export type CommitResponse =
       readonly reason: "unknown" | "notPrepared" | "noParticipants" | "overloaded";
     };
 
-/** Requests to the resource of a node. They may be repeated, especially after a crash. */
+/** Instructions for the node's local resource, such as its database. They may be repeated, especially after a crash. */
 export type CommitOutput =
   | { readonly type: "prepare"; readonly tx: TxId }
   | { readonly type: "settle"; readonly tx: TxId; readonly outcome: Outcome };

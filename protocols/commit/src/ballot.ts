@@ -1,15 +1,15 @@
-/** Ballots of Paxos Commit: unique, because each names its leader and the leader's start. */
+/** The ballot numbers of Paxos Commit. They are unique because each contains its leader's name and restart count. */
 
 import type { NodeId } from "@quorate/kernel";
 
 export interface Ballot {
   readonly round: number;
-  /** Counts the starts of the leader. */
+  /** How many times the leader has started, so that it never reuses a ballot after a restart. */
   readonly epoch: number;
   readonly leader: NodeId;
 }
 
-/** In this ballot every participant proposes for its own instance. Phase 1 is not needed. */
+/** Ballot 0, in which every participant proposes the value of its own instance. It needs no phase 1. */
 export const FIRST_BALLOT: Ballot = Object.freeze({ round: 0, epoch: 0, leader: "" });
 
 export function isLower(a: Ballot, b: Ballot): boolean {

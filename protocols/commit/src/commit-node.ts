@@ -1,13 +1,14 @@
 /**
- * The common part of the protocols of this package: phase 1, in which a coordinator asks all participants to prepare,
- * and the participant, which prepares and later applies the outcome. Every node coordinates the transactions that its
- * users begin, and participates in those of other nodes.
+ * The base class of the three textbook protocols: two-phase commit, three-phase commit and Paxos Commit. It contains
+ * phase 1, in which a coordinator asks all participants to prepare, and the participant, which prepares and later
+ * applies the outcome. Every node coordinates the transactions that its own clients begin, and participates in those of
+ * other nodes. (The transaction manager in `ledger/` is a separate implementation that does not use this class.)
  *
- * A participant that has voted yes may not decide alone (commit-P1). The protocols differ in how the outcome is decided
- * then, and in the actions of a participant that does not receive it.
+ * A participant that has voted yes is _in doubt_: it may no longer decide alone (commit-P1). The protocols differ in
+ * how the outcome is decided from there, and in what a participant does if the outcome does not arrive.
  *
- * States of a participant, after Skeen: `working` (q), `prepared` (w), `committed` (c), `aborted` (a). Three-phase
- * commit has two more, between `prepared` and the outcomes.
+ * A participant's states, with Skeen's letters, are `working` (q), `prepared` (w), `committed` (c) and `aborted` (a).
+ * Three-phase commit adds two more between `prepared` and the outcomes.
  */
 
 import {
@@ -39,10 +40,13 @@ export interface Branch {
   decider: NodeId | undefined;
 }
 
-/** The participants of a transaction, and those of them that have to receive the outcome. */
+/** A transaction's participants, and among them (`bound`) those that must be told the outcome. */
 export type Parties = Pick<Poll, "participants" | "bound">;
 
-/** Retries of this many transactions are sent in each `retryMs`. With more, all wait longer. */
+/**
+ * Up to this many unfinished transactions are retried once per `retryMs`. With more of them, the retry interval grows
+ * in proportion.
+ */
 const RETRIES_AT_ONCE = 16;
 
 export abstract class CommitNode implements AtomicCommit {
@@ -50,7 +54,7 @@ export abstract class CommitNode implements AtomicCommit {
 
   // The coordinator.
   private readonly names: TxNames = new TxNames();
-  /** Transactions without an outcome. */
+  /** The vote counts of the transactions that this node coordinates and has not decided yet. */
   readonly polls: Map<TxId, Poll> = new Map();
   readonly announcements: Announcements = new Announcements();
 
@@ -58,7 +62,7 @@ export abstract class CommitNode implements AtomicCommit {
   readonly branches: Map<TxId, Branch> = new Map();
   readonly ended: EndedTransactions = new EndedTransactions();
 
-  /** Records since the last checkpoint. */
+  /** Number of log records written since the last checkpoint. */
   private written = 0;
 
   constructor(config: CommitConfig) {
@@ -66,7 +70,7 @@ export abstract class CommitNode implements AtomicCommit {
     this.config = Object.freeze({ ...config });
   }
 
-  /** Counts the starts of this node. */
+  /** How many times this node has started. Transaction names contain it, so they are unique across restarts. */
   protected get epoch(): number {
     return this.names.epoch;
   }
@@ -77,7 +81,7 @@ export abstract class CommitNode implements AtomicCommit {
     return this.config.retryMs * (1 + Math.floor(retried / RETRIES_AT_ONCE));
   }
 
-  /** Number of transactions that this node coordinates. */
+  /** Number of unfinished transactions that this node coordinates. */
   private get unfinished(): number {
     return this.names.size + this.polls.size + this.announcements.size;
   }
@@ -129,7 +133,8 @@ export abstract class CommitNode implements AtomicCommit {
         if (this.unfinished >= this.config.maxUnfinished) {
           return ctx.reply(id, { type: "rejected", reason: "overloaded" });
         }
-        // Waits until the epoch is durable. Otherwise the name could be used again after a restart (commit-C1).
+        // The reply waits until the epoch is durable. Otherwise the same transaction name could be issued again after a
+        // restart (commit-C1).
         return ctx.reply(id, { type: "begun", tx: this.names.begin(ctx.self, ctx.now) });
       case "commit":
         return this.onCommitRequest(ctx, id, request.tx, request.participants);
@@ -204,7 +209,8 @@ export abstract class CommitNode implements AtomicCommit {
 
   protected onVote(ctx: Ctx, from: NodeId, tx: TxId, vote: Vote): void {
     const poll = this.polls.get(tx);
-    // Decided, or begun before a restart: a participant that voted yes asks for the outcome.
+    // Ignore a duplicate vote, or one for a transaction that is decided or was begun before a restart. A participant
+    // that voted yes will ask for the outcome itself.
     if (poll === undefined || !poll.waiting.has(from)) return;
     poll.count(from, vote);
     if (vote === "no") return this.decide(ctx, tx, "aborted", poll);
@@ -214,15 +220,15 @@ export abstract class CommitNode implements AtomicCommit {
     this.onAllPrepared(ctx, tx, poll);
   }
 
-  /** Every participant has voted, and none has voted no. */
+  /** Called when every participant has voted and none has voted no. */
   protected abstract onAllPrepared(ctx: Ctx, tx: TxId, poll: Poll): void;
 
-  /** Some participants have not voted in time. */
+  /** Aborts a transaction because some participants have not voted in time. */
   protected onVotesTimeout(ctx: Ctx, tx: TxId): void {
     this.decide(ctx, tx, "aborted", this.polls.get(tx)!);
   }
 
-  // A node that has decided: the coordinator, or a participant in its place.
+  // Deciding and announcing the outcome. The coordinator does this, or a participant that has taken its place.
 
   /** Persists an outcome, answers the client, and sends the outcome to the participants that need it. */
   protected decide(ctx: Ctx, tx: TxId, outcome: Outcome, { participants, bound }: Parties): void {
@@ -236,7 +242,8 @@ export abstract class CommitNode implements AtomicCommit {
       this.resendLater(ctx, tx);
     }
     if (isRemembered || this.persistsPresumed) {
-      // After a restart, participants that have left the transaction acknowledge as well.
+      // The record lists all participants, so after a restart even those that voted no or read-only are told the
+      // outcome and acknowledge it.
       const waiting = isRemembered ? participants : [];
       this.write(ctx, { type: "decided", tx, outcome, participants: waiting });
     }
@@ -255,12 +262,12 @@ export abstract class CommitNode implements AtomicCommit {
     for (const node of bound) ctx.send(node, { type: "decide", tx, outcome });
   }
 
-  /** Whether participants acknowledge this outcome. It is stored until all have done so. */
+  /** Whether participants must acknowledge this outcome. If so, the deciding node stores it until all of them have. */
   protected isAcknowledged(_outcome: Outcome): boolean {
     return true;
   }
 
-  /** Whether an outcome without acknowledgements is persisted, too. */
+  /** Whether an outcome that needs no acknowledgements (the presumed one) is still written to the log. */
   protected get persistsPresumed(): boolean {
     return false;
   }
@@ -278,7 +285,7 @@ export abstract class CommitNode implements AtomicCommit {
   protected onAck(ctx: Ctx, from: NodeId, tx: TxId): void {
     if (!this.announcements.acknowledge(tx, from)) return;
     ctx.cancelTimer(`resend:${tx}`);
-    // No message waits for this record: without it, the outcome is announced again.
+    // No message waits for this record. If a crash loses it, the outcome is merely announced again.
     this.write(ctx, { type: "acknowledged", tx });
     ctx.note({ type: "acknowledged", tx });
   }
@@ -293,7 +300,7 @@ export abstract class CommitNode implements AtomicCommit {
     const { tx, participants, floor } = message;
     const branch = this.branches.get(tx);
     if (branch !== undefined) {
-      // The vote may have been lost.
+      // This `prepare` is a retry, so the vote may have been lost. Send it again.
       if (isPending(branch.state)) this.voteYes(ctx, tx, branch, true);
       return;
     }
@@ -323,12 +330,15 @@ export abstract class CommitNode implements AtomicCommit {
     this.doubtLater(ctx, tx, branch);
   }
 
-  /** Whether a participant with a read-only vote receives no outcome. Otherwise the vote counts as a yes. */
+  /**
+   * Whether a participant that votes read-only leaves the transaction without learning the outcome. If not, its vote
+   * counts as a yes.
+   */
   protected leavesReadOnly(_ctx: Ctx, _tx: TxId): boolean {
     return false;
   }
 
-  /** Sent when its record is durable (commit-P1, K4). */
+  /** Sends a yes vote. The message leaves only once the `prepared` record is durable (commit-P1, K4). */
   protected voteYes(ctx: Ctx, tx: TxId, _branch: Branch, _isRepeated: boolean): void {
     ctx.send(parseTxId(tx)!.coordinator, { type: "vote", tx, vote: "yes" });
   }
@@ -336,7 +346,8 @@ export abstract class CommitNode implements AtomicCommit {
   protected onDecide(ctx: Ctx, from: NodeId, tx: TxId, outcome: Outcome): void {
     const branch = this.branches.get(tx);
     if (branch === undefined) {
-      // The `prepare` was lost, and may still arrive.
+      // The abort has overtaken the `prepare`, which may still arrive. Record the abort so that a late `prepare` is
+      // refused.
       if (outcome === "aborted" && this.ended.fateOf(tx) === undefined) {
         this.enter(tx, [], "aborted");
         return this.settle(ctx, from, tx, outcome);
@@ -355,7 +366,7 @@ export abstract class CommitNode implements AtomicCommit {
     ctx.output({ type: "settle", tx, outcome });
   }
 
-  /** The resource has applied the outcome, so it may be acknowledged (commit-P3). */
+  /** Acknowledges an outcome, now that the resource has applied it (commit-P3). */
   protected onApplied(ctx: Ctx, id: RequestId, tx: TxId): void {
     const branch = this.branches.get(tx);
     if (branch === undefined || !isOutcome(branch.state)) {
@@ -384,7 +395,10 @@ export abstract class CommitNode implements AtomicCommit {
     this.doubtLater(ctx, tx, branch);
   }
 
-  /** A participant that has voted yes has waited too long for the outcome. */
+  /**
+   * Called when a participant that voted yes has waited too long for the outcome. Each protocol runs its own
+   * termination protocol here.
+   */
   protected abstract onDoubt(ctx: Ctx, tx: TxId, branch: Branch): void;
 
   protected doubtLater(ctx: Ctx, tx: TxId, branch: Branch): void {
@@ -396,7 +410,7 @@ export abstract class CommitNode implements AtomicCommit {
     return this.retryMs;
   }
 
-  // A node that receives a request for an outcome.
+  // Answering another node that asks for an outcome.
 
   protected onInquire(ctx: Ctx, from: NodeId, tx: TxId): void {
     const outcome = this.announcements.get(tx)?.outcome ?? this.outcomeAsParticipant(ctx, tx);
@@ -404,8 +418,8 @@ export abstract class CommitNode implements AtomicCommit {
   }
 
   /**
-   * The outcome, as far as a participant knows it. A participant that has not voted yes aborts: the transaction cannot
-   * commit without its vote.
+   * Returns the outcome as far as this participant knows it. If it has not voted yet, it aborts the transaction, which
+   * is safe because the transaction cannot commit without its vote.
    */
   private outcomeAsParticipant(ctx: Ctx, tx: TxId): Outcome | undefined {
     const state = this.branches.get(tx)?.state;
@@ -413,7 +427,7 @@ export abstract class CommitNode implements AtomicCommit {
     const fate = state === undefined ? this.ended.fateOf(tx) : undefined;
     if (fate !== undefined) return fate === "committed" || fate === "aborted" ? fate : undefined;
     this.enter(tx, [], "aborted");
-    // Durable before the response, since the node must not vote yes after a restart.
+    // The refusal must be durable before the response leaves, so that this node cannot vote yes after a restart.
     this.write(ctx, { type: "refused", tx });
     this.settle(ctx, undefined, tx, "aborted");
     return "aborted";
@@ -435,12 +449,13 @@ export abstract class CommitNode implements AtomicCommit {
     ctx.checkpoint(this.image());
   }
 
-  /** Records that restore the state that must survive a restart. */
+  /** Returns the records for a checkpoint. Replaying them restores all state that must survive a restart. */
   protected image(): readonly Record[] {
     const records: Record[] = [{ type: "epoch", epoch: this.names.epoch }, ...this.ended.image()];
     for (const [tx, { state, participants }] of this.branches) {
       if (state === "aborted") records.push({ type: "refused", tx });
-      // A participant that restarts before its resource has applied a commit asks for the outcome again.
+      // A commit that the resource has not applied yet is saved as `prepared`. After a restart, the participant asks
+      // for the outcome again.
       else if (state !== "working") records.push({ type: "prepared", tx, participants });
     }
     return [...records, ...this.announcements.image()];

@@ -14,7 +14,7 @@ import { PaxosCommit } from "./paxos-commit.ts";
 import { ThreePhaseCommit } from "./three-phase-commit.ts";
 import { TwoPhaseCommit } from "./two-phase-commit.ts";
 
-/** Created for a seed, with different settings. */
+/** One factory for each protocol. The seed selects the protocol's settings. */
 const PROTOCOLS: readonly ((seed: number, config: CommitConfig) => CommitNode)[] = [
   (seed, config) => {
     const presumption = (["abort", "commit", "nothing"] as const)[(seed >> 1) % 3]!;
@@ -38,7 +38,7 @@ class Resources {
     this.random = random;
   }
 
-  /** The answer of a resource, and whether it is sent now. */
+  /** Returns a resource's answer to a `prepare` or `settle` output. */
   answer(node: NodeId, output: CommitOutput): CommitVocabulary["Request"] {
     const { tx } = output;
     const name = `${node} ${tx}`;

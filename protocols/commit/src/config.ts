@@ -7,7 +7,7 @@ export interface CommitConfig {
    */
   readonly voteMs: number;
 
-  /** The interval at which coordinators and participants in doubt repeat messages without a response. */
+  /** Interval at which coordinators and in-doubt participants retransmit unanswered messages. */
   readonly retryMs: number;
 
   /**
@@ -17,9 +17,9 @@ export interface CommitConfig {
   readonly maxUnfinished: number;
 
   /**
-   * A transaction that was begun and not committed within this time is aborted: its client has failed. With a lower
-   * value, participants can delete the records of ended transactions sooner. If it is too low, long transactions are
-   * aborted.
+   * A transaction that is not committed within this time after `begin` is aborted, on the assumption that its client
+   * has failed. A lower value lets participants delete the records of ended transactions sooner. If it is too low, long
+   * transactions are aborted.
    */
   readonly openMs: number;
 
@@ -35,7 +35,10 @@ export const COMMIT_DEFAULTS: CommitConfig = {
   checkpointRecords: 10_000,
 };
 
-/** @throws RangeError that names the invalid setting. */
+/**
+ * Checks that every setting is a positive integer.
+ * @throws RangeError that names the invalid setting.
+ */
 export function checkConfig(config: CommitConfig): void {
   const fields = ["voteMs", "retryMs", "maxUnfinished", "openMs", "checkpointRecords"] as const;
   for (const field of fields) {

@@ -1,7 +1,10 @@
 /**
- * A participant's records of transactions that have ended. A `prepare` may arrive again after any delay (K3), and must
- * not prepare the transaction again (commit-P4); other participants may request an outcome. A record is removed when
- * the coordinator raises the floor above its sequence number, or restarts.
+ * A participant's memory of transactions that have ended. It is needed because a duplicate `prepare` may arrive after
+ * any delay (K3) and must not prepare the transaction again (commit-P4), and because other participants may ask for the
+ * outcome.
+ *
+ * A record is removed when the coordinator restarts, or raises its _floor_ above the transaction's sequence number. The
+ * floor is the sequence number below which all of the coordinator's transactions have ended.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -14,7 +17,7 @@ import { parseTxId, type TxName } from "./tx-id.ts";
 interface Memory {
   /** The latest epoch of the coordinator that this node has seen. Records of earlier ones are removed. */
   readonly epoch: number;
-  /** Records of that epoch with lower sequence numbers are removed. */
+  /** All transactions of this epoch with a lower sequence number have ended, and their records are removed. */
   floor: number;
   readonly fates: Map<TxId, Fate>;
 }
@@ -22,7 +25,7 @@ interface Memory {
 export class EndedTransactions {
   private readonly memories: Map<NodeId, Memory> = new Map();
 
-  /** Undefined for a transaction that has not ended here. */
+  /** How a transaction ended here: "forgotten" if its record has been removed, and undefined if it has not ended. */
   fateOf(tx: TxId): Fate | "forgotten" | undefined {
     const { coordinator, epoch, sequence } = parseTxId(tx)!;
     const memory = this.memories.get(coordinator);
@@ -45,7 +48,7 @@ export class EndedTransactions {
     }
   }
 
-  /** The floor of the epoch of `tx`. */
+  /** Returns the floor known for the coordinator and epoch of `tx`, or 0. */
   floorOf(tx: TxId): number {
     const { coordinator, epoch } = parseTxId(tx)!;
     const memory = this.memories.get(coordinator);
@@ -68,7 +71,10 @@ export class EndedTransactions {
     for (const { fates } of this.memories.values()) yield* fates;
   }
 
-  /** Undefined for a transaction of an earlier epoch than the latest. */
+  /**
+   * Returns the memory for a transaction's coordinator, and starts a new one if the epoch is new. Returns undefined for
+   * a transaction from an outdated epoch.
+   */
   private memoryOf({ coordinator, epoch }: TxName): Memory | undefined {
     const known = this.memories.get(coordinator);
     if (known !== undefined && known.epoch >= epoch) {

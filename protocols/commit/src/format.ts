@@ -7,7 +7,7 @@ import type { TxId } from "./outcome.ts";
 import type { Ballot } from "./ballot.ts";
 import type { CommitNode } from "./commit-node.ts";
 
-/** The type first, then the fields: `prepare a.1.1 [b c] floor 1`. */
+/** Formats a value as its type followed by its fields, such as `prepare a.1.1 [b c] floor 1`. */
 function words(value: { readonly type: string }): string {
   const { type, ...fields } = value;
   return [type, fieldsText(fields, type)].join(" ").trimEnd();
@@ -31,7 +31,7 @@ function valueText(value: unknown): string {
   return "leader" in value ? ballotText(value as Ballot) : `(${fieldsText(value, "")})`;
 }
 
-/** The round, the leader and its epoch: `2.b.1`; `0` for the first ballot. */
+/** Formats a ballot as round, leader and epoch, such as `2.b.1`. The first ballot is `0`. */
 function ballotText({ round, epoch, leader }: Ballot): string {
   return round === 0 ? "0" : `${round}.${leader}.${epoch}`;
 }

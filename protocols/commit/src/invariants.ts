@@ -9,7 +9,7 @@ import type { CommitNode } from "./commit-node.ts";
 /** A node of any protocol, or a process that contains one. */
 type Observed = Pick<CommitNode, "branches" | "ended">;
 
-/** Number of transactions that are compared: more than can be active at one time. */
+/** How many transactions' outcomes are remembered for comparison. It exceeds the number that can be active at once. */
 const TRANSACTIONS_MAX = 4096;
 
 /**
@@ -26,7 +26,7 @@ export class Agreement {
   broken: string | undefined;
   private readonly outcomes: BoundedMap<TxId, Outcome> = new BoundedMap(TRANSACTIONS_MAX);
 
-  /** A client or resource has received the outcome, or a resource has refused to commit. */
+  /** Records that a client or resource has received an outcome. A resource's refusal to commit counts as an abort. */
   record(tx: TxId, outcome: Outcome): void {
     const known = this.outcomes.get(tx);
     if (known === undefined) this.outcomes.set(tx, outcome);
@@ -51,7 +51,7 @@ class YesIsDurable implements Invariant<Observed> {
   }
 }
 
-/** Three-phase commit: quorums are counted from these reports. */
+/** In three-phase commit a reported state must be durable, because the leader counts quorums from these reports. */
 class StateIsDurable implements Invariant<Observed> {
   readonly name = "commit-T3";
   readonly sentence = "a participant persists its state before it reports it";
@@ -62,13 +62,15 @@ class StateIsDurable implements Invariant<Observed> {
     { branches }: Observed,
   ): string | undefined {
     if (message.type !== "state" || message.state === "prepared") return undefined;
-    // An outcome may have followed.
+    // Any state on disk other than `prepared` is fine, because the participant may have moved on to an outcome since.
     if (branches.get(message.tx)?.state !== "prepared") return undefined;
     return `${node} reports ${message.tx} as ${message.state}, which is not on its disk`;
   }
 }
 
-/** Created for each run. An {@link Agreement} checks the first. */
+/**
+ * Creates the invariants for one run. The first, commit-AC1, is only a label: an {@link Agreement} does the checking.
+ */
 export function commitInvariants(): readonly Invariant<Observed>[] {
   return [Agreement.invariant, new YesIsDurable(), new StateIsDurable()];
 }

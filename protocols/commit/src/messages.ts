@@ -1,4 +1,4 @@
-/** Messages, records, timers and notes of all protocols of this package. */
+/** The messages, log records, timers and trace notes of two-phase commit, three-phase commit and Paxos Commit. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -27,7 +27,10 @@ export type Message =
   | { readonly type: "preCommit"; readonly tx: TxId }
   | { readonly type: "preAbort"; readonly tx: TxId }
   | { readonly type: "state"; readonly tx: TxId; readonly state: PendingState }
-  /** Paxos Commit, of all instances of a transaction at once. `floor`: as in `prepare`. */
+  /**
+   * Paxos Commit: the four Paxos messages. Each can cover all instances of a transaction at once. `floor` means the
+   * same as in `prepare`.
+   */
   | {
       readonly type: "phase1a";
       readonly tx: TxId;
@@ -48,12 +51,12 @@ export type Message =
     } & Accepted)
   | ({ readonly type: "phase2b"; readonly tx: TxId } & Accepted)
   /**
-   * An acceptor requests an acknowledgement if the transaction has ended. `epoch`: the coordinator has restarted since,
-   * so the transaction will not be prepared.
+   * Paxos Commit: an acceptor asks a participant to acknowledge if the transaction has ended there. `epoch` shows that
+   * the coordinator has restarted since, so no further `prepare` will be sent.
    */
   | { readonly type: "probe"; readonly tx: TxId; readonly epoch: number };
 
-/** A ballot, and the participants with instances that are `prepared` in it. */
+/** A ballot, and the participants whose instances have the value `prepared` in it. */
 export interface Accepted {
   readonly ballot: Ballot;
   readonly prepared: readonly NodeId[];
@@ -86,7 +89,7 @@ export type Record =
   | { readonly type: "refused"; readonly tx: TxId }
   /** This participant has applied an outcome, or has left the transaction with a read-only vote. */
   | { readonly type: "ended"; readonly tx: TxId; readonly fate: Fate }
-  /** A participant's data about a coordinator, in checkpoints. */
+  /** Only in checkpoints: the latest epoch and floor that a participant knows for a coordinator. */
   | {
       readonly type: "memory";
       readonly coordinator: NodeId;
@@ -100,7 +103,10 @@ export type Record =
       readonly participants: readonly NodeId[];
       readonly ballot: Ballot;
     }
-  /** `floor`: earlier transactions of the same epoch have ended. */
+  /**
+   * Paxos Commit: this acceptor has accepted these values. Transactions of the same epoch with sequence numbers below
+   * `floor` have ended.
+   */
   | ({
       readonly type: "accepted";
       readonly tx: TxId;
@@ -114,7 +120,7 @@ export type Fate = Outcome | "readOnly";
 export type Timer =
   /** The coordinator stops waiting for votes. */
   | `votes:${TxId}`
-  /** Repeats messages without a response: `prepare`, `decide`. */
+  /** Retransmits unanswered `prepare` and `decide` messages. */
   | `resend:${TxId}`
   /** A participant has waited too long for the outcome. */
   | `doubt:${TxId}`

@@ -1,9 +1,11 @@
 /** Transactions, votes and outcomes in all protocols of this package. */
 
-/** Unique, and contains the name of the coordinator: see {@link ./tx-id.ts}. */
+/** A transaction's unique name, which includes its coordinator's name. See {@link ./tx-id.ts}. */
 export type TxId = string;
 
 export type Outcome = "committed" | "aborted";
 
-/** `readOnly`: the yes of a resource without changes, which may not receive the outcome. */
+/**
+ * A participant's vote. `readOnly` is a yes from a resource that changed nothing, and so need not be told the outcome.
+ */
 export type Vote = "yes" | "no" | "readOnly";

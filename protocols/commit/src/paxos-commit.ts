@@ -1,14 +1,14 @@
 /**
- * Paxos Commit (Gray & Lamport 2006). The vote of each participant is decided by an instance of Paxos of its own, among
- * 2F+1 acceptors. A transaction commits if every instance decides `prepared`. As long as F+1 acceptors can be reached,
- * no crash blocks it: any participant in doubt may lead a higher ballot, and have the instances that are still free
- * decide `aborted`.
+ * Paxos Commit (Gray & Lamport, "Consensus on Transaction Commit", 2006). Each participant's vote is decided by its own
+ * instance of Paxos among 2F+1 acceptors. The paper calls participants resource managers (RMs). A transaction commits
+ * if every instance decides `prepared`. No crash blocks a transaction while F+1 acceptors can be reached: any
+ * participant in doubt may lead a higher ballot, and make the instances that have no value yet decide `aborted`.
  *
- * A participant votes yes by proposing `prepared` in the first ballot, without a phase 1. A participant that refuses
- * informs the coordinator, since its instance can then only decide `aborted` (§4.2). Two-phase commit is the case F=0,
- * with the coordinator as the only acceptor.
+ * A participant votes yes by proposing `prepared` in the first ballot, which needs no phase 1. A participant that votes
+ * no tells the coordinator directly, since its instance can then only decide `aborted` (§4.2). Two-phase commit is the
+ * special case F=0, with the coordinator as the only acceptor.
  *
- * With the fast path, acceptors send the accepted values directly to the participants, which saves a message delay.
+ * On the fast path, acceptors send the accepted values directly to the participants, which saves a message delay.
  */
 
 import { demand, MalformedInput, type NodeId } from "@quorate/kernel";
@@ -25,7 +25,10 @@ import { parseTxId, txId } from "./tx-id.ts";
 export interface PaxosCommitConfig extends CommitConfig {
   /** The 2F+1 acceptors. All nodes need the same list. */
   readonly acceptors: readonly NodeId[];
-  /** Acceptors send directly to the participants: one message delay less, and more messages. */
+  /**
+   * Whether acceptors send accepted values directly to the participants. That saves one message delay and costs more
+   * messages.
+   */
   readonly fast: boolean;
 }
 
@@ -34,7 +37,7 @@ export const PAXOS_COMMIT_DEFAULTS: Omit<PaxosCommitConfig, "acceptors"> = {
   fast: false,
 };
 
-/** The waiting time of a participant in doubt grows up to this number of ballots. */
+/** An in-doubt participant waits longer after each ballot. The wait stops growing after this many ballots. */
 const ROUNDS_MAX = 10;
 /**
  * The time after which an acceptor asks whether a transaction has ended, in multiples of {@link CommitConfig.retryMs}.
@@ -109,7 +112,10 @@ export class PaxosCommit extends CommitNode {
     super.beginVoting(ctx, tx, poll);
   }
 
-  /** F+1 acceptors are enough, unless some are down. */
+  /**
+   * Votes yes by proposing `prepared` in the first ballot. The first try goes to only F+1 acceptors; a retry goes to
+   * all, in case some are down.
+   */
   protected override voteYes(ctx: Ctx, tx: TxId, branch: Branch, isRepeated: boolean): void {
     const { participants } = branch;
     if (this.fast && !this.leads.has(tx)) this.lead(tx, participants, FIRST_BALLOT);
@@ -124,7 +130,7 @@ export class PaxosCommit extends CommitNode {
   // A higher ballot: the coordinator or a participant in doubt leads.
 
   protected override onVotesTimeout(ctx: Ctx, tx: TxId): void {
-    // A higher ballot needs no more votes.
+    // Stop retransmitting `prepare`, because a higher ballot decides without further votes.
     ctx.cancelTimer(`resend:${tx}`);
     this.takeOver(ctx, tx, this.polls.get(tx)!.participants);
     ctx.setTimer(`votes:${tx}`, this.config.voteMs, this.config.voteMs);
@@ -134,13 +140,16 @@ export class PaxosCommit extends CommitNode {
     this.takeOver(ctx, tx, participants);
   }
 
-  /** Longer after each ballot, so that one leader has the time to finish. */
+  /**
+   * How long a participant waits before it leads a ballot. The wait grows with each ballot, so that one leader gets the
+   * time to finish.
+   */
   protected override doubtMs(_ctx: Ctx, tx: TxId): number {
     const rounds = this.leads.get(tx)?.highestRound ?? 0;
     return this.retryMs * (1 + Math.min(rounds, ROUNDS_MAX));
   }
 
-  /** Phase 1, for all instances at once. */
+  /** Starts a higher ballot with this node as its leader: sends phase 1a for all instances at once. */
   private takeOver(ctx: Ctx, tx: TxId, participants: readonly NodeId[]): void {
     const round = (this.leads.get(tx)?.highestRound ?? 0) + 1;
     // The epoch is durable before the first message of the ballot is sent (K4), so no ballot is used twice.
@@ -155,7 +164,8 @@ export class PaxosCommit extends CommitNode {
     const { tx, ballot, accepted } = message;
     const lead = this.leads.get(tx);
     if (lead === undefined) return;
-    // An acceptor that has promised a higher ballot names it.
+    // An acceptor that has promised a higher ballot replies with that ballot. Remember it, so that the next try outbids
+    // it.
     lead.highestRound = Math.max(lead.highestRound, ballot.round);
     if (!isSameBallot(lead.ballot, ballot) || lead.promises.size === this.quorum) return;
     lead.promises.set(from, accepted);
@@ -164,7 +174,10 @@ export class PaxosCommit extends CommitNode {
     this.propose(ctx, tx, lead.participants, { ballot, prepared }, Infinity);
   }
 
-  /** The instances that may have decided `prepared`: as accepted in the highest ballot. All others are free. */
+  /**
+   * Returns the participants whose instances may have decided `prepared`, namely those accepted in the highest reported
+   * ballot. The leader is free to abort all others.
+   */
   protected preparedIn(promises: readonly Accepted[]): readonly NodeId[] {
     let highest = promises[0]!.ballot;
     for (const { ballot } of promises) if (isLower(highest, ballot)) highest = ballot;
@@ -172,7 +185,7 @@ export class PaxosCommit extends CommitNode {
     return [...new Set(latest.flatMap(({ prepared }) => prepared))].toSorted();
   }
 
-  /** Phase 2. */
+  /** Sends phase 2a with the given values to the first `acceptors` acceptors. */
   private propose(
     ctx: Ctx,
     tx: TxId,
@@ -247,7 +260,10 @@ export class PaxosCommit extends CommitNode {
     ctx.send(from, { type: "phase1b", tx, ballot: known.promised, accepted: known.accepted });
   }
 
-  /** In the first ballot, one message reports all instances, once all participants have proposed (§4.2). */
+  /**
+   * Accepts a proposal and replies with phase 2b. In the first ballot the acceptor waits until all participants have
+   * proposed, and then reports all instances in one message (§4.2).
+   */
   private onPhase2a(ctx: Ctx, from: NodeId, message: Extract<Message, { type: "phase2a" }>): void {
     const { tx, ballot, participants, prepared, floor } = message;
     if (this.acceptor.raiseFloor(tx, floor)) this.probeLater(ctx, this.acceptor.orphans);
@@ -267,8 +283,8 @@ export class PaxosCommit extends CommitNode {
   }
 
   /**
-   * The coordinator has restarted and lost its active transactions, so an acceptor asks the participants. It must keep
-   * the votes while one of them is in doubt (commit-X5).
+   * Asks the participants whether a transaction has ended, because its coordinator has restarted and no longer knows of
+   * it. The acceptor must keep the votes while any participant is in doubt (commit-X5).
    */
   private probe(ctx: Ctx, tx: TxId): void {
     const [instances, epoch] = [this.acceptor.get(tx), this.acceptor.latestEpochOf(tx)];
@@ -295,7 +311,7 @@ export class PaxosCommit extends CommitNode {
     this.acceptor.endedAt(tx, from);
   }
 
-  /** F+1. */
+  /** Size of a quorum: F+1 of the 2F+1 acceptors. */
   protected get quorum(): number {
     return (this.acceptors.length + 1) / 2;
   }

@@ -1,4 +1,4 @@
-/** The votes on one transaction, at its coordinator. A crash loses them. */
+/** The coordinator's count of the votes on one transaction. It is kept only in memory, so a crash loses it. */
 
 import type { NodeId, RequestId } from "@quorate/kernel";
 

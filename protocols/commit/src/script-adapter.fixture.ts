@@ -28,7 +28,7 @@ function parseRequest([verb, tx = "", ...rest]: readonly string[]): CommitReques
   }
 }
 
-/** `protocol=two-phase`, and the settings of this protocol. */
+/** Creates a node from a script's settings: the protocol, such as `protocol=two-phase`, and that protocol's options. */
 function create(
   _id: NodeId,
   _nodes: readonly NodeId[],

@@ -1,6 +1,6 @@
 /**
- * The next step of the leader of a transaction, given the states of the participants. The leader is the coordinator in
- * phases 2 and 3, or a participant that has taken its place.
+ * The termination protocols of three-phase commit. Given the participants' states, they choose the next step of a
+ * transaction's leader. The leader is the coordinator in phases 2 and 3, or a participant that has taken its place.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -19,10 +19,9 @@ export type Move =
 const WAIT: Move = { type: "wait" };
 
 /**
- * The termination protocol of Skeen (1981): if any participant is pre-committed, all become pre-committed, and then
- * commit; if none is, no node can have committed, and all abort. Participants that do not answer must have crashed: a
- * participant in another partition may decide differently.
- *
+ * The termination protocol of Skeen (1981). If any participant is pre-committed, all become pre-committed and then
+ * commit. If none is, no node can have committed, so all abort. This is safe only if silent participants have really
+ * crashed, because a participant in another partition may decide differently.
  * @param isComplete - All participants have answered, or the others are assumed to have crashed.
  */
 export function skeenMove(states: States, isComplete: boolean): Move {

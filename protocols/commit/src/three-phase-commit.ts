@@ -1,12 +1,12 @@
 /**
- * Three-phase commit (Skeen 1981). Between the votes and the commit there is a phase in which all participants receive
- * the message that all have voted yes: they are _pre-committed_ (p). So no participant is in doubt while another one
- * has committed, and if the coordinator does not respond, a participant can take its place and decide an outcome with
- * the others.
+ * Three-phase commit (Skeen, "Nonblocking Commit Protocols", 1981). It adds a phase between the votes and the commit,
+ * in which the participants learn that all have voted yes and become _pre-committed_ (Skeen's state p). So no
+ * participant is still in doubt while another has committed. If the coordinator stops responding, a participant can
+ * take its place and decide the outcome with the others.
  *
- * There are two {@link ./termination.ts termination protocols}. The original one assumes that a node without a response
- * has crashed. It never blocks, but violates atomicity under a partition. The quorum-based one is always safe, but
- * blocks a minority of the participants.
+ * There are two {@link ./termination.ts termination protocols}. The original one assumes that a silent node has
+ * crashed. It never blocks, but violates atomicity under a partition. The quorum-based one is always safe, but blocks a
+ * minority of the participants.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -20,7 +20,10 @@ import { parseTxId } from "./tx-id.ts";
 import { type Move, quorumMove, skeenMove, type States } from "./termination.ts";
 
 export interface ThreePhaseConfig extends CommitConfig {
-  /** Whether decisions need quorums. Without, the network must be synchronous, and crashed nodes must stay down. */
+  /**
+   * Whether decisions need a quorum. Without quorums, the protocol is safe only if the network is synchronous and
+   * crashed nodes stay down.
+   */
   readonly quorum: boolean;
 }
 
@@ -78,7 +81,10 @@ export class ThreePhaseCommit extends CommitNode {
     for (const [tx, participants] of this.phaseTwo) this.takeOver(ctx, tx, participants);
   }
 
-  /** Phase 2. A coordinator that restarts without this record has asked no participant to pre-commit (commit-T6). */
+  /**
+   * Starts phase 2 by asking all participants to pre-commit. The `phaseTwo` record is written first, so a coordinator
+   * that restarts without it knows that it asked nobody (commit-T6).
+   */
   protected onAllPrepared(ctx: Ctx, tx: TxId, { participants }: Poll): void {
     this.phaseTwo.set(tx, participants);
     this.write(ctx, { type: "phaseTwo", tx, participants });
@@ -86,7 +92,7 @@ export class ThreePhaseCommit extends CommitNode {
     for (const node of participants) ctx.send(node, { type: "preCommit", tx });
   }
 
-  /** The coordinator, or the participant in its place, does not respond. */
+  /** Takes over as leader, because the coordinator, or the participant in its place, has stopped responding. */
   protected onDoubt(ctx: Ctx, tx: TxId, { participants }: Branch): void {
     if (!this.leads.has(tx)) this.takeOver(ctx, tx, participants);
   }
@@ -122,7 +128,9 @@ export class ThreePhaseCommit extends CommitNode {
     this.askForStates(ctx, tx, lead.participants);
   }
 
-  /** A transaction that has ended at all participants needs no leader, and no outcome. */
+  /**
+   * Counts acknowledgements. Once the transaction has ended at all participants, the leader resigns without deciding.
+   */
   protected override onAck(ctx: Ctx, from: NodeId, tx: TxId): void {
     super.onAck(ctx, from, tx);
     const lead = this.leads.get(tx);
@@ -137,7 +145,7 @@ export class ThreePhaseCommit extends CommitNode {
     ctx.cancelTimer(`lead:${tx}`);
   }
 
-  /** Returns false if the known states do not allow a decision. */
+  /** Takes the termination protocol's next step. Returns false if the known states allow no step yet. */
   private advance(ctx: Ctx, tx: TxId, lead: Lead, isComplete: boolean): boolean {
     const { participants, states } = lead;
     const move = this.nextMove(states, participants.length, isComplete);
@@ -159,13 +167,16 @@ export class ThreePhaseCommit extends CommitNode {
       : skeenMove(states, isComplete);
   }
 
-  /** Phase 3. */
+  /** Phase 3: stops leading, then records and announces the outcome. */
   protected override decide(ctx: Ctx, tx: TxId, outcome: Outcome, parties: Parties): void {
     this.resign(ctx, tx);
     super.decide(ctx, tx, outcome, parties);
   }
 
-  /** A leader that requests states receives the outcome, if there is one. */
+  /**
+   * Handles an outcome from another node. A leader may get one in reply to its request for states, and then announces
+   * it to all participants.
+   */
   protected override onDecide(ctx: Ctx, from: NodeId, tx: TxId, outcome: Outcome): void {
     const lead = this.leads.get(tx);
     if (lead === undefined || this.branches.has(tx)) super.onDecide(ctx, from, tx, outcome);
@@ -176,7 +187,10 @@ export class ThreePhaseCommit extends CommitNode {
 
   // The participant.
 
-  /** A pre-committed participant is never pre-aborted, and a pre-aborted one never pre-committed (commit-T2). */
+  /**
+   * Handles `preCommit` and `preAbort`. Only a `prepared` participant changes its state, so none is ever both
+   * pre-committed and pre-aborted (commit-T2).
+   */
   protected onPreDecision(ctx: Ctx, from: NodeId, tx: TxId, state: PendingState): void {
     const branch = this.branches.get(tx);
     if (branch?.state === "prepared") {
@@ -199,11 +213,11 @@ export class ThreePhaseCommit extends CommitNode {
     }
     if (branch === undefined || !isPending(branch.state)) return super.onInquire(ctx, from, tx);
     ctx.send(from, { type: "state", tx, state: branch.state });
-    // The sender leads: no need to take its place yet.
+    // The sender is acting as leader, so postpone this node's own takeover.
     this.doubtLater(ctx, tx, branch);
   }
 
-  /** At different times, so that only one participant leads. */
+  /** Staggers the participants' timeouts, so that usually only one of them takes over as leader. */
   protected override doubtMs(ctx: Ctx, _tx: TxId, { participants }: Branch): number {
     return this.retryMs * (2 + participants.indexOf(ctx.self));
   }
@@ -226,7 +240,8 @@ export class ThreePhaseCommit extends CommitNode {
 
   protected override image(): readonly Record[] {
     const pending = [...this.branches].flatMap(([tx, branch]): readonly Record[] => {
-      // A commit that is not applied recovers as a pre-commit: as `prepared` it could be pre-aborted (commit-T2).
+      // Save a commit that is not applied yet as a pre-commit. If it recovered as `prepared`, it could be pre-aborted
+      // (commit-T2).
       const state = branch.state === "committed" ? "preCommitted" : branch.state;
       return isPending(state) && state !== "prepared" ? [{ type: "pending", tx, state }] : [];
     });

@@ -1,7 +1,10 @@
 /**
- * Proof of authority, after Clique (EIP-225): signers take turns. The signer in turn proposes as soon as the period has
- * passed; the others wait a random time longer, and propose only if no block arrives. That time grows with the time
- * that execution needs for a block.
+ * Proof of authority, after Clique (EIP-225): a known set of signers takes turns to propose blocks. This file decides
+ * when this node proposes; `rules.ts` decides which blocks are valid.
+ *
+ * The in-turn signer proposes as soon as the block period has passed. The out-of-turn signers wait an extra random
+ * delay (Clique's "wiggle"), and propose only if no block has arrived by then. They wait longer still if the execution
+ * layer is slow to build a block.
  */
 
 import type { Entry } from "../block-tree.ts";
@@ -19,11 +22,14 @@ export interface AuthorityConfig extends ChainConfig {
   /** Least time between two blocks, in seconds. */
   readonly periodS: number;
   /**
-   * How long a signer waits when it is not its turn, and up to as long again for each signer. Lower replaces a missing
-   * signer earlier; too low, and blocks of several signers compete.
+   * Extra delay before an out-of-turn signer proposes. A random delay of up to `wiggleMs` per signer is added on top. A
+   * lower value replaces a missing signer sooner, but if it is too low, the blocks of several signers compete.
    */
   readonly wiggleMs: number;
-  /** After so many blocks, votes are discarded, and a header lists all signers. The same on every node. */
+  /**
+   * Length of an epoch in blocks (Clique's EPOCH_LENGTH). The block that ends an epoch discards pending votes and lists
+   * all signers. Must be the same on every node.
+   */
   readonly epochBlocks: number;
 }
 
@@ -46,11 +52,16 @@ type Built = Extract<EngineRequest, { readonly type: "built" }>;
  * new ProofOfAuthority({ crypto: fakeCrypto, signer: fakeSigner("a"), genesis, peers: ["b"] });
  */
 export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig> {
-  /** Votes of this node. Each is cast again until the signers have changed. */
+  /**
+   * This node's votes to add or remove signers. It repeats each vote in its blocks until the signer set has changed.
+   */
   private votes: readonly SignerVote[] = [];
-  /** Since when execution is building a payload. */
+  /** The parent on which the execution layer is building a payload, and when it was first asked to. */
   private building: { readonly parent: Hash; readonly sinceMs: number } | undefined;
-  /** A slow payload, which waits for the block of the signer in turn. */
+  /**
+   * A payload that was slow to build. It is held back until `untilMs`, to give the in-turn signer's block time to
+   * arrive.
+   */
   private held: { readonly built: Built; readonly untilMs: number } | undefined;
 
   constructor(config: Given) {
@@ -59,7 +70,10 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
     super(all, new AuthorityRules(all));
   }
 
-  /** Of two chains with the same weight, all nodes choose the same: divided signers might wait for each other for ever. */
+  /**
+   * Prefers the heavier chain, and breaks ties by hash so that all nodes choose the same head. Otherwise signers on
+   * different branches might wait for each other for ever.
+   */
   protected override prefers(a: Entry<AuthorityState>, b: Entry<AuthorityState>): boolean {
     return a.state.weight === b.state.weight ? a.hash < b.hash : a.state.weight > b.state.weight;
   }
@@ -97,7 +111,10 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
     }
   }
 
-  /** This node's address, if it may sign the next block: no other block waits for a verdict, and might be the head. */
+  /**
+   * Returns this node's address if it may sign the next block. It may not while another block awaits validation,
+   * because that block might become the head.
+   */
   private proposerOfNext(ctx: Ctx): Address | undefined {
     const address = this.config.signer?.address;
     if (address === undefined || this.unixMs(ctx) === undefined || !this.isSettled) return;
@@ -116,15 +133,18 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
     const timestamp = Math.max(earliest, Math.floor(this.unixMs(ctx)! / 1000));
     const height = block.height + 1;
     if (this.building?.parent !== parent) this.building = { parent, sinceMs: ctx.now };
-    // Eager: a question depends on no record.
+    // Output eagerly, without waiting for the disk, because this request depends on no log record.
     ctx.outputEagerly({ type: "build", parent, height, timestamp, proposer, offenders: [] });
   }
 
-  /** The signer in turn may be slower than this one, and every node would have to execute both blocks (authority-L1). */
+  /**
+   * Signs the payload that the execution layer has built. An out-of-turn signer holds a slow payload back first: the
+   * in-turn signer may be even slower, and every node would then have to execute both blocks (authority-L1).
+   */
   private onBuilt(ctx: Ctx, built: Built): EngineResponse {
     const { signer, wiggleMs } = this.config;
     const { hash, block, state } = this.tree.head;
-    // An earlier answer may be held already.
+    // Refuse the payload if the head has moved, or if an earlier payload for this head is already held.
     const isWanted = built.parent === hash && this.held?.built.parent !== hash;
     if (!isWanted || signer === undefined) return "refused";
     const tookMs = this.building?.parent === hash ? ctx.now - this.building.sinceMs : 0;
@@ -140,7 +160,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
   private sign(ctx: Ctx, { parent, timestamp, payload }: Built): EngineResponse {
     const { crypto, signer } = this.config;
     const { hash, block, state } = this.tree.head;
-    // The head may have changed since.
+    // The head may have changed since the payload was requested.
     if (parent !== hash || signer === undefined || this.proposerOfNext(ctx) === undefined) {
       return "refused";
     }
@@ -183,8 +203,7 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
 }
 
 /**
- * The first block of a chain under proof of authority.
- *
+ * Creates the genesis block of a proof-of-authority chain.
  * @example
  * const genesis = authorityGenesis(fakeCrypto, ["a", "b"], { timestamp: 0, payload: new Uint8Array() });
  */

@@ -1,4 +1,4 @@
-/** The cases of EIP-225: which signers a chain of votes leaves. */
+/** The test cases of EIP-225. Each gives a chain of votes and the signers that must remain after it. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,10 @@ import { fakeCrypto } from "../fake-crypto.ts";
 import type { Header } from "../block.ts";
 import { AuthorityRules } from "./rules.ts";
 
-/** The signers after some blocks, or the rule that one breaks. `A+C`: a block of A with a vote to add C. `A-C`: to remove it. `A`: a block without a vote. */
+/**
+ * Returns the signers after the given blocks, or the rule that a block breaks. `A+C` is a block signed by A with a vote
+ * to add C, `A-C` has a vote to remove C, and `A` has no vote.
+ */
 function after(signers: string, blocks: string, epochBlocks = 30_000): string {
   const rules = new AuthorityRules({ crypto: fakeCrypto, periodS: 1, epochBlocks });
   const header = (height: number, proposer: string, seal: Header["seal"]): Header => ({

@@ -15,7 +15,7 @@ export interface AuthorityRulesConfig {
   readonly crypto: Crypto;
   /** Least time between two blocks, in seconds. */
   readonly periodS: number;
-  /** After so many blocks, votes are discarded, and a header lists all signers. */
+  /** Length of an epoch in blocks. The block that ends an epoch discards pending votes and lists all signers. */
   readonly epochBlocks: number;
 }
 
@@ -77,7 +77,10 @@ export function maySign({ signers, recent }: AuthorityState, signer: Address): b
   return signers.includes(signer) && !recent.includes(signer);
 }
 
-/** Whether a vote would change anything. Others are not counted, nor those to remove the last signer: the chain would end. */
+/**
+ * Whether a vote would change the signer set; only such votes are counted. A vote to remove the last signer never
+ * counts, because the chain could not continue.
+ */
 export function isUseful(
   signers: readonly Address[],
   { candidate, authorize }: SignerVote,
@@ -100,7 +103,7 @@ function withVote(
 
 type Fields = Omit<AuthorityState, "type">;
 
-/** Applies a vote once a majority of the signers agrees. */
+/** Adds or removes the vote's candidate once a majority of the signers has voted for that. */
 function tallied(state: Fields, vote: SignerVote | undefined): Fields {
   const { signers, ballots } = state;
   const agreeing = ballots.filter(({ candidate }) => candidate === vote?.candidate);

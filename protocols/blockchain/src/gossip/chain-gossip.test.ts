@@ -15,11 +15,14 @@ class Withholding extends ChainGossip {
 }
 
 const NODES = Array.from({ length: 40 }, (_, i) => `n${i}`);
-/** They are peers of each other. All other nodes join through the first. */
+/** The nodes that are peers of each other. All other nodes join through the first of them. */
 const MEMBERS = NODES.slice(0, 3);
 const VALID = Uint8Array.of(1);
 
-/** @param withholding - One node in so many withholds. */
+/**
+ * Starts a simulated network.
+ * @param withholding - One node in this many withholds transactions.
+ */
 function start(withholding = Infinity) {
   /** The receiver of each copy of a transaction. */
   const received: NodeId[] = [];

@@ -1,11 +1,13 @@
 /**
- * The network of a node beside its engine: it finds neighbours, and spreads transactions.
+ * The peer-to-peer layer that runs beside a node's consensus engine. It finds neighbours and spreads transactions.
  *
- * Peers all know each other, so a transaction of a client is sent to each of them, and none relays it to another. Neighbours
- * receive only its hash, and ask one of the nodes that have announced it for the rest, as in Ethereum (EIP-2464). If that node
- * withholds it, they ask the next one. A node announces only what its pool has accepted.
+ * Peers (the validators) all know each other, so a client's transaction is sent in full to each peer, and peers do not
+ * relay it among themselves. Neighbours receive only the transaction's hash, and request the body from one of the nodes
+ * that announced it, as in Ethereum (EIP-2464). If that node withholds it, they ask the next one. A node announces only
+ * transactions that its pool has accepted.
  *
- * Nothing is stored, so all effects are eager. Nothing is repeated: execution spreads a transaction again if no block takes it.
+ * Nothing is stored, so no effect waits for the disk. Nothing is retransmitted either: the execution layer spreads a
+ * transaction again if no block includes it.
  */
 
 import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
@@ -19,18 +21,18 @@ type Ctx = Context<GossipVocabulary>;
 /** A transaction that has arrived. */
 interface Known {
   readonly at: number;
-  /** Undefined until the pool has accepted it. */
+  /** The transaction's bytes; undefined until the pool has accepted it. */
   readonly transaction: Uint8Array | undefined;
 }
 
 /** A transaction that was announced and has not arrived. */
 interface Missing {
   readonly askedAt: number;
-  /** The first one has been asked. */
+  /** The nodes that have announced the transaction. The first of them is the one currently asked for it. */
   readonly holders: readonly NodeId[];
 }
 
-/** What one node is sent at the end of the turn. */
+/** The announcements, requests and transactions collected for one node. They are sent together in `onIdle`. */
 interface Batch {
   readonly announce: Hash[];
   readonly want: Hash[];
@@ -39,13 +41,16 @@ interface Batch {
 
 /** Time after which the next node is asked for a transaction. */
 const WANT_MS = 500;
-/** Time for which a transaction is served and not requested again. The pool may have dropped it since. */
+/**
+ * How long a received transaction is served to others and not requested again. The time is limited because the pool may
+ * drop the transaction.
+ */
 const KNOWN_MS = 10_000;
-/** Of the known transactions, and of the missing ones. */
+/** Maximum number of known transactions, and separately of missing ones. */
 const TRANSACTIONS_MAX = 65_536;
 const KNOWN_BYTES = 32 << 20;
 const HOLDERS_MAX = 8;
-/** A message ends after the transaction that exceeds this. */
+/** Size limit of a message with transactions. The transaction that crosses the limit is still included. */
 const MESSAGE_BYTES = 1 << 20;
 
 /**
@@ -59,7 +64,7 @@ export class ChainGossip implements Process<GossipVocabulary> {
   readonly neighbours: Neighbours = new Neighbours();
   private readonly crypto: Crypto;
   private peers: readonly NodeId[] = [];
-  /** The oldest first. */
+  /** Recently received transactions by hash, oldest first. */
   private readonly known: Map<Hash, Known> = new Map();
   private knownBytes = 0;
   private readonly missing: Map<Hash, Missing> = new Map();
@@ -100,7 +105,7 @@ export class ChainGossip implements Process<GossipVocabulary> {
     this.neighbours.onUnreachable(ctx, node);
   }
 
-  /** The transactions of a turn share their messages. */
+  /** Sends everything collected in this turn of the event loop, so that many transactions share one message. */
   onIdle(ctx: Ctx): void {
     for (const [to, { announce, want, transactions }] of this.batches) {
       if (announce.length > 0) ctx.sendEagerly(to, { type: "announce", hashes: announce });

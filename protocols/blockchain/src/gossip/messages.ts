@@ -18,24 +18,32 @@ import type { Hash } from "../crypto.ts";
 
 export type GossipMessage =
   | ViewVocabulary["Message"]
-  /** Transactions that the sender has accepted. */
+  /** Announces the hashes of transactions that the sender's pool has accepted. */
   | { readonly type: "announce"; readonly hashes: readonly Hash[] }
   /** Asks for announced transactions. */
   | { readonly type: "want"; readonly hashes: readonly Hash[] }
   | { readonly type: "transactions"; readonly transactions: readonly Uint8Array[] };
 
 export type GossipRequest =
-  /** As for an engine. */
+  /** Replaces the list of peers (the other validators), like the engine's request of the same name. */
   | { readonly type: "peers"; readonly peers: readonly NodeId[] }
-  /** Once after each start: the nodes through which this one finds neighbours, and the name by which those reach it. */
+  /**
+   * Send this once after each start. `contacts` are the seed nodes through which this node finds neighbours, and `self`
+   * is the name by which they reach it.
+   */
   | { readonly type: "contacts"; readonly self: NodeId; readonly contacts: readonly NodeId[] }
-  /** Spreads a transaction that the pool has accepted. `from`: the node that has sent it, unless a client has. */
+  /**
+   * Spreads a transaction that the pool has accepted. `from` is the node that sent it, and is absent if it came from a
+   * client.
+   */
   | { readonly type: "spread"; readonly transaction: Uint8Array; readonly from?: NodeId };
 
 type GossipOutput =
-  /** The neighbours have changed. This is a request for the engine, too. */
+  /** The neighbours have changed. Pass this output on to the engine, which accepts it as a request. */
   | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[] }
-  /** For the pool. They spread no further without a request. */
+  /**
+   * Transactions that another node sent, to be offered to the pool. They spread further only after a `spread` request.
+   */
   | {
       readonly type: "transactions";
       readonly from: NodeId;
@@ -51,7 +59,7 @@ export type GossipVocabulary = VocabularyOf<{
   Output: GossipOutput;
 }>;
 
-/** A hash or the name of a node. Receivers keep many of them. */
+/** Encodes a hash or a node's name. The length is limited because receivers keep many of them in memory. */
 const NAME: Codec<string> = {
   write: (writer, name) => text.write(writer, name),
   read(reader) {
@@ -61,7 +69,7 @@ const NAME: Codec<string> = {
   },
 };
 
-/** Tags are for ever: append, never renumber. */
+/** The numeric tags are part of the wire format: add new ones, but never renumber them. */
 export const gossipCodec: Codec<GossipMessage> = union<GossipMessage>({
   transactions: [1, { transactions: list(bytes) }],
   announce: [2, { hashes: list(NAME) }],

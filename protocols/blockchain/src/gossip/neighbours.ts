@@ -1,8 +1,9 @@
 /**
- * The few nodes to which a node announces blocks and transactions: the active view of HyParView.
+ * Maintains the few nodes to which this node announces blocks and transactions: HyParView's active view.
  *
- * HyParView replaces only neighbours that fail. So it neither reunites the sides of a long partition, nor frees a node from
- * neighbours that all withhold. Here a node also replaces a random neighbour now and then, and never forgets its contacts.
+ * HyParView replaces only neighbours that fail. On its own it would neither reunite the sides of a long partition, nor
+ * free a node whose neighbours all withhold data (an eclipse attack). So a node here also replaces a random neighbour
+ * now and then, and never forgets its seed contacts.
  */
 
 import { HyParView, VIEW_DEFAULTS, type ViewVocabulary } from "@quorate/gossip";
@@ -14,21 +15,24 @@ type Ctx = Context<GossipVocabulary>;
 type ViewMessage = ViewVocabulary["Message"];
 type ViewTimer = ViewVocabulary["Timer"];
 
-/** If a fifth of the nodes withhold, all six neighbours do so for one node in 15,000. */
+/**
+ * HyParView's settings. With six neighbours, and a fifth of all nodes withholding data, only one node in 15,000 has no
+ * honest neighbour.
+ */
 const VIEW = Object.freeze({
   ...VIEW_DEFAULTS,
   activeMax: 6,
   keepAliveMs: 4_000,
   shuffleMs: 20_000,
 });
-/** A node with fewer does not wait for a node with room. */
+/** A node with fewer neighbours than this sends urgent requests, which even a node with a full view accepts. */
 const NEIGHBOURS_LEAST = 5;
-/** Least time between two replacements of a neighbour, and half of the longest. */
+/** A neighbour is replaced at random intervals between this time and twice this time. */
 const RENEW_MS = 15_000;
 
 export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
   private readonly view: HyParView = new HyParView(VIEW);
-  /** The name of this node in views. Undefined until it takes part. */
+  /** The name by which other nodes reach this one. Undefined until `setContacts` is called. */
   private self: NodeId | undefined;
   private contacts: readonly NodeId[] = [];
 
@@ -36,7 +40,7 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
     return [...this.view.active.keys()];
   }
 
-  /** Takes part from now on; called once. Without contacts, this node waits for others to join it. */
+  /** Joins the overlay network; called once. Without contacts, this node waits for others to join it. */
   setContacts(ctx: Ctx, self: NodeId, contacts: readonly NodeId[]): void {
     this.self = self;
     this.contacts = contacts.filter((contact) => contact !== self);
@@ -64,7 +68,10 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
     if (this.self !== undefined) this.view.onUnreachable(this.below(ctx), node);
   }
 
-  /** A node without neighbours joins through a contact. Any other keeps one as a candidate, if it has room. */
+  /**
+   * Picks a random seed contact. A node without neighbours joins through it; any other node adds it to its passive view
+   * if there is room.
+   */
   private recallContact(ctx: Ctx): void {
     const { active, passive } = this.view;
     const contact = anyOf(ctx, this.contacts);
@@ -73,12 +80,15 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
     else if (passive.size < VIEW.passiveMax) passive.add(contact);
   }
 
-  /** An urgent request is always accepted, and both nodes make room. */
+  /**
+   * Asks a random candidate to become a neighbour. The request is urgent, so it is always accepted, and both nodes drop
+   * another neighbour if they need room.
+   */
   private addNeighbour(ctx: Ctx): void {
     const { active, passive } = this.view;
     const node = anyOf(ctx, [...passive, anyOf(ctx, this.contacts)]);
     if (node === undefined || active.has(node)) return;
-    // Eager: views are not stored.
+    // Send eagerly, without waiting for the disk, because views are not stored.
     ctx.sendEagerly(node, { type: "neighbour", urgent: true });
   }
 
@@ -86,7 +96,7 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
     return new Renamed(ctx, this, this.self!);
   }
 
-  // The effects of the view.
+  // The `Embedding` methods, which translate HyParView's effects into those of this process.
 
   output(ctx: Ctx): void {
     ctx.outputEagerly({ type: "neighbours", neighbours: this.all });
@@ -113,7 +123,10 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
   checkpoint(): void {}
 }
 
-/** Nodes outside a cluster reach a member by its address, not by its name. */
+/**
+ * A context whose `self` is the given name. It is needed because nodes outside a cluster reach a member by its address,
+ * not by its member name.
+ */
 class Renamed extends Embedded<GossipVocabulary, ViewVocabulary> {
   private readonly name: NodeId;
 

@@ -1,21 +1,36 @@
-/** Settings of proof of stake, their units, and what moving them up or down does. */
+/** The settings of proof of stake, with their units and the effect of changing them. */
 
 import { CHAIN_DEFAULTS, type ChainConfig } from "../config.ts";
 
 export interface StakeConfig extends ChainConfig {
   /** Least time between two blocks, in seconds. */
   readonly periodS: number;
-  /** How long validators wait for a proposal in the first round, besides the time for its execution. Too low: rounds end without a block. */
+  /**
+   * How long validators wait for a proposal in the first round (Tendermint's timeoutPropose), not counting the time to
+   * execute it. If it is too low, rounds end without a block.
+   */
   readonly proposeMs: number;
-  /** How long they wait for further votes once two thirds have voted differently. */
+  /**
+   * How long validators wait for more votes once over two thirds have voted without agreeing (Tendermint's
+   * timeoutPrevote and timeoutPrecommit).
+   */
   readonly voteMs: number;
-  /** By how much both times grow with each round, so that at last they suffice. */
+  /**
+   * Added to `proposeMs` and `voteMs` in each further round, so that the timeouts eventually exceed the network's
+   * delay.
+   */
   readonly growthMs: number;
-  /** How often votes are repeated. */
+  /** Interval at which votes are retransmitted. */
   readonly resendMs: number;
-  /** For how many blocks a validator can be punished. Its stake must stay locked for longer. The same on every node. */
+  /**
+   * For how many blocks after a double vote a validator can still be punished (slashed). Its stake must stay locked for
+   * longer than that. Must be the same on every node.
+   */
   readonly evidenceBlocks: number;
-  /** A validator without a vote in so many blocks in a row is jailed. The same on every node. */
+  /**
+   * A validator that misses this many blocks in a row is jailed: it is removed from the validator set. Must be the same
+   * on every node.
+   */
   readonly downtimeBlocks: number;
 }
 

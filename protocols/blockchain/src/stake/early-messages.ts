@@ -1,4 +1,7 @@
-/** Messages for a height that this node has not begun. Only the newest of each peer are kept, since a peer may be faulty. */
+/**
+ * Buffers proposals and votes for a height that this node has not reached yet. Only each peer's newest messages are
+ * kept, so that a faulty peer cannot exhaust memory.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -11,7 +14,7 @@ export interface Early {
   readonly message: HeightMessage;
 }
 
-/** Of one peer. A proposal contains a block. */
+/** How many messages of each type are kept per peer. Only one proposal is kept, because it contains a whole block. */
 const MOST: { readonly [type in HeightMessage["type"]]: number } = { proposal: 1, votes: 20 };
 
 export class EarlyMessages {
@@ -26,7 +29,7 @@ export class EarlyMessages {
     this.all = [...this.all.filter((each) => !isOfKind(each) || kept.has(each)), { from, message }];
   }
 
-  /** Returns all, and keeps none. */
+  /** Removes and returns all buffered messages. */
   take(): readonly Early[] {
     const { all } = this;
     this.all = [];

@@ -1,4 +1,4 @@
-/** Proofs that validators have voted twice, until a block contains them. */
+/** Holds evidence of equivocation (a validator's two conflicting votes) until a block includes it. */
 
 import type { Entry } from "../block-tree.ts";
 import type { Equivocation, StakeSeal } from "../seals.ts";
@@ -11,7 +11,9 @@ const MOST = 16;
 export class EvidenceBook {
   private all: readonly Equivocation[] = [];
 
-  /** Returns whether the proof is new: one for each validator is enough. */
+  /**
+   * Stores evidence, and returns whether it was kept. One proof per validator is enough, so further ones are dropped.
+   */
   add(equivocation: Equivocation): boolean {
     if (this.has(equivocation.first.voter) || this.all.length >= MOST) return false;
     this.all = [...this.all, equivocation];
@@ -22,7 +24,10 @@ export class EvidenceBook {
     return this.all.some(({ first }) => first.voter === voter);
   }
 
-  /** The seal of the block after `parent`, with the proofs of its last `evidenceBlocks` heights. Forgets those that no later block may contain. */
+  /**
+   * Builds the seal for the block after `parent`, including the evidence from the last `evidenceBlocks` heights. Also
+   * drops evidence that no future block may include.
+   */
   seal(parent: Entry<StakeState>, evidenceBlocks: number): StakeSeal {
     const { state, updates } = parent;
     this.all = this.all.filter(({ first }) => {

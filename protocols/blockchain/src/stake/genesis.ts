@@ -1,4 +1,4 @@
-/** The first block of a chain under proof of stake. */
+/** The genesis block of a proof-of-stake chain. */
 
 import type { Block } from "../block.ts";
 import type { Validator } from "../seals.ts";
@@ -6,8 +6,7 @@ import type { Crypto } from "../crypto.ts";
 import { type First, genesisBlock } from "../hashing.ts";
 
 /**
- * The first block of a chain under proof of stake.
- *
+ * Creates the genesis block of a proof-of-stake chain.
  * @example
  * const validators = [{ address: "a", power: 10 }];
  * const genesis = stakeGenesis(fakeCrypto, validators, { timestamp: 0, payload: new Uint8Array() });

@@ -16,19 +16,22 @@ import { signVote } from "./votes.ts";
 
 type Given = ConstructorParameters<typeof ProofOfStake>[0];
 
-/** Validators with the same power. Their execution builds empty blocks. */
+/** A simulated cluster of validators with equal power, whose execution layer builds empty blocks. */
 class Validators {
   readonly simulation: Simulation<EngineVocabulary, ProofOfStake>;
   /** Whether the execution layer accepts blocks; undefined while it does not answer. */
   isValid: boolean | undefined = true;
-  /** The changes of validators by the first block. */
+  /** The validator changes that the first block makes. */
   updates: readonly Validator[] = [];
   /** Number of proposals. */
   proposed = 0;
-  /** Each with the node that has banned a peer, and that peer. */
+  /** One entry for each ban, naming the node that imposed it and the banned peer. */
   readonly bans: string[] = [];
 
-  /** @param create - Makes the engines; by default correct ones. */
+  /**
+   * Starts the simulation.
+   * @param create - Makes the engines; by default correct ones.
+   */
   constructor(
     nodes: readonly string[],
     config: Partial<StakeConfig> = {},
@@ -127,7 +130,7 @@ test("one clock that is ahead does not delay the other validators", () => {
   assert.ok(simulation.process("b")!.head.height > 45);
 });
 
-/** Sends hundreds of votes with wrong signatures in place of its own. */
+/** A faulty validator that sends hundreds of votes with invalid signatures instead of its own vote. */
 class Forger extends ProofOfStake {
   protected override broadcast(ctx: Ctx, message: Message): void {
     if (message.type !== "votes") return;
@@ -157,7 +160,7 @@ test("a peer that sends wrong signatures is ignored, and costs one verification 
   assert.ok(simulation.process("a")!.head.height > 10);
 });
 
-/** Votes twice on the second block. */
+/** A faulty validator that votes twice on the second block. */
 class DoubleVoter extends ProofOfStake {
   protected override broadcast(ctx: Ctx, message: Message): void {
     if (message.type !== "votes" || message.height !== 2) return super.broadcast(ctx, message);

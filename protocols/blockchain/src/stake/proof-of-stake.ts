@@ -1,14 +1,16 @@
 /**
- * Proof of stake by Tendermint (Buchman, Kwon & Milosevic 2018, arXiv 1807.04938). Validators decide on one block after
- * another. More than two thirds of the voting power commit a block, which is then final. Methods cite the lines of the
- * paper's Algorithm 1, and have its names.
+ * Proof of stake with Tendermint BFT consensus (Buchman, Kwon & Milosevic, "The latest gossip on BFT consensus", 2018,
+ * arXiv 1807.04938). Validators decide on one block after another. A block is final as soon as more than two thirds of
+ * the voting power (a quorum) commit it. The methods cite the lines of the paper's Algorithm 1.
  *
- * A height has rounds. In each, one validator proposes a block; the validators _prevote_ for it, or for none (nil). After a
- * quorum of prevotes for a block, a validator _locks_ it and _precommits_. A quorum of precommits decides. A lock is given up
- * only for a block that has a quorum in a later round: so two rounds cannot decide differently.
+ * Each height takes one or more rounds. In a round, one validator proposes a block, and every validator _prevotes_ for
+ * that block or for nil. A validator that sees a quorum of prevotes for the block _locks_ it and _precommits_. A quorum
+ * of precommits decides the block. A validator gives up its lock only for a block that gets a quorum of prevotes in a
+ * later round, so two rounds cannot decide differently.
  *
- * The paper assumes that what one correct node receives reaches all at last. So validators repeat their votes and those of
- * others. Nodes that miss a decision receive the block with its commit, like any node that is behind.
+ * The paper assumes that a message received by one correct node eventually reaches all. To provide that, validators
+ * retransmit their own votes and relay those of others. A node that misses a decision fetches the block with its commit
+ * signatures, like any node that is behind.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -45,9 +47,9 @@ interface Backed {
 
 type Given = Pick<StakeConfig, "crypto" | "genesis" | "peers"> & Partial<StakeConfig>;
 
-/** Proposals are kept for the next few rounds. */
+/** How many rounds ahead of the current one a proposal may be and still be kept. */
 const PROPOSALS_AHEAD = 3;
-/** Of one validator in a message. More than correct nodes keep. */
+/** Maximum number of votes per validator in one message. It is more than a correct node ever keeps. */
 const VOTES_EACH = 200;
 
 /**
@@ -59,27 +61,31 @@ const VOTES_EACH = 200;
  * new ProofOfStake({ crypto: fakeCrypto, signer: fakeSigner("a"), genesis, peers: [] });
  */
 export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
-  /** Names the chain in votes. */
+  /** The genesis block's hash. Signatures cover it, so that a vote is valid on this chain only. */
   private readonly chain: Hash;
   private readonly evidence: EvidenceBook = new EvidenceBook();
-  /** Received before this node had decided on the block before. */
+  /** Proposals and votes that arrived before this node had decided the previous block. */
   private readonly early: EarlyMessages = new EarlyMessages();
 
-  // Of one height: the variables of the paper, and what they refer to.
+  // The state of the current height. `height`, `round` and `step` are the paper's h, round and step. `locked` holds its
+  // lockedValue and lockedRound, and `valid` its validValue and validRound.
 
   height = 0;
   round = 0;
-  /** `waiting`: the first round has not begun. `decided`: the block is on its way into the chain. */
+  /**
+   * The paper's three steps, plus two of our own. `waiting` means that the first round has not begun, and `decided`
+   * that the block is being added to the chain.
+   */
   private step: "waiting" | "propose" | "prevote" | "precommit" | "decided" = "waiting";
   private locked: Backed | undefined;
   private valid: Backed | undefined;
   proposals: ProposalBook = new ProposalBook();
   votes: VoteBook = new VoteBook();
-  /** Timeouts that have begun in this round. */
+  /** The kinds of vote whose timeout has already been started in this round. */
   private timing: Set<VoteKind> = new Set();
   /** Whether the timeout for a proposal has expired in this round. */
   private isOverdue = false;
-  /** Of the block that execution is building. */
+  /** The seal of the block that the execution layer is building; undefined if it is building none. */
   private draft: StakeSeal | undefined;
 
   constructor(config: Given) {
@@ -101,7 +107,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     for (const { from, message } of this.early.take()) this.onHeightMessage(ctx, from, message);
   }
 
-  /** Begins a height, unless the disk already had votes for it. */
+  /**
+   * Resets the state for a new height. Does nothing if this node is already at that height, for example after it
+   * recovered votes for it from disk.
+   */
   private enter(height: number): void {
     if (height === this.height) return;
     this.height = height;
@@ -113,7 +122,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.votes = new VoteBook();
   }
 
-  /** Whether this node can take part in its height: it has the block before, and knows the time. */
+  /**
+   * Whether this node can take part in the current height: it has validated the previous block, and it knows the time.
+   */
   private isReady(ctx: Ctx): boolean {
     const { head, isWaiting } = this.tree;
     return !isWaiting && head.block.height + 1 === this.height && this.unixMs(ctx) !== undefined;
@@ -150,7 +161,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
 
   // Rounds.
 
-  /** Lines 11 to 21. */
+  /**
+   * The paper's StartRound (lines 11 to 21): starts the propose timeout, and proposes a block if it is this node's
+   * turn.
+   */
   private startRound(ctx: Ctx, round: number): void {
     const { proposeMs, growthMs, resendMs } = this.config;
     if (round > 0) ctx.note({ type: "round", height: this.height, round });
@@ -159,7 +173,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.timing.clear();
     this.isOverdue = false;
     this.draft = undefined;
-    // A block that may still be decided is locked by a correct validator.
+    // Drop the blocks of earlier rounds, except the locked and the valid one. That is safe because any block that can
+    // still be decided is locked by a correct validator.
     this.proposals.forget(round, [this.valid?.hash, this.locked?.hash]);
     for (const timer of ["propose", "prevoteTimeout", "precommitTimeout"] as const) {
       ctx.cancelTimer(timer);
@@ -171,10 +186,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.progress(ctx);
   }
 
-  /** Applies those rules of the paper that have their conditions fulfilled. */
+  /** Applies each of the paper's "upon" rules whose condition now holds. */
   private progress(ctx: Ctx): void {
     if (!this.isReady(ctx) || this.decide(ctx)) return;
-    // Lines 55 and 56.
+    // Skip ahead to a later round that at least one correct validator has reached (lines 55 and 56).
     const reached = this.votes.reached(this.seats);
     if (reached > this.round) return this.startRound(ctx, reached);
     if (this.step === "waiting") return;
@@ -185,7 +200,11 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.decide(ctx);
   }
 
-  /** Lines 22 to 33, and 57 to 60. The timeout has no effect while this node's execution is at work (stake-L1). */
+  /**
+   * Prevotes for the round's proposal if it is valid and the lock allows it, and otherwise for nil (lines 22 to 33).
+   * Also prevotes nil if no proposal came in time (OnTimeoutPropose, lines 57 to 60). That timeout has no effect while
+   * this node's execution layer is still building or validating a block (stake-L1).
+   */
   private prevote(ctx: Ctx): void {
     if (this.step !== "propose") return;
     const known = this.proposals.of(this.round);
@@ -207,7 +226,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return locked === undefined || locked.hash === hash || locked.round <= validRound;
   }
 
-  /** Lines 36 to 43. */
+  /**
+   * Once the round's proposal has a quorum of prevotes, records it as validValue. If this node is still in the prevote
+   * step, it also locks the block (lockedValue) and precommits it (lines 36 to 43).
+   */
   private lock(ctx: Ctx): void {
     const { round, step, votes } = this;
     const hash = this.proposals.of(round)?.hash;
@@ -222,14 +244,14 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.cast(ctx, "precommit", hash);
   }
 
-  /** Lines 44 to 46. */
+  /** Precommits nil once a quorum has prevoted nil (lines 44 to 46). */
   private precommitNone(ctx: Ctx): void {
     if (this.step !== "prevote") return;
     if (!this.hasQuorum(this.round, "prevote", "")) return;
     this.cast(ctx, "precommit", "");
   }
 
-  /** Lines 34, 35, 47 and 48. */
+  /** Starts the prevote or precommit timeout once a quorum has cast any vote of that kind (lines 34, 35, 47 and 48). */
   private startTimeouts(ctx: Ctx): void {
     const { voteMs, growthMs } = this.config;
     for (const kind of ["prevote", "precommit"] as const) {
@@ -240,13 +262,16 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     }
   }
 
-  /** Lines 49 to 54. Returns whether the height is decided. */
+  /**
+   * Decides a block once it has a quorum of precommits in any round (lines 49 to 54). Returns whether the height is
+   * decided.
+   */
   private decide(ctx: Ctx): boolean {
     if (this.step === "decided") return true;
     const decision = this.votes.precommitted().find(({ hash, round }) => {
       return this.hasQuorum(round, "precommit", hash);
     });
-    // A node without the block receives it with its proof, like one that is behind.
+    // A node that lacks the decided block fetches it later with its commit signatures, like any node that is behind.
     if (decision === undefined || this.proposals.isValid(decision.hash) !== true) return false;
     this.step = "decided";
     const { hash, round } = decision;
@@ -258,16 +283,22 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return true;
   }
 
-  /** Whether more than two thirds of the power have voted for a block in this round, or have voted at all. */
+  /**
+   * Whether more than two thirds of the power have voted for `hash` in this round. Without `hash`, votes for any block
+   * or for nil count.
+   */
   protected hasQuorum(round: number, kind: VoteKind, hash?: Hash): boolean {
     const voters = new Set(this.votes.for(round, kind, hash).map(({ voter }) => voter));
     return isQuorum(this.seats, ({ address }) => voters.has(address));
   }
 
-  /** The timeouts are lines 57 to 67. */
+  /**
+   * Handles the timers, including the paper's OnTimeoutPropose, OnTimeoutPrevote and OnTimeoutPrecommit (lines 57 to
+   * 67).
+   */
   protected onOwnTimer(ctx: Ctx, timer: OwnTimer): void {
     if (!this.isReady(ctx) || this.step === "decided") return;
-    // Others are of the height before.
+    // Before the first round, any timer but `propose` is left over from the previous height.
     if (this.step === "waiting" && timer !== "propose") return;
     switch (timer) {
       case "propose":
@@ -275,7 +306,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
       case "proposeTimeout":
         if (this.step !== "propose") return;
         this.isOverdue = true;
-        // The proposer may still be building: it gets as much time as this node needs for a block.
+        // The proposer may still be building a slow block. This node builds one too before it prevotes nil, which gives
+        // the proposer that much extra time.
         if (this.proposals.of(this.round) === undefined) this.build(ctx);
         return this.progress(ctx);
       case "prevoteTimeout":
@@ -290,7 +322,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     }
   }
 
-  /** The round in which this node voted before it restarted, or the first. */
+  /** The highest round in which this node voted before it restarted, or round 0. */
   private lastRound(): number {
     const own = this.votes.by(this.voter ?? "");
     return Math.max(0, ...own.map(({ round }) => round));
@@ -300,7 +332,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
 
   private makeProposal(ctx: Ctx): void {
     const { valid, round } = this;
-    // Made before a restart.
+    // This node already proposed in this round before a restart, so it must send the same proposal again.
     if (this.proposals.of(round)?.isOwn === true) return this.resend(ctx);
     if (valid === undefined) return this.build(ctx);
     this.propose(ctx, this.proposals.block(valid.hash)!, valid.round);
@@ -314,7 +346,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const timestamp = Math.max(block.timestamp + this.config.periodS, now);
     this.draft = this.evidence.seal(this.tree.head, this.config.evidenceBlocks);
     const offenders = offendersOf(this.draft);
-    // Eager: a question depends on no record.
+    // Output eagerly, without waiting for the disk, because this request depends on no log record.
     ctx.outputEagerly({ type: "build", parent, height, timestamp, proposer: voter, offenders });
   }
 
@@ -338,7 +370,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const { height, round } = this;
     const hash = hashOf(this.config.crypto, block);
     const proposal = this.signedProposal({ height, round, block, validRound });
-    // Before the record: a checkpoint that is due has the proposal as well.
+    // Add the proposal before writing its record, because the write may trigger a checkpoint, which must include the
+    // proposal.
     this.proposals.add(proposal, hash, true);
     this.write(ctx, { type: "proposal", proposal });
     ctx.note({ type: "proposed", height, hash });
@@ -350,7 +383,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return signProposal(this.config.crypto, this.chain, this.config.signer!, proposal);
   }
 
-  /** A proposal that breaks a rule is ignored, so the round ends without a block. */
+  /**
+   * Checks another validator's proposal, and passes its block on for validation. A proposal that breaks a rule is
+   * ignored, so the round ends without a block.
+   */
   private consider(ctx: Ctx, proposal: Proposal): void {
     const { round, block, validRound } = proposal;
     const isLate = round < this.round || round > this.round + PROPOSALS_AHEAD;
@@ -371,7 +407,7 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
 
   private validateCandidates(ctx: Ctx): void {
     for (const [hash, block] of this.proposals.takeUnasked()) {
-      // Eager: a question depends on no record.
+      // Output eagerly, without waiting for the disk, because this request depends on no log record.
       ctx.outputEagerly({ type: "validate", hash, block, offenders: this.offendersOf(block) });
     }
   }
@@ -388,7 +424,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
 
   // Votes.
 
-  /** Enters a step, and votes once in it: after a restart, the vote on the disk is sent again. */
+  /**
+   * Enters the prevote or precommit step and broadcasts this node's vote. If it already voted in this step before a
+   * restart, it sends the logged vote instead of a new one.
+   */
   private cast(ctx: Ctx, kind: VoteKind, hash: Hash): void {
     const { voter, height, round } = this;
     this.step = kind;
@@ -406,13 +445,19 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return signVote(this.config.crypto, this.chain, this.config.signer!, vote);
   }
 
-  /** Returns false if no correct node sends these votes: it has verified them, and keeps few of each validator. */
+  /**
+   * Records the votes of one message. Returns false if the sender must be faulty, because a correct node relays only
+   * votes that it has verified, and only a few per validator.
+   */
   private countAll(ctx: Ctx, votes: readonly Vote[]): boolean {
     if (votes.length > VOTES_EACH * this.seats.length) return false;
     return votes.every((vote) => this.count(ctx, vote));
   }
 
-  /** Returns false if the signature is wrong. */
+  /**
+   * Records one vote, and keeps evidence if it contradicts an earlier one. Returns false only if the signature is
+   * invalid.
+   */
   private count(ctx: Ctx, vote: Vote): boolean {
     const { round, kind, voter, hash } = vote;
     if (vote.height !== this.height) return true;
@@ -421,7 +466,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const known = this.votes.of(round, kind, voter);
     if (known.some((each) => each.hash === hash)) return true;
     const [first] = known;
-    // A faulty validator can sign any number of votes, but not propose so many blocks.
+    // Keep a validator's second vote only if it is for a known block. That bounds memory: a faulty validator can sign
+    // any number of votes, but cannot get that many blocks proposed.
     const isKept = first === undefined || this.proposals.block(hash) !== undefined;
     if (!isKept && this.evidence.has(voter)) return true;
     if (!isSigned(this.config.crypto, this.chain, vote)) return false;
@@ -432,7 +478,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     return true;
   }
 
-  /** Repeats an own proposal, and votes of all validators: a faulty one may have sent its vote to this node alone. */
+  /**
+   * Retransmits this node's own proposal and the recent votes of all validators. Other validators' votes are included
+   * because a faulty one may have sent its vote to this node alone.
+   */
   private resend(ctx: Ctx): void {
     const { valid, round, height } = this;
     const recent = this.votes.since(round - 1);
@@ -443,15 +492,21 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     if (votes.length > 0) this.broadcast(ctx, { type: "votes", height, votes });
   }
 
-  /** Waits until own votes are on stable storage: no other vote may follow them after a crash. */
+  /**
+   * Sends a message to all peers. It leaves only once this node's votes are on stable storage, so that the node cannot
+   * contradict them after a crash.
+   */
   protected broadcast(ctx: Ctx, message: Message): void {
     for (const peer of this.peers) ctx.send(peer, message);
   }
 
-  /** Other validators decide by themselves. */
+  /** Sends nothing: the other validators decide the block from the votes themselves. */
   protected override publish(): void {}
 
-  /** Sends nothing: nodes that have not decided would request the block in vain. The next regular status has it. */
+  /**
+   * Sends nothing, because peers that are about to decide the same block would fetch it needlessly. The next periodic
+   * status message carries the new head.
+   */
   protected override announce(): void {}
 
   // Stable storage.

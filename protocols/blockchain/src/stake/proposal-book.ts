@@ -12,7 +12,7 @@ interface KnownProposal {
 
 interface Candidate {
   readonly block: Block;
-  /** Undefined before execution has answered. */
+  /** The execution layer's verdict on the block; undefined until it has answered. */
   isValid: boolean | undefined;
   isAsked: boolean;
 }
@@ -43,25 +43,28 @@ export class ProposalBook {
     return this.candidates.get(hash)?.block;
   }
 
-  /** Undefined before execution has answered. */
+  /** The execution layer's verdict on a block; undefined until it has answered. */
   isValid(hash: Hash): boolean | undefined {
     return this.candidates.get(hash)?.isValid;
   }
 
-  /** Execution has judged a block. */
+  /** Records the execution layer's verdict on a block. */
   judge(hash: Hash, isValid: boolean): void {
     const candidate = this.candidates.get(hash);
     if (candidate !== undefined) candidate.isValid ??= isValid;
   }
 
-  /** Returns each block once: execution has to judge it. */
+  /** Returns the blocks that the execution layer has not been asked to validate yet, and marks them as asked. */
   takeUnasked(): readonly (readonly [Hash, Block])[] {
     const unasked = [...this.candidates].filter(([, { isAsked }]) => !isAsked);
     for (const [, candidate] of unasked) candidate.isAsked = true;
     return unasked.map(([hash, { block }]) => [hash, block]);
   }
 
-  /** Drops proposals of earlier rounds, and all blocks but theirs and `kept`. */
+  /**
+   * Drops the proposals of rounds before `round`. Keeps only the blocks of the remaining proposals and those listed in
+   * `kept`.
+   */
   forget(round: number, kept: readonly (Hash | undefined)[]): void {
     for (const each of this.byRound.keys()) if (each < round) this.byRound.delete(each);
     const hashes = new Set([...kept, ...Array.from(this.byRound.values(), ({ hash }) => hash)]);

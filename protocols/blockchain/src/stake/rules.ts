@@ -1,8 +1,9 @@
 /**
- * The validators of a chain under proof of stake, as a function of its headers.
+ * Derives the validator set of a proof-of-stake chain from its headers.
  *
- * Execution decides on the stake of each. What a payload changes is in the header of the next block, and counts for the block
- * after that. So light clients can follow the validators without payloads.
+ * The execution layer decides each validator's stake. A change made by one block's payload is recorded in the next
+ * block's header, and takes effect in the block after that. So light clients can follow the validator set without any
+ * payloads.
  */
 
 import type { Entry } from "../block-tree.ts";
@@ -18,9 +19,12 @@ export interface StakeRulesConfig {
   readonly crypto: Crypto;
   /** Hash of the first block. */
   readonly chain: Hash;
-  /** For how many blocks a validator can be punished. Its stake must stay locked for longer. */
+  /**
+   * For how many blocks after a double vote a validator can still be punished. Its stake must stay locked for longer
+   * than that.
+   */
   readonly evidenceBlocks: number;
-  /** A validator without a vote in so many blocks in a row is jailed. */
+  /** A validator that misses this many blocks in a row is jailed: it is removed from the validator set. */
   readonly downtimeBlocks: number;
 }
 
@@ -58,7 +62,7 @@ export class StakeRules implements Rules<StakeState> {
       ...[...jailed.map(({ address }) => address), ...offenders].map(removal),
     ];
     const after = updated(counted, updates);
-    // A chain without validators would have ended.
+    // Keep the old validators if the changes would remove all of them, because the chain could not continue.
     const staying = after.length === 0 ? counted : after;
     const departed = [...before.departed, ...validators.map(({ address }) => ({ address, height }))]
       .filter((each) => each.height > height - this.config.evidenceBlocks)
@@ -93,13 +97,14 @@ export class StakeRules implements Rules<StakeState> {
     return undefined;
   }
 
-  /** More than two thirds of the power have committed the block. */
+  /** Whether validators with more than two thirds of the power have signed a precommit for the block. */
   isProven(before: StakeState, { height, proof }: Header, hash: Hash): boolean {
     const { crypto, chain } = this.config;
     const { round, signatures } = proof;
     const signers = new Set(signatures.map(({ signer }) => signer));
     const voters = before.validators.filter(({ address }) => signers.has(address));
-    // Otherwise any node could make blocks longer, by signatures with keys of its own.
+    // Reject duplicate signatures and those of non-validators. Otherwise any node could inflate a block by signing it
+    // with keys of its own.
     if (signatures.length !== voters.length) return false;
     if (!isQuorum(before.validators, ({ address }) => signers.has(address))) return false;
     const signed = votedHash(crypto, chain, { kind: "precommit", height, round, hash });
@@ -115,7 +120,10 @@ export class StakeRules implements Rules<StakeState> {
   }
 }
 
-/** Whether a block after this state may have evidence against an account: leaving must not avert the punishment. */
+/**
+ * Whether the next block may include evidence against this account. Recently departed validators count too, so that
+ * leaving does not avert punishment.
+ */
 export function isPunishable({ validators, departed }: StakeState, voter: Address): boolean {
   return [...validators, ...departed].some(({ address }) => address === voter);
 }
@@ -124,7 +132,10 @@ export function offendersOf({ evidence }: StakeSeal): readonly Address[] {
   return evidence.map(({ first }) => first.voter);
 }
 
-/** Validators that a block after this one lists as absent: as many as a block may. */
+/**
+ * Returns the validators that the next block lists as absent: those whose signature the given block lacks. The list
+ * stays short enough that the others still form a quorum.
+ */
 export function absentFrom({
   block,
   state,
@@ -137,7 +148,8 @@ export function absentFrom({
   for (const { address } of validators) {
     if (present.has(address)) continue;
     absent.add(address);
-    // Newcomers could not vote, and may be too many to be listed.
+    // Validators that have just joined could not sign this block, and may hold too much power to all be listed as
+    // absent.
     if (!isQuorum(validators, (each) => !absent.has(each.address))) absent.delete(address);
   }
   return [...absent];

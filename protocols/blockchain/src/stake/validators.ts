@@ -3,7 +3,7 @@
 import type { Validator } from "../seals.ts";
 import type { Address } from "../crypto.ts";
 
-/** A validator as the chain keeps it. */
+/** A validator, with the chain's bookkeeping for proposer rotation and downtime. */
 export interface Seat extends Validator {
   /** The validator with the highest priority proposes next. */
   readonly priority: number;
@@ -11,7 +11,10 @@ export interface Seat extends Validator {
   readonly missed: number;
 }
 
-/** A newcomer begins this far behind, in eighths of the total power: leaving and returning must not pay. */
+/**
+ * A new validator starts with a priority of minus this many eighths of the total power, so that nobody gets to propose
+ * sooner by leaving and rejoining.
+ */
 const NEWCOMER_EIGHTHS = 9;
 
 /** Selects some of the validators. */
@@ -21,7 +24,10 @@ function totalPower(validators: readonly Validator[]): number {
   return validators.reduce((sum, { power }) => sum + power, 0);
 }
 
-/** Whether these validators have more than two thirds of the power, so that two such sets have a correct one in common. */
+/**
+ * Whether the selected validators have more than two thirds of the power. Any two such quorums have a correct validator
+ * in common.
+ */
 export function isQuorum(validators: readonly Validator[], members: Members): boolean {
   return 3 * totalPower(validators.filter(members)) > 2 * totalPower(validators);
 }
@@ -32,8 +38,9 @@ export function hasCorrect(validators: readonly Validator[], members: Members): 
 }
 
 /**
- * Weighted round robin, as in CometBFT: each validator gains its power, then the one with the highest priority proposes and
- * pays the total. So each proposes in proportion to its power.
+ * Picks the next proposer by weighted round robin, as in CometBFT. Every validator's priority grows by its power. The
+ * one with the highest priority proposes, and its priority drops by the total power. So each validator proposes in
+ * proportion to its power.
  */
 export function rotate(seats: readonly Seat[]): { proposer: Address; seats: readonly Seat[] } {
   const total = totalPower(seats);
@@ -46,17 +53,20 @@ export function rotate(seats: readonly Seat[]): { proposer: Address; seats: read
   return { proposer, seats: paid };
 }
 
-/** Rounds after which the order begins anew, which bounds the work that a high round causes. */
+/**
+ * The proposer order starts over after this many rounds. This bounds the work of finding the proposer of a very high
+ * round.
+ */
 const ROUNDS = 1_000;
 
-/** In each further round of a height, the next validator proposes. */
+/** Returns the proposer of a round. Each further round of a height advances the rotation by one. */
 export function proposerOf(seats: readonly Seat[], round: number): Address {
   let turn = rotate(seats);
   for (let i = 0; i < round % ROUNDS; i++) turn = rotate(turn.seats);
   return turn.proposer;
 }
 
-/** Of equal priorities, the first address. */
+/** Returns the validator with the highest priority. On a tie, the lowest address wins. */
 function first(seats: readonly Seat[]): Seat {
   return seats.reduce((best, seat) => (seat.priority > best.priority ? seat : best));
 }
@@ -69,7 +79,7 @@ function rescale(seats: readonly Seat[], limit: number): readonly Seat[] {
   return seats.map((seat) => withPriority(seat, Math.trunc(seat.priority / ratio)));
 }
 
-/** Keeps the sum near 0. */
+/** Shifts all priorities so that their sum stays near 0. */
 function centre(seats: readonly Seat[]): readonly Seat[] {
   const sum = seats.reduce((total, { priority }) => total + priority, 0);
   const mean = Math.floor(sum / seats.length);
@@ -80,7 +90,7 @@ function withPriority({ address, power, missed }: Seat, priority: number): Seat 
   return { address, power, priority, missed };
 }
 
-/** Applies changes of power; 0 removes a validator. Sorted by address. */
+/** Applies changes of voting power; a power of 0 removes a validator. The result is sorted by address. */
 export function updated(seats: readonly Seat[], updates: readonly Validator[]): readonly Seat[] {
   const changed = new Map(updates.map(({ address, power }) => [address, power]));
   const kept = seats.map(({ address, power, priority, missed }): Seat => {

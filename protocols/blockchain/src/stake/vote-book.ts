@@ -1,13 +1,13 @@
 /**
- * The votes for one height, by round. Faulty validators vote for several blocks in one step, and each of these votes counts
- * for its block: another node may have seen only that one.
+ * The votes for one height, by round. A faulty validator may vote for several blocks in one step. Each of those votes
+ * counts towards its block, because another node may have seen only that vote and acted on it.
  */
 
 import type { Validator, Vote, VoteKind } from "../seals.ts";
 import type { Address, Hash } from "../crypto.ts";
 import { hasCorrect } from "./validators.ts";
 
-/** Votes for later rounds that are kept of each validator, however far ahead of this node it is. */
+/** Maximum number of votes kept per validator for rounds after the current one, however far ahead those rounds are. */
 const VOTES_AHEAD = 100;
 
 export class VoteBook {
@@ -24,7 +24,7 @@ export class VoteBook {
     return this.in(round).filter((vote) => vote.kind === kind && vote.voter === voter);
   }
 
-  /** The votes of a round for a block, or all of them. */
+  /** The votes of one kind in a round that are for `hash`, or all votes of that kind if `hash` is omitted. */
   for(round: number, kind: VoteKind, hash?: Hash): readonly Vote[] {
     return this.in(round).filter((vote) => {
       return vote.kind === kind && (hash === undefined || vote.hash === hash);
@@ -40,7 +40,7 @@ export class VoteBook {
     return this.where((vote) => vote.round >= round);
   }
 
-  /** Whether no more votes of a validator are kept for the rounds after this one. */
+  /** Whether a validator has reached the limit of votes kept for rounds after `round`. */
   hasManyAfter(round: number, voter: Address): boolean {
     return this.by(voter).filter((vote) => vote.round > round).length >= VOTES_AHEAD;
   }
@@ -63,7 +63,7 @@ export class VoteBook {
     return 0;
   }
 
-  /** Searches all rounds without a copy of their votes, since this runs for each message. */
+  /** Returns the matching votes of all rounds. It avoids intermediate arrays because it runs for every message. */
   private where(matches: (vote: Vote) => boolean): readonly Vote[] {
     const found: Vote[] = [];
     for (const votes of this.rounds.values()) {

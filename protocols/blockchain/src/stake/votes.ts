@@ -1,4 +1,4 @@
-/** Votes of validators, and the proof that one of them has voted twice. */
+/** Signs and verifies votes and proposals, and checks evidence that a validator has voted twice. */
 
 import { utf8 } from "@quorate/kernel";
 
@@ -7,7 +7,10 @@ import { hashOf } from "../hashing.ts";
 import type { Proposal } from "../messages.ts";
 import type { Vote, Equivocation } from "../seals.ts";
 
-/** What a validator signs. `chain`: the hash of the first block, so that a vote counts on one chain only. */
+/**
+ * Returns the hash that a validator signs for a vote. It includes `chain`, the genesis block's hash, so that the vote
+ * is valid on one chain only.
+ */
 export function votedHash(
   crypto: Crypto,
   chain: Hash,
@@ -26,7 +29,7 @@ export function signVote(
   return { kind, height, round, hash, voter: signer.address, signature };
 }
 
-/** What the proposer of a round signs. */
+/** Returns the hash that a round's proposer signs. */
 function proposedHash(
   crypto: Crypto,
   chain: Hash,
@@ -59,7 +62,10 @@ export function isSigned(crypto: Crypto, chain: Hash, vote: Vote): boolean {
   return crypto.verify(vote.voter, votedHash(crypto, chain, vote), vote.signature);
 }
 
-/** Whether a validator must be punished: it voted twice in one round. */
+/**
+ * Whether the evidence proves an equivocation: one validator signed two different votes in the same step of the same
+ * round.
+ */
 export function isEquivocation(
   crypto: Crypto,
   chain: Hash,

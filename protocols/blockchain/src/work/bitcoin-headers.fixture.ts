@@ -1,6 +1,9 @@
-/** Headers of Bitcoin's main chain, in its format. Each proves itself by its hash. */
+/**
+ * Real headers from Bitcoin's main chain, in Bitcoin's format. Each header's own proof of work shows that it is
+ * authentic.
+ */
 
-/** The first block. */
+/** The header of Bitcoin's genesis block. */
 export const GENESIS =
   "0100000000000000000000000000000000000000000000000000000000000000000000003ba3edfd7a7b12b27ac72c3e67768f617fc81bc3888a51323a9fb8aa4b1e5e4a29ab5f49ffff001d1dac2b7c";
 

@@ -44,7 +44,7 @@ export function verifyBitcoinHeaders(
   return state;
 }
 
-/** A number with the lowest byte first. */
+/** Reads a little-endian number. */
 function numberAt(bytes: Uint8Array, offset: number, length: number): bigint {
   let value = 0n;
   for (let i = offset + length - 1; i >= offset; i--) value = value * 256n + BigInt(bytes[i]!);

@@ -1,8 +1,10 @@
 /**
- * Proof of work (Nakamoto 2008). Every node that mines builds a block after its head, and searches for a nonce. The chain
- * with the most work wins, and of several the first one received.
+ * Proof of work (Nakamoto, "Bitcoin: A Peer-to-Peer Electronic Cash System", 2008). Every mining node builds a block on
+ * its head, and searches for a nonce that makes the block's hash meet the target. The chain with the most total work
+ * wins; on a tie, a node keeps the chain that it received first.
  *
- * The search is for the layer above: it runs in threads, or in virtual time.
+ * This class does not search itself. It emits a `mine` output, and the layer above searches in worker threads or, in a
+ * simulation, in virtual time.
  */
 
 import { ChainNode, type Ctx, type OwnRequest } from "../chain-node.ts";
@@ -18,7 +20,7 @@ import { type Difficulty, targetOf } from "./targets.ts";
 
 export interface WorkConfig extends ChainConfig {
   readonly work: WorkFunction;
-  /** The same on every node. */
+  /** How the mining target is adjusted. Must be the same on every node. */
   readonly difficulty: Difficulty;
 }
 
@@ -28,14 +30,14 @@ export const WORK_DEFAULTS: Omit<
 > = {
   ...CHAIN_DEFAULTS,
   finalityDepth: 100,
-  // As in Bitcoin.
+  // Allow timestamps up to two hours in the future, as Bitcoin does.
   maxAheadMs: 2 * 3_600_000,
 };
 
 type Given = Pick<WorkConfig, "crypto" | "genesis" | "peers" | "work" | "difficulty"> &
   Partial<WorkConfig>;
 
-/** A block that lacks a nonce, and its hash without one. */
+/** A block that is being mined, and the hash of its header with nonce 0. */
 interface Draft {
   readonly block: Block;
   readonly seal: WorkSeal;
@@ -67,7 +69,7 @@ export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
   }
 
   protected onOwnTimer(): void {
-    // Blocks are found by chance.
+    // Proof of work needs no timers, because blocks are found by chance and not on a schedule.
   }
 
   protected onOwnRequest(ctx: Ctx, request: OwnRequest): EngineResponse {
@@ -91,7 +93,7 @@ export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
     const timestamp = Math.max(block.timestamp + 1, Math.floor(unixMs / 1000));
     const height = block.height + 1;
     const proposer = signer.address;
-    // Eager: a question depends on no record.
+    // Output eagerly, without waiting for the disk, because this request depends on no log record.
     ctx.outputEagerly({ type: "build", parent, height, timestamp, proposer, offenders: [] });
     return "done";
   }
@@ -133,8 +135,7 @@ export class ProofOfWork extends ChainNode<WorkState, WorkConfig> {
 }
 
 /**
- * The first block of a chain under proof of work. `bits`: the first target, in compact form.
- *
+ * Creates the genesis block of a proof-of-work chain. `bits` is the initial target in compact form.
  * @example
  * const genesis = workGenesis(fakeCrypto, 0x2000ffff, { timestamp: 0, payload: new Uint8Array() });
  */

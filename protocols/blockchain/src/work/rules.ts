@@ -13,7 +13,7 @@ export interface Stamped {
   readonly bits: number;
 }
 
-/** The next timestamp must exceed the median of so many. */
+/** A block's timestamp must exceed the median timestamp of this many preceding blocks (Bitcoin's median time past). */
 const MEDIAN_BLOCKS = 11;
 
 export function firstWorkState({ timestamp, bits }: Stamped): WorkState {
@@ -28,7 +28,7 @@ export function nextBits(before: WorkState, difficulty: Difficulty): number {
   return isSamePeriod ? bits : adjusted(bits, recent.at(-1)! - periodFrom, difficulty);
 }
 
-/** The state after a header, or the rule that it breaks. */
+/** Returns the consensus state after a header, or the rule that the header breaks. */
 export function nextWorkState(
   before: WorkState,
   { timestamp, bits }: Stamped,
@@ -92,7 +92,7 @@ export class WorkRules implements Rules<WorkState> {
     return work;
   }
 
-  /** Every node may mine. */
+  /** Proof of work has no validators, because every node may mine. */
   validatorsOf(): readonly Validator[] {
     return [];
   }

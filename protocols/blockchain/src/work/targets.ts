@@ -1,6 +1,6 @@
 /** Targets and work as in Bitcoin. A block is valid if its hash, as a number, is at most the target. */
 
-/** The share of all hashes that a target accepts determines the expected number of attempts. */
+/** Returns the work of a block: the expected number of attempts to find a hash that meets the target. */
 export function workOf(target: bigint): bigint {
   return 2n ** 256n / (target + 1n);
 }
@@ -18,12 +18,12 @@ export function targetOf(bits: number): bigint | undefined {
   return isNegative || target === 0n || target >= 2n ** 256n ? undefined : target;
 }
 
-/** The compact form, rounded down. */
+/** Converts a target to the compact form `bits`, rounding down. */
 export function bitsOf(target: bigint): number {
   let exponent = Math.ceil(target.toString(2).length / 8);
   let mantissa =
     exponent <= 3 ? target << BigInt(8 * (3 - exponent)) : target >> BigInt(8 * (exponent - 3));
-  // The highest bit of the mantissa would be the sign.
+  // The mantissa's highest bit is the sign bit, so shift the mantissa if that bit would be set.
   if (mantissa >= 0x80_00_00n) {
     mantissa >>= 8n;
     exponent++;
@@ -44,9 +44,10 @@ export interface Difficulty {
 export const BITCOIN: Difficulty = { blockS: 600, periodBlocks: 2_016, limitBits: 0x1d00ffff };
 
 /**
- * The target after a period, such that the next one takes the intended time. It changes at most by a factor of 4.
- *
- * @param tookS - From the first block of the period to the last: one interval less than blocks, as in Bitcoin.
+ * Computes the target for the next difficulty period, so that it takes the intended time. The target changes by at most
+ * a factor of 4.
+ * @param tookS - Seconds from the period's first block to its last. As in Bitcoin, that spans one interval fewer than
+ *   the period has blocks.
  */
 export function adjusted(bits: number, tookS: number, difficulty: Difficulty): number {
   const { blockS, periodBlocks, limitBits } = difficulty;

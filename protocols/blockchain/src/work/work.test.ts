@@ -1,4 +1,7 @@
-/** Compact targets, their adjustment and headers, by vectors of Bitcoin Core and of the main chain. */
+/**
+ * Tests compact targets, difficulty adjustment and header verification against vectors from Bitcoin Core and the main
+ * chain.
+ */
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -45,7 +48,7 @@ test("targets are adjusted as in the pow_tests of Bitcoin Core", () => {
   }
 });
 
-/** As if the blocks before 554390 had been verified. */
+/** The state that a verifier would have after all blocks before 554390. */
 const BEFORE: WorkState = {
   type: "work",
   work: 0n,

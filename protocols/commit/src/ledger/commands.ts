@@ -1,4 +1,6 @@
-/** Commands of the ledger and their results. Tags are on disks: append, never renumber. */
+/**
+ * The ledger's commands and their results. The numeric tags are stored on disk: add new ones, but never renumber them.
+ */
 
 import { type Codec, list, oneOf, struct, text, union } from "@quorate/kernel";
 
@@ -17,11 +19,17 @@ export type LedgerCommand =
   | { readonly type: "nameLedger"; readonly ledger: string }
   | { readonly type: "register"; readonly registration: Registration }
   | { readonly type: "unregister"; readonly name: string }
-  /** Commits a transaction that all its participants have prepared. The commit point. */
+  /**
+   * Commits a transaction that all its participants have prepared. Applying this command is the transaction's commit
+   * point.
+   */
   | {
       readonly type: "commit";
       readonly tx: TxId;
-      /** Identifies one request of the client, so that the client can repeat it at other nodes. */
+      /**
+       * Identifies this try at committing. If the client repeats its request at another node, that is a different
+       * attempt.
+       */
       readonly attempt: string;
       readonly key: string;
       readonly participants: readonly string[];
@@ -54,13 +62,13 @@ export const commandCodec: Codec<LedgerCommand> = union<LedgerCommand>({
 });
 
 const ABORT_REASONS = [
-  /** Recovery, a client or an administrator has aborted it. */
+  /** Recovery, a client or an administrator aborted the transaction. */
   "aborted",
-  /** Its deadline has passed. */
+  /** The transaction's deadline has passed. */
   "expired",
   /** A transaction with the same idempotency key has committed; `by` names it. */
   "repeated",
-  /** The name belongs to another ledger. */
+  /** The transaction's name belongs to another ledger. */
   "foreign",
   /** A participant is not registered (any more); `by` names it. */
   "unknownParticipant",
@@ -70,7 +78,10 @@ export type AbortReason = (typeof ABORT_REASONS)[number];
 export type LedgerResult =
   | { readonly type: "done" }
   | { readonly type: "refused"; readonly reason: string }
-  /** `attempt`: the request that has committed, which may be an earlier one. */
+  /**
+   * The transaction has committed. `attempt` identifies the request that committed it, which may be an earlier one than
+   * this.
+   */
   | { readonly type: "committed"; readonly attempt: string }
   | { readonly type: "aborted"; readonly reason: AbortReason; readonly by: string }
   /** The decision is so old that its record was removed. */

@@ -1,12 +1,16 @@
 /**
- * The steps with which a client ends a transaction: it prepares the branches, requests the decision, and applies it. If
- * the client fails in between, recovery ends the branches.
+ * The client's side of the transaction manager's two-phase commit. The client prepares the transaction's _branches_
+ * (its parts at each participant), requests the decision, and applies the outcome. If the client fails in between,
+ * recovery finishes the branches.
  *
- * The ledger decides, or a database: the only participant, or one that was chosen when the first branch began. When all other branches
- * are prepared, that database commits its own in one phase, and the marker row is the record of the decision. If the
- * answer is lost, the row shows the outcome; without one, a row that refuses the transaction is inserted under its name.
- * This is the last agent of Samaras et al., _Two-phase commit optimizations and tradeoffs in the commercial environment_
- * (1993).
+ * The decision is made either by the replicated ledger (`ledger.ts`) or by a database, the _decider_. The decider is
+ * the only participant, or a database that was chosen when the first branch began. Once all other branches are
+ * prepared, the decider commits its own branch in one phase. Every branch writes a _marker row_ that is visible only if
+ * the branch commits, so the decider's marker row records the decision.
+ *
+ * If the decider's answer is lost, the client looks for that row. If there is none, it inserts a row with the same name
+ * that refuses the transaction. This is the last agent optimization of Samaras et al., _Two-phase commit optimizations
+ * and tradeoffs in the commercial environment_ (1993).
  */
 
 import type { Outcome, TxId } from "../outcome.ts";
@@ -21,30 +25,36 @@ export interface Attempt {
   readonly id: TxId;
   /** The idempotency key; "" without one. */
   readonly key: string;
-  /** The database that decides, unless the only branch is at another one. Undefined for the ledger. */
+  /**
+   * The database chosen to decide the transaction; undefined if the ledger decides. A transaction with a single branch
+   * may be decided by that branch's database instead.
+   */
   readonly decidedBy: string | undefined;
-  /** The time limit. */
+  /** The transaction's time limit, as a deadline on the driver's monotonic clock. */
   readonly deadlineMs: number;
   /** The branches by participant, each begun under the name from {@link nameAt}. */
   readonly branches: ReadonlyMap<string, Reply<ResourceBranch>>;
-  /** Whether the work has used key spaces, of this cluster or another. */
+  /** Whether the transaction has used a key space (a key-value store) of this cluster or another. */
   readonly hasKeys: boolean;
 }
 
 export interface DecidedAnswer {
   readonly outcome: Outcome | "forgotten";
   readonly reason: string;
-  /** The participant or transaction that caused it. */
+  /** The participant or transaction that caused an abort. */
   readonly by: string;
 }
 
-/** The requests of a commit besides those to its branches. Those to the ledger fail unless a node returns the outcome. */
+/**
+ * What a commit needs from its host, apart from the branches. A request to the ledger fails unless some node returns
+ * the outcome.
+ */
 export interface CommitDriver {
   readonly timers: Timers;
   readonly participants: Pick<Resources, "get">;
-  /** Begins a branch without work, for the decision. */
+  /** Begins an empty branch at the deciding database, only to record the decision there. */
   begin(decider: string): Reply<ResourceBranch>;
-  /** Without a cluster: the ledger of a database with a branch. */
+  /** Only without a cluster: returns the ledger name of a database at which the transaction has a branch. */
   ledgerOf?(name: string): string | undefined;
   /** Sends the attempt to a coordinator, with its work in key spaces. The request may be repeated at several nodes. */
   commit(): Reply<DecidedAnswer>;
@@ -53,11 +63,11 @@ export interface CommitDriver {
 }
 
 export type Ending =
-  /** `pending`: participants at which the commit is left to recovery. */
+  /** The transaction has committed. `pending` lists the participants whose branch recovery still has to commit. */
   | { readonly type: "committed"; readonly tx: TxId; readonly pending: readonly string[] }
-  /** The attempt was aborted, since `tx` has committed with its idempotency key. */
+  /** This attempt was aborted, because the earlier transaction `tx` has committed with the same idempotency key. */
   | { readonly type: "repeated"; readonly tx: TxId }
-  /** `cause`: the error of a request to commit that got no outcome. */
+  /** The transaction was aborted. If the commit request failed without an outcome, `cause` is its error. */
   | {
       readonly type: "aborted";
       readonly tx: TxId;
@@ -68,8 +78,9 @@ export type Ending =
   | { readonly type: "unknown"; readonly tx: TxId };
 
 /**
- * The timeouts of the last steps. They may go beyond the time limit, since a known outcome and released locks are worth a
- * short wait. Each step must end before the next one, so a silent step leaves time for the rest.
+ * Timeouts of a commit's final steps. A step may run up to `beyondMs` past the transaction's deadline, because a known
+ * outcome and released locks are worth a short wait. Each step's limit is earlier than the next one's, so a step that
+ * hangs leaves time for the rest.
  */
 const STEPS = {
   /** The commit at the database that decides. */
@@ -80,13 +91,16 @@ const STEPS = {
   settle: { timeoutMs: 5000, beyondMs: 5000 },
 } as const;
 
-/** Run {@link prepare} and then {@link decide}, or {@link abort} if the work or the prepare has failed. */
+/**
+ * Ends one attempt at a transaction. Run {@link prepare} and then {@link decide}, or {@link abort} if the work or the
+ * prepare has failed.
+ */
 export class Commit {
   /** The first participant that has failed to prepare or to decide. */
   failedAt: string | undefined;
   private readonly attempt: Attempt;
   private readonly driver: CommitDriver;
-  /** Those of the attempt, and that of a deciding database without work. */
+  /** The attempt's branches, plus the empty branch of a deciding database that had no work. */
   private readonly branches: Map<string, Reply<ResourceBranch>>;
   /** Prepares that have begun, by participant. */
   private readonly prepares = new Map<string, Reply<void>>();
@@ -99,7 +113,10 @@ export class Commit {
     this.branches = new Map(attempt.branches);
   }
 
-  /** Prepares all branches except one that decides. @throws the first error of a branch, or Timeout */
+  /**
+   * Phase 1: prepares all branches except the deciding database's.
+   * @throws the first error of a branch, or Timeout
+   */
   *prepare(): Task<void> {
     const { deadlineMs } = this.attempt;
     this.decider = yield* this.chooseDecider();
@@ -111,7 +128,10 @@ export class Commit {
     yield* withDeadline(this.driver.timers, deadlineMs, together(prepared));
   }
 
-  /** Requests the decision and applies it. @throws the error of a deciding database that has not committed */
+  /**
+   * Phase 2: obtains the decision and applies it to the branches.
+   * @throws the deciding database's error, if it has not committed
+   */
   decide(): Task<Ending> {
     return this.decider === undefined ? this.decideAtLedger() : this.decideAt(this.decider);
   }
@@ -119,14 +139,16 @@ export class Commit {
   /** Rolls back all branches of a transaction that cannot commit. */
   *abort(): Task<void> {
     const pending = yield* this.settle("aborted");
-    // With this record, recovery does not wait for the deadline.
+    // Some branches could not be rolled back. Record the abort, so that recovery need not wait for the deadline to roll
+    // them back.
     if (pending.some((name) => name !== this.attempt.decidedBy)) start(this.recordAbort());
   }
 
   private *chooseDecider(): Task<string | undefined> {
     const { key, decidedBy, hasKeys, deadlineMs } = this.attempt;
     const { branches, driver } = this;
-    // An idempotency key is stored with the name of the transaction, and so of its decider.
+    // A sole branch can decide by itself, unless there is an idempotency key. The key is stored with the transaction's
+    // name, which already fixes the decider.
     const [only] = branches.size === 1 && key === "" && !hasKeys ? branches.keys() : [];
     if (only !== undefined && (yield* this.canDecide(only))) return only;
     if (decidedBy === undefined || (branches.size === 0 && !hasKeys)) return undefined;
@@ -163,7 +185,7 @@ export class Commit {
     try {
       answer = yield* withDeadline(driver.timers, deadlineMs, wait(driver.commit()));
     } catch (error) {
-      // The request may still arrive, so only the ledger can abort now.
+      // The commit request may still reach the ledger, so the client may not abort on its own. It asks the ledger to.
       answer = yield* orElse(wait(driver.abort(this.deadlineOf("resolve"))), undefined);
       answer &&= { ...answer, reason: "unavailable" };
       cause = error;
@@ -181,7 +203,7 @@ export class Commit {
     const id = this.idAt(decider);
     const tx = branchId(id, decider);
     const branch = yield* wait(this.branches.get(decider)!);
-    // By these rows `quorate tx show` finds the other participants.
+    // The decider also commits one marker row for each other participant, so that `quorate tx show` can find them.
     const markers = Array.from(this.prepares.keys(), (name) =>
       branchId(branchId(id, name), decider),
     );
@@ -212,7 +234,7 @@ export class Commit {
     return ledger === undefined ? id : id.replace(`q.${parseTxId(id)!.ledger}.`, `q.${ledger}.`);
   }
 
-  /** The outcome of a commit in one phase without an answer. */
+  /** Finds out the outcome after the deciding database's answer to the commit was lost. */
   protected resolve(tx: TxId): Task<Outcome | "forgotten" | "unknown"> {
     const { driver } = this;
     return orElse(
@@ -230,19 +252,22 @@ export class Commit {
     return { type: "unknown", tx };
   }
 
-  /** Ends the open branches. Returns the participants at which that is left to recovery. */
+  /**
+   * Commits or rolls back the open branches. Returns the participants where that did not finish and is left to
+   * recovery.
+   */
   private *settle(outcome: Outcome): Task<readonly string[]> {
     const open = new Map(this.branches);
     if (outcome === "committed") open.delete(this.decider ?? "");
     if (open.size === 0) return [];
     const tasks = Array.from(open.keys(), (name) => this.settleBranch(name, outcome, open));
     yield* orElse(withDeadline(this.driver.timers, this.deadlineOf("settle"), together(tasks)), []);
-    // These may still wait for a connection, or their databases for a standby.
+    // Give up on the remaining branches. They may still be waiting for a connection, or their database for a standby.
     for (const branch of open.values()) abandon(branch);
     return [...open.keys()];
   }
 
-  /** Removes the branch from `open` once it has ended. */
+  /** Commits or rolls back one branch, and removes it from `open` if that succeeds. */
   private *settleBranch(
     name: string,
     outcome: Outcome,
@@ -251,7 +276,7 @@ export class Commit {
     const begun = open.get(name)!;
     try {
       const branch = yield* wait(begun);
-      // A rollback that overtakes the prepare would have no effect.
+      // Wait for a running prepare first, because a rollback that overtook it would have no effect.
       yield* orElse(wait(this.prepares.get(name)), undefined);
       yield* wait(branch.settle(outcome));
       open.delete(name);
@@ -274,7 +299,10 @@ export class Commit {
   }
 }
 
-/** The name of a transaction at a participant. With the deciding database in it, recovery finds the decision. */
+/**
+ * The name under which a transaction runs at a participant. It includes the deciding database, so that recovery knows
+ * where to find the decision.
+ */
 export function nameAt(participant: string, id: TxId, decidedBy: string | undefined): TxId {
   return decidedBy === undefined || decidedBy === participant ? id : branchId(id, decidedBy);
 }

@@ -10,7 +10,7 @@ const FIRST = txIdOf({ ledger: "home", deadlineMs: START_MS + 10_000 }, "1");
 const SECOND = txIdOf({ ledger: "home", deadlineMs: LATER_MS + 10_000 }, "2");
 const REPEATED = { outcome: "aborted", reason: "repeated", by: FIRST };
 
-/** Without participants, a decision is finished at once. */
+/** Commits a transaction that has no participants, so the ledger counts it as finished at once. */
 function commit({ coordinator }: TestNode, tx: string): unknown {
   return resultNow(
     start(coordinator.commit({ tx, key: "invoice", participants: [], keyspaces: new Map() })),

@@ -1,6 +1,10 @@
 /**
- * Commits transactions for clients: prepares the branches in key spaces, records the decision in the ledger, and
- * commits or aborts those branches. Clients do the same for databases, before and after this request.
+ * The part of the transaction manager that runs on each cluster node and serves clients' commit requests. It prepares
+ * the transaction's branches in key spaces, records the decision in the replicated ledger, and then commits or aborts
+ * those branches. The client does the same for database branches, before and after its request (`commit.ts`).
+ *
+ * Unlike the textbook coordinator in `../two-phase-commit.ts`, this one keeps no decisions itself, so any node can take
+ * over.
  */
 
 import type { TxId } from "../outcome.ts";
@@ -17,41 +21,41 @@ export interface CommitRequest<Work> {
   readonly key: string;
   /** Participants that have prepared. */
   readonly participants: readonly string[];
-  /** Unprepared work by key space. */
+  /** The reads and writes that the coordinator still has to prepare, by key space. */
   readonly keyspaces: ReadonlyMap<string, Work>;
 }
 
 export interface Refusal {
   readonly outcome: "aborted";
   readonly reason: AbortReason | Exclude<KeyPrepared, "prepared" | "unknown"> | "unavailable";
-  /** The transaction, participant or key space that caused it. */
+  /** The transaction, participant or key space that caused the abort. */
   readonly by: string;
 }
 
 export type CommitAnswer =
   | { readonly outcome: "committed" }
   | Refusal
-  /** The ledger does not answer. Repeat the request for the outcome; recovery ends the branches. */
+  /** The ledger did not answer. Repeat the request to learn the outcome. Recovery finishes the branches in any case. */
   | { readonly outcome: "unknown"; readonly reason: string }
   /** The decision is so old that its record was removed. */
   | { readonly outcome: "forgotten" };
 
-/** The result of a command. Without an answer it may still be executed. */
+/** The result of a ledger command. An `unanswered` command may still be executed later. */
 export type Executed = LedgerResult | { readonly type: "unanswered"; readonly reason: string };
 
 /** The replica of the ledger on this node. */
 export interface LedgerReplica {
   readonly ledger: Ledger;
   readonly isLeader: boolean;
-  /** The time of day for deadlines: that of this node, or that of the ledger if it is ahead. */
+  /** The time of day against which deadlines are judged: this node's clock, or the ledger's time if that is ahead. */
   readonly nowMs: number;
   execute(command: LedgerCommand): Reply<Executed>;
-  /** Applies all decisions made before the call to {@link ledger}. Replies whether that succeeded. */
+  /** Brings {@link ledger} up to date with all decisions made before this call. Replies whether that succeeded. */
   refresh(): Reply<boolean>;
 }
 
 export interface CoordinatorOptions<Work> {
-  /** Another one on each node and after each start. */
+  /** A name that differs on every node and after every restart. It makes attempt ids unique. */
   readonly name: string;
   readonly replica: LedgerReplica;
   readonly keyspaces: ReadonlyMap<string, KeyResource<Work>>;
@@ -59,12 +63,14 @@ export interface CoordinatorOptions<Work> {
   readonly onError: (error: unknown) => void;
 }
 
-/** `Work`: the reads and writes of a transaction in a key space. */
+/**
+ * Serves commit and abort requests on one node. `Work` is the type of a transaction's reads and writes in a key space.
+ */
 export class Coordinator<Work = unknown> {
   readonly ledger: Ledger;
   readonly keyspaces: ReadonlyMap<string, KeyResource<Work>>;
   readonly timers: Timers;
-  /** Answers since the start, for metrics. */
+  /** Number of answers of each kind since this node started, for metrics. */
   readonly counts = { committed: 0, aborted: 0, unknown: 0, forgotten: 0 };
   private readonly name: string;
   private attempts = 0;
@@ -88,7 +94,7 @@ export class Coordinator<Work = unknown> {
     return this.replica.nowMs;
   }
 
-  /** Idempotent across all nodes: every answer has the same outcome. */
+  /** Commits a transaction. The request is idempotent: repeating it, at any node, cannot change the outcome. */
   *commit(request: CommitRequest<Work>): Task<CommitAnswer> {
     const answer = yield* this.decide(request);
     this.counts[answer.outcome]++;
@@ -100,12 +106,15 @@ export class Coordinator<Work = unknown> {
     const result = yield* this.execute({ type: "abort", tx });
     const reason = result.type === "unanswered" ? "" : this.whyForeign(tx);
     if (reason !== "") return { outcome: "unknown", reason };
-    // Its coordinator may have failed after it prepared key spaces.
+    // Settle all key spaces, because the transaction's coordinator may have failed after preparing some of them.
     this.settle(tx, this.keyspaces.keys(), result);
     return answerOf(result);
   }
 
-  /** "" for a transaction of this ledger. Any other may have committed elsewhere, so it must not be reported as aborted. */
+  /**
+   * Returns an explanation if `tx` belongs to another ledger, and otherwise "". A foreign transaction may have
+   * committed elsewhere, so it must not be reported as aborted.
+   */
   whyForeign(tx: TxId): string {
     const { name } = this.ledger;
     if (parseTxId(tx)?.ledger === name) return "";
@@ -123,7 +132,7 @@ export class Coordinator<Work = unknown> {
   private *decide({ tx, key, participants, keyspaces }: CommitRequest<Work>): Task<CommitAnswer> {
     const { ledger } = this;
     if (ledger.name === "") return { outcome: "unknown", reason: "the ledger has no name yet" };
-    // Recovery ignores names of other ledgers, so nothing may be prepared under one.
+    // Recovery ignores transactions of other ledgers, so a branch prepared under such a name would never be finished.
     const reason = this.whyForeign(tx);
     if (reason !== "") return { outcome: "unknown", reason };
     const names = [...keyspaces.keys()];
@@ -133,25 +142,29 @@ export class Coordinator<Work = unknown> {
       this.checkKey(tx, key) ??
       (isDecided ? undefined : yield* this.prepare(tx, attempt, keyspaces));
     const all = [...participants, ...names.map((name) => KEYSPACE + name)];
-    // Another coordinator may have committed the transaction, so an abort is recorded before branches are rolled back.
+    // Even after a refusal, ask the ledger before rolling back any branch, because another coordinator may have
+    // committed the transaction.
     const command: LedgerCommand =
       refusal === undefined
         ? { type: "commit", tx, attempt, key, participants: all }
         : { type: "abort", tx };
     const result = yield* this.execute(command);
-    // The client need not wait for this, since reads of prepared keys wait for the outcome.
+    // The client need not wait for the key spaces to settle, because reads of prepared keys wait for the outcome.
     this.settle(tx, names, result);
     const answer = answerOf(result);
     return answer.outcome === "aborted" ? (refusal ?? answer) : answer;
   }
 
-  /** The ledger checks the idempotency key, too. This check spares the prepares, which could end in a conflict. */
+  /**
+   * Refuses a transaction whose idempotency key has already committed. The ledger checks that too, but checking early
+   * avoids prepares that could end in a conflict.
+   */
   private checkKey(tx: TxId, key: string): Refusal | undefined {
     const earlier = this.ledger.committedWith(key);
     return earlier === undefined || earlier === tx ? undefined : aborted("repeated", earlier);
   }
 
-  /** Returns the reason for an abort; undefined once all key spaces have prepared. */
+  /** Prepares the work in all key spaces. Returns the reason to abort, or undefined if all have prepared. */
   protected *prepare(
     tx: TxId,
     attempt: string,

@@ -1,4 +1,7 @@
-/** Transactions that a database decides instead of the ledger: the marker row of its branch is the decision. */
+/**
+ * Finds the outcome of a transaction that a database (the _decider_) decides instead of the ledger. The transaction has
+ * committed exactly if the marker row of the decider's own branch has.
+ */
 
 import type { Outcome, TxId } from "../outcome.ts";
 import { mayBeForgotten, parseBranchId, parseTxId } from "./names.ts";
@@ -9,10 +12,9 @@ import { type LedgerClock, sleep, type Timers, withDeadline } from "./timers.ts"
 const RETRY_MS = 100;
 
 /**
- * The outcome of such a transaction. Undefined while its client may still commit it, and if its database is not
- * registered. After a day the row may have been removed, so a missing row no longer proves an abort, and the outcome
- * may stay undefined.
- *
+ * Returns the outcome of a transaction that a database decides. The result is undefined while the client may still
+ * commit it, or if the database is not registered. It may also stay undefined after a day, because the marker row may
+ * have been removed by then, so a missing row no longer proves an abort.
  * @param clock - The clock of the ledger.
  * @param isOver - Aborts the transaction if it has not committed yet.
  * @throws if the database does not answer
@@ -37,7 +39,7 @@ export function* outcomeAt(
 }
 
 /**
- * For administrators: aborts such a transaction unless it has committed.
+ * For administrators: aborts a transaction at its deciding database, unless it has committed. Returns the outcome.
  * @throws if the database does not answer, or cannot know the outcome
  */
 export function* abortAtDecider(
@@ -60,8 +62,8 @@ export function* abortAtDecider(
 }
 
 /**
- * For clients: aborts such a transaction unless it has committed, and repeats the request until it has the outcome.
- *
+ * For clients: aborts a transaction at its deciding database, unless it has committed. Retries until it has the
+ * outcome.
  * @param nowMs - The time of day, for the age of the transaction.
  * @throws Error if the database has not answered at `deadlineMs`
  */
@@ -82,7 +84,7 @@ export function* resolveOutcome(
       const decider = yield* wait(participants.get(name, parseTxId(tx)!.ledger));
       if (decider?.decide === undefined) throw new Error(`there is no database ${name}`);
       const outcome = yield* withDeadline(timers, deadlineMs, wait(decider.decide(id)));
-      // The machine may have been suspended since the first check.
+      // Check the transaction's age again, because the machine may have been suspended since the first check.
       return outcome === "aborted" && mayBeForgotten(tx, timers.wallMs() + aheadMs)
         ? "forgotten"
         : outcome;

@@ -33,7 +33,7 @@ class TestLedger {
     return this.do({ type: "commit", tx, attempt, key, participants: ["a", "b"] });
   }
 
-  /** Lets the time pass with a command every five minutes, as from an idle leader. */
+  /** Advances time with a command every five minutes, as an idle leader sends them. */
   wait(ms: number): void {
     for (const endMs = this.timeMs + ms; this.timeMs < endMs;) {
       this.timeMs += 300_000;
@@ -41,7 +41,7 @@ class TestLedger {
     }
   }
 
-  /** Lets the time pass between two commands. */
+  /** Advances time in a single jump between two commands. */
   step(ms: number): void {
     this.timeMs += ms;
     this.do({ type: "report", branches: [] });

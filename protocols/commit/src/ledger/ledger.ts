@@ -1,11 +1,16 @@
 /**
- * The coordinator of two-phase commit as a replicated state machine: a crash of one node blocks no transaction.
+ * The _ledger_: the decision log of a two-phase commit coordinator, as a replicated state machine. It is the core of
+ * the transaction manager for real databases. The textbook protocol in `../two-phase-commit.ts` keeps its decisions on
+ * one node, and blocks while that node is down. Here the crash of one node blocks no transaction.
  *
- * It follows presumed abort (Mohan, Lindsay & Obermarck 1986, §3): the commit is recorded and remembered until every
- * branch has ended (commit-C2, commit-C4 in docs/internals/protocols/commit.md), and a transaction without a record was aborted
- * (commit-C3). Since clients prepare the branches themselves, a late client must not commit what recovery has taken for
- * aborted: a commit is refused after the deadline in the transaction's name, and an abort before that is recorded. So
- * all nodes always return the same outcome of a transaction.
+ * The ledger follows presumed abort (Mohan, Lindsay & Obermarck 1986, §3). A commit is recorded, and remembered until
+ * every branch has ended (commit-C2 and commit-C4 in docs/internals/protocols/commit.md). A transaction without a
+ * record counts as aborted (commit-C3).
+ *
+ * Clients prepare the branches themselves, so a late client must be kept from committing a transaction that recovery
+ * has already treated as aborted. Every transaction's name therefore contains a deadline. A commit after the deadline
+ * is refused, and an abort before it is recorded. As a result, all nodes always report the same outcome for a
+ * transaction.
  */
 
 import {
@@ -54,34 +59,49 @@ import { LedgerReader, LedgerRows, type LedgerSnapshot } from "./snapshot.ts";
 const REMEMBERED = 1_000_000;
 /** Number of decisions that {@link sweep} examines after each command. */
 const SWEPT = 4;
-/** Number of confirmed commits that are checked after a loss. The ledger keeps each lost one until it is acknowledged. */
+/**
+ * How many of a participant's latest confirmed commits are checked once it turns out to have lost one. The ledger keeps
+ * each lost commit until an administrator acknowledges it.
+ */
 const CHECKED = 10_000;
-/** Number of different lists of branches that decisions can share. */
+/** Size of the cache of branch lists that decisions share to save memory. */
 const SHARED_LISTS = 1000;
 
 const DONE: LedgerResult = { type: "done" };
 
 export class Ledger implements StateMachine<LedgerResult> {
   readonly results: Codec<LedgerResult> = resultCodec;
-  /** "" in a new cluster, until the first leader chooses a name. */
+  /**
+   * The ledger's name, which is part of every transaction name. It is "" in a new cluster, until the first leader
+   * chooses one.
+   */
   name = "";
   readonly participants: Map<string, Registration> = new Map();
   /** Decisions with pending branches, or with heuristic outcomes that no administrator has acknowledged. */
   readonly unfinished: Map<TxId, Decision> = new Map();
-  /** In the order in which they were finished. */
+  /** Decisions whose branches have all ended, in the order in which they finished. */
   private readonly finished: Map<TxId, Decision> = new Map();
-  /** The first of {@link finished}, and an iterator behind it. A new iterator would pass all deleted entries each time. */
+  /**
+   * The oldest entry of {@link finished}, and an iterator positioned after it. The iterator is kept because a new one
+   * would have to skip all deleted entries each time.
+   */
   private oldest: Decision | undefined;
   private younger: Iterator<Decision, undefined> | undefined;
   /** Committed transactions by idempotency key. */
   private readonly keys: Map<string, TxId> = new Map();
   private retained = new RetainedKeys();
-  /** For each participant, a superset of {@link confirmedAt}, of at most twice its limit. Not a part of snapshots. */
+  /**
+   * For each participant, the candidates from which {@link confirmedAt} selects, at most twice `CHECKED` of them. Not
+   * stored in snapshots.
+   */
   private readonly confirmed: Map<string, Set<TxId>> = new Map();
   /** For each participant, the latest decision that it has ever confirmed. Not a part of snapshots. */
   private readonly latest: Map<string, Pick<Decision, "tx" | "timeMs">> = new Map();
   private readonly branchLists = new BoundedMap<string, Decision["branches"]>(SHARED_LISTS);
-  /** The latest deadline of a decision that was dropped. */
+  /**
+   * The latest deadline among the decisions that were dropped. An unknown transaction with a deadline up to this time
+   * is reported as forgotten, not as aborted.
+   */
   private forgottenMs = 0;
   /** The sum of the checksums of all decisions, modulo 2^32. */
   private checksum = 0;
@@ -129,7 +149,10 @@ export class Ledger implements StateMachine<LedgerResult> {
       .map(({ tx }) => tx);
   }
 
-  /** The last of {@link confirmedAt}, in constant time unless the participant has lost its latest commit. */
+  /**
+   * Returns the last entry of {@link confirmedAt}. It takes constant time unless the participant has lost its latest
+   * commit.
+   */
   latestConfirmedAt(name: string): TxId | undefined {
     const decision = this.decision(this.latest.get(name)?.tx ?? "");
     if (decision === undefined) return undefined;
@@ -165,7 +188,7 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   install(state: SnapshotSink): void {
-    // `receive` created it.
+    // The cast is safe because `receive` created this sink.
     const { header, decisions, retained }: LedgerSnapshot = (state as RowSnapshotSink<LedgerReader>)
       .rows;
     for (const map of [this.participants, this.unfinished, this.finished, this.keys]) map.clear();
@@ -179,7 +202,8 @@ export class Ledger implements StateMachine<LedgerResult> {
     this.retained = new RetainedKeys(header.retainedUntilMs, retained);
     for (const each of header.participants) this.participants.set(each.name, each);
     for (const each of decisions) this.record(each);
-    // The order of the snapshot is nearly that of the decisions.
+    // A snapshot lists decisions roughly oldest first, so going backwards finds each participant's latest confirmed
+    // commits.
     for (const { tx, branches } of decisions.toReversed()) {
       for (const { participant, state } of branches) {
         const txs = this.candidatesAt(participant);
@@ -189,7 +213,7 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   digest(): number {
-    // Participants are few.
+    // There are few participants, so their checksum is computed afresh each time.
     const participants = checksumOf(list(registrationCodec), [...this.participants.values()]);
     return participants + this.checksum + this.retained.checksum;
   }
@@ -246,7 +270,8 @@ export class Ledger implements StateMachine<LedgerResult> {
     const state = this.state(tx);
     if (state === "forgotten") return { type: state };
     if (state === "aborted") return aborted("expired");
-    // A deadline from another clock. A duplicate of this command could arrive when the deadline is nearer.
+    // A deadline this far ahead must come from another clock. Record the refusal, because a duplicate of this command
+    // could arrive later, when the deadline looks plausible.
     if (deadlineMs > this.timeMs + 2 * MAX_TIMEOUT_MS) return this.refuse(tx, "foreign");
     const unknown = participants.find((name) => {
       return !name.startsWith(KEYSPACE) && !this.participants.has(name);
@@ -271,7 +296,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     return state === "undecided" ? this.refuse(tx, "aborted") : aborted("aborted");
   }
 
-  /** Aborts an undecided transaction, for good. */
+  /** Aborts an undecided transaction and records the abort, so that it can never commit. */
   protected refuse(tx: TxId, reason: AbortReason, by?: string): LedgerResult {
     this.recordAbort(tx, []);
     return aborted(reason, by);
@@ -280,7 +305,8 @@ export class Ledger implements StateMachine<LedgerResult> {
   private report({ tx, participant, state }: BranchReport): void {
     const decision = this.decision(tx);
     if (decision === undefined) {
-      // An administrator has committed a branch of an aborted transaction.
+      // Without a decision the transaction counts as aborted. Record only a contrary report, which means that an
+      // administrator committed one of its branches.
       if (state !== "contrary") return;
       return this.recordAbort(tx, [{ participant, state }]);
     }
@@ -324,7 +350,10 @@ export class Ledger implements StateMachine<LedgerResult> {
     }
   }
 
-  /** An equal list that other decisions use, too. A list of its own would be half of a decision's memory. */
+  /**
+   * Returns an equal list that other decisions already use, if there is one. A separate list would make up half of each
+   * decision's memory.
+   */
   private shared(branches: Decision["branches"]): Decision["branches"] {
     let name = "";
     for (const { participant, state } of branches)
@@ -334,7 +363,10 @@ export class Ledger implements StateMachine<LedgerResult> {
     return known ?? branches;
   }
 
-  /** Drops finished decisions. Their deadlines have passed, so that they cannot be decided again. */
+  /**
+   * Drops a few finished decisions that are over a day old or exceed the size limit. A decision is dropped only after
+   * its deadline, so the transaction cannot be decided again.
+   */
   private sweep(): void {
     for (let looked = 0; looked < SWEPT; looked++) {
       const decision = this.oldestFinished();
@@ -344,7 +376,8 @@ export class Ledger implements StateMachine<LedgerResult> {
       if (!isOld && this.finished.size <= REMEMBERED) return;
       const deadlineMs = parseTxId(tx)?.deadlineMs ?? 0;
       if (deadlineMs >= this.timeMs) {
-        // Moves it to the end, so that it does not keep the younger ones in memory.
+        // This decision must stay until its deadline. Move it to the end, so that it does not keep younger ones from
+        // being dropped.
         this.record(decision);
         continue;
       }
@@ -361,14 +394,14 @@ export class Ledger implements StateMachine<LedgerResult> {
   private oldestFinished(): Decision | undefined {
     const { oldest, finished } = this;
     if (oldest !== undefined && finished.get(oldest.tx) === oldest) return oldest;
-    // An iterator that has ended does not see later entries.
+    // Start a new iterator if the old one has ended, because an ended iterator does not see entries added later.
     if (oldest === undefined) this.younger = finished.values();
     this.oldest = this.younger?.next().value;
     return this.oldest;
   }
 }
 
-/** Names of key spaces among the participants of a decision begin with this. */
+/** The prefix that marks a key space in a decision's list of participants. */
 export const KEYSPACE = "keyspace:";
 
 export function encodeCommand(command: LedgerCommand): Uint8Array {

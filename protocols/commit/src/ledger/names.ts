@@ -1,13 +1,14 @@
 /**
- * Names of transactions: `q.LEDGER.DEADLINE.RANDOM`, followed by the name of the database that decides, if it is not
- * the ledger; this is also the name of the branch there. Names contain only letters, digits and dots, since some
- * drivers remove other characters, and have at most 64 bytes, the limit of MariaDB.
+ * Transaction names have the form `q.LEDGER.DEADLINE.RANDOM`. If a database decides the transaction instead of the
+ * ledger, that database's name is appended; the result is also the name of the branch there. Names contain only
+ * letters, digits and dots, because some drivers strip other characters. They have at most 64 bytes, which is MariaDB's
+ * limit.
  *
- * The name of the ledger keeps the branches of two clusters apart. The deadline fences clients: a transaction cannot
- * commit after it, so recovery may then abort an undecided one.
+ * The ledger's name keeps the branches of two clusters apart. The deadline fences clients: a transaction cannot commit
+ * after it, so recovery may then abort an undecided one.
  *
- * Without a cluster, each database is a ledger of its own, named after its identity. So recovery never asks another
- * database that merely has the same name in its application.
+ * Without a cluster, each database is its own ledger, named after the database's identity. That keeps recovery from
+ * asking a different database that merely has the same name in its application.
  */
 
 import type { TxId } from "../outcome.ts";
@@ -16,8 +17,8 @@ import type { TxId } from "../outcome.ts";
 export const MAX_TIMEOUT_MS = 3_600_000;
 
 /**
- * Stands for the ledgers of all databases, and is their pattern for `LIKE`. Their names have nine characters, and those
- * of clusters at most eight.
+ * A wildcard for the ledgers of all databases, which doubles as an SQL `LIKE` pattern. A database's ledger name has
+ * nine characters, and a cluster's at most eight.
  */
 export const DATABASE_LEDGERS = "_________";
 
@@ -29,12 +30,15 @@ export interface TxName {
   readonly decider?: string | undefined;
 }
 
-/** @param random - At most 24 letters and digits; at most 10 with a decider, because of MariaDB's limit. */
+/**
+ * Builds a transaction's name.
+ * @param random - At most 24 letters and digits; at most 10 with a decider, because of MariaDB's limit.
+ */
 export function txIdOf({ ledger, deadlineMs }: Omit<TxName, "decider">, random: string): TxId {
   return `q.${ledger}.${deadlineMs.toString(36)}.${random}`;
 }
 
-/** Undefined if `tx` is not the name of a transaction. */
+/** Splits a transaction's name into its parts. Returns undefined if `tx` is not such a name. */
 export function parseTxId(tx: string): TxName | undefined {
   const match = TX.exec(tx);
   if (match === null) return undefined;
@@ -44,13 +48,13 @@ export function parseTxId(tx: string): TxName | undefined {
 const TX =
   /^q\.([a-z0-9]{1,16})\.([a-z0-9]{1,9})\.[a-z0-9]{1,24}(?:\.([a-z0-9][a-z0-9_-]{0,31}))?$/;
 
-/** Whether `tx` is a transaction of the ledger, or of one of {@link DATABASE_LEDGERS}. */
+/** Whether `tx` belongs to `ledger`. With {@link DATABASE_LEDGERS} as the ledger, any database's ledger matches. */
 export function isOfLedger(tx: string, ledger: string): boolean {
   const own = parseTxId(tx)?.ledger;
   return ledger === DATABASE_LEDGERS ? own?.length === ledger.length : own === ledger;
 }
 
-/** Names of participants and key spaces. */
+/** The pattern that names of participants and key spaces must match. */
 export const PARTICIPANT_NAME: RegExp = /^[a-z0-9][a-z0-9_-]{0,31}$/;
 
 /** The name of a branch: the part of a transaction at one participant. */
@@ -58,7 +62,10 @@ export function branchId(tx: TxId, participant: string): string {
   return `${tx}.${participant}`;
 }
 
-/** Marker rows are kept for a day, and a transaction takes at most an hour. */
+/**
+ * How long after its deadline a transaction's marker row is sure to exist: 23 hours, because rows are kept for a day
+ * and a transaction takes at most an hour.
+ */
 const KNOWN_MS = 82_800_000;
 
 /**

@@ -1,4 +1,7 @@
-/** A leader with a ledger that applies each command at once, in a time that the test advances. */
+/**
+ * A fake leader node for tests. Its ledger applies each command at once, and its clock moves only when the test
+ * advances it.
+ */
 
 import assert from "node:assert/strict";
 
@@ -20,10 +23,10 @@ export class TestNode implements LedgerReplica, Timers {
   readonly ledger = new Ledger();
   readonly isLeader = true;
   readonly coordinator: Coordinator;
-  /** Those of the coordinator and of recovery. */
+  /** The commands that the coordinator and recovery have sent to the ledger. */
   readonly commands: LedgerCommand[] = [];
   readonly events: RecoveryEvent[] = [];
-  /** The time of day. Setting it is a step of the clock. */
+  /** The time of day. Set it to simulate a clock jump. */
   nowMs = START_MS;
   hasQuorum = true;
   /** Runs before each of {@link commands} is applied. */
@@ -75,7 +78,7 @@ export class TestNode implements LedgerReplica, Timers {
     return this.ledger.apply(encodeCommand(command), { timeMs });
   }
 
-  /** Lets the time pass. */
+  /** Advances simulated time in small steps. */
   pass(ms: number): void {
     const stepMs = RECOVERY_DEFAULTS.intervalMs / 4;
     for (let passed = 0; passed < ms; passed += stepMs) {

@@ -8,11 +8,14 @@ import type { Outcome, TxId } from "../outcome.ts";
 export interface Registration {
   readonly name: string;
   readonly type: ParticipantType;
-  /** Without a password. */
+  /** The participant's address, without a password. */
   readonly url: string;
-  /** The variable or file with the password on nodes and clients: `env:NAME`, `file:PATH`, or "" without a password. */
+  /** Where nodes and clients find the password: `env:NAME`, `file:PATH`, or "" if there is none. */
   readonly secret: string;
-  /** Reported by the participant at its registration. Nodes and clients refuse an address that leads to another one. */
+  /**
+   * The identity that the participant reported when it was registered. Nodes and clients refuse to use an address that
+   * leads to a different identity.
+   */
   readonly identity: string;
 }
 
@@ -43,11 +46,13 @@ interface BranchRecord {
   readonly state: BranchState;
 }
 
-/** The outcome of a transaction. Replaced, not changed: snapshots share it. */
+/** The ledger's record of a transaction's outcome. It is replaced instead of modified, because snapshots share it. */
 export interface Decision {
   readonly tx: TxId;
   readonly outcome: Outcome;
-  /** The request that has committed: key spaces commit only the work that it has prepared. "" after an abort. */
+  /**
+   * The commit request that succeeded; "" after an abort. Key spaces commit only the work that this attempt prepared.
+   */
   readonly attempt: string;
   /** Time of the decision, by the clock of the log. */
   readonly timeMs: number;

@@ -9,7 +9,7 @@ import { Timeout, type Timers, withDeadline } from "./timers.ts";
 
 /** The part of a participant that recovery uses for databases and key spaces. */
 export interface Recoverable {
-  /** Transactions of the ledger with a prepared branch here. */
+  /** Lists the ledger's transactions that have a prepared branch at this participant. */
   inDoubt(ledger: string): Reply<readonly TxId[]>;
   /**
    * Ends a prepared branch. Succeeds if there is no such branch. Success does not prove that the branch has ended; only
@@ -25,7 +25,8 @@ export interface Recoverable {
 /** A registered participant. Each branch writes a marker row there, which is visible if and only if it has committed. */
 export interface Resource extends Recoverable {
   /**
-   * For databases with replicas that respond to {@link inDoubt}. A commit that a replica lacks may only be late.
+   * Checks that the server is the primary. It is needed for databases whose replicas also answer {@link inDoubt},
+   * because a commit that a replica lacks may be delayed and not lost.
    * @throws if the server may be a replica
    */
   checkPrimary?(): Reply<void>;
@@ -33,7 +34,7 @@ export interface Resource extends Recoverable {
   committed(txs: readonly TxId[]): Reply<ReadonlySet<TxId>>;
   /** Transactions that committed here more than `ageMs` ago and still have a marker row. The list may be incomplete. */
   markers(ledger: string, ageMs: number): Reply<readonly TxId[]>;
-  /** For databases: at most `count` marker rows, those with the latest deadlines. */
+  /** For databases: returns up to `count` marker rows, choosing those with the latest deadlines. */
   latestMarkers?(ledger: string, count: number): Reply<readonly Marker[]>;
   /** Removes the marker rows of the transactions, and decisions of this participant that are older than `ageMs`. */
   forget(txs: readonly TxId[], ageMs: number): Reply<void>;
@@ -42,7 +43,10 @@ export interface Resource extends Recoverable {
    * writes, and so waits until a synchronous replica has the outcome. Only for participants with {@link ResourceBranch.commit}.
    */
   decide?(tx: TxId): Reply<Outcome>;
-  /** Whether {@link decide} has aborted the transaction. Only reads, so a replica may still lack the abort. */
+  /**
+   * Whether {@link decide} has aborted the transaction. This call only reads, so it does not guarantee that a replica
+   * has the abort yet.
+   */
   isRefused?(tx: TxId): Reply<boolean>;
 }
 
@@ -50,16 +54,16 @@ export interface Resource extends Recoverable {
 export interface Resources {
   readonly names: readonly string[];
   /**
-   * Undefined if no participant has that name.
-   * @param ledger - That of a transaction that the participant decides. Without a cluster, the result is undefined
-   *   unless the ledger is that of the participant.
+   * Returns the participant with this name, or undefined if there is none.
+   * @param ledger - The ledger of a transaction that the participant decides. Without a cluster, the result is
+   *   undefined unless that is the participant's own ledger.
    */
   get(name: string, ledger?: string): Reply<Resource | undefined>;
 }
 
 /** The marker row of a commit. */
 export interface Marker {
-  /** The name of the row without that of its database. */
+  /** The row's name, without the suffix that names its own database. */
   readonly tx: TxId;
   /** Whether the database has decided the transaction. */
   readonly isDecision: boolean;
@@ -79,8 +83,8 @@ export interface ResourceBranch {
    */
   commit?(markers: readonly string[], tx: TxId): Reply<"committed" | "unknown">;
   /**
-   * Commits or aborts the branch. An abort is possible before it is prepared. @throws if it may not have ended;
-   * recovery ends it then
+   * Commits or aborts the branch. An abort is also possible before the branch is prepared.
+   * @throws if the branch may not have ended; recovery finishes it then
    */
   settle(outcome: Outcome): Reply<void>;
   /** Closes the connection without waiting. Unprepared work is rolled back. */
@@ -103,14 +107,14 @@ export type KeyPrepared =
   | "unknown";
 
 /**
- * A key space of the cluster. If a client repeats its request at another node, two coordinators may prepare the same transaction: each is an
- * attempt.
+ * A key space of the cluster as a participant. If a client repeats its request at another node, two coordinators may
+ * prepare the same transaction. The `attempt` argument tells them apart.
  */
 export interface KeyResource<Work> extends Recoverable {
   prepare(tx: TxId, attempt: string, work: Work): Reply<KeyPrepared>;
 }
 
-/** Time for a participant to list its branches, or to answer a command of an administrator. */
+/** How long a participant may take to list its branches, or to answer an administrator's command. */
 export const ANSWER_MS = 5000;
 /** Maximum number of transactions in one query. */
 const BATCH = 1000;
@@ -125,7 +129,10 @@ export function* committedAt(participant: Resource, txs: readonly TxId[]): Task<
   return committed;
 }
 
-/** Limits the wait for requests to the participant `name`. @throws Error after {@link ANSWER_MS} */
+/**
+ * Runs a task that queries the participant `name`, with a timeout.
+ * @throws Error after {@link ANSWER_MS}
+ */
 export function* answerFrom<T>(timers: Timers, name: string, task: Task<T>): Task<T> {
   try {
     return yield* withDeadline(timers, timers.now() + ANSWER_MS, task);

@@ -1,7 +1,8 @@
 /**
- * Idempotency keys that may have expired too early. The ledger drops a decision and its key after a day by the time of
- * the log, which one command from a wrong clock moves forward. The ledger cannot tell such a step from a time without
- * commands, so after either it retains the dropped keys here, until a day has passed without another step.
+ * Keeps idempotency keys that may have expired too early. The ledger drops a decision and its key after a day by the
+ * log's time, and a single command from a node with a wrong clock can make that time jump forward. The ledger cannot
+ * tell such a jump from a long period without commands. So after either, it keeps the dropped keys here until a day has
+ * passed without another jump.
  */
 
 import { checksumOf, type Codec, struct, text } from "@quorate/kernel";
@@ -21,13 +22,16 @@ export interface RetainedKey {
 export const retainedKeyCodec: Codec<RetainedKey> = struct<RetainedKey>({ key: text, tx: text });
 
 export class RetainedKeys {
-  /** A day after the last step, by the time of the log; 0 once that time has passed. */
+  /** Log time until which keys are retained: a day after the last clock jump. It is 0 once that time has passed. */
   untilMs: number;
   /** The sum of the checksums of all keys, modulo 2^32. */
   checksum = 0;
-  /** In the order in which they were dropped. */
+  /** The retained keys, in the order in which the ledger dropped them. */
   private readonly keys = new Map<string, RetainedKey>();
-  /** An iterator before the first of {@link keys}. A new one would pass all deleted entries each time. */
+  /**
+   * An iterator positioned before the oldest of {@link keys}. It is kept because a new one would have to skip all
+   * deleted entries each time.
+   */
   private oldest: Iterator<string, undefined> | undefined;
 
   constructor(untilMs: number = 0, keys: readonly RetainedKey[] = []) {
@@ -39,7 +43,10 @@ export class RetainedKeys {
     return this.keys.size;
   }
 
-  /** Takes the times of two successive commands. */
+  /**
+   * Takes the times of two successive commands. A jump between them starts a day of retention, and all keys are dropped
+   * once that day is over.
+   */
   advance(fromMs: number, toMs: number): void {
     if (toMs - fromMs > STEP_MS) this.untilMs = toMs + REMEMBERED_MS;
     if (this.untilMs === 0 || toMs <= this.untilMs) return;
@@ -49,7 +56,7 @@ export class RetainedKeys {
     this.oldest = undefined;
   }
 
-  /** Has no effect unless there was a step within the last day. */
+  /** Retains a key that the ledger has dropped, but only if the clock jumped within the last day. */
   add({ key, tx }: RetainedKey): void {
     if (this.untilMs === 0) return;
     this.delete(key);

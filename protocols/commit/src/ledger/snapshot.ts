@@ -16,7 +16,7 @@ import { type Decision, decisionCodec, type Registration, registrationCodec } fr
 import { type RetainedKey, retainedKeyCodec } from "./retained-keys.ts";
 
 const FORMAT = 2;
-/** The types of rows. Persisted: never renumber. */
+/** The row types. The numbers are stored on disk, so never change them. */
 const DECISION = 2;
 const KEY = 3;
 
@@ -38,7 +38,7 @@ const headerCodec: Codec<Header> = struct<Header>({
 
 export interface LedgerSnapshot {
   readonly header: Header;
-  /** Finished ones first, in the order in which they were finished. */
+  /** All decisions. The finished ones come first, in the order in which they finished. */
   readonly decisions: readonly Decision[];
   readonly retained: readonly RetainedKey[];
 }
@@ -69,7 +69,7 @@ export class LedgerRows implements RowSource {
   }
 
   close(): void {
-    // The decisions are shared and never change.
+    // There is nothing to release: the decisions are immutable and shared with the ledger.
   }
 
   private writeRetained(writer: Writer): number | undefined {

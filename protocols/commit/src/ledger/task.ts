@@ -1,12 +1,12 @@
 /**
- * Sequential code that a simulator can run. A task is a generator that yields each reply that it waits for, as an async
- * function awaits a promise. Unlike that, it continues within the call that delivers the reply and needs no event loop,
- * so its steps depend only on the order of replies and timers.
+ * Tasks are sequential code that a simulator can run. A task is a generator that yields each reply that it waits for,
+ * much as an async function awaits a promise. But a task resumes synchronously, inside the call that delivers the
+ * reply, and needs no event loop. Its steps therefore depend only on the order of replies and timers.
  *
  * A suspended generator cannot be copied (kernel K2), so the model checker cannot run tasks.
  */
 
-/** The later result of a request: a promise in production, a {@link Future} in the simulator. */
+/** The eventual result of a request: a promise in production, a {@link Future} in the simulator. */
 export interface Reply<T> {
   then(onValue: (value: T) => void, onError: (error: unknown) => void): unknown;
 }
@@ -47,7 +47,7 @@ export class Future<T> implements Reply<T> {
   }
 }
 
-/** Runs a task until it has to wait, and further with each reply. */
+/** Starts a task. It runs until it has to wait, and resumes whenever the awaited reply arrives. */
 export function start<T>(task: Task<T>): Reply<T> {
   const future = new Future<T>();
   let isRunning = false;
@@ -56,7 +56,8 @@ export function start<T>(task: Task<T>): Reply<T> {
   const onError = (error: unknown): void => resume(() => task.throw(error));
   const resume = (step: typeof next): void => {
     next = step;
-    // Replies that are ready continue the loop below: recursion would overflow the stack.
+    // If the reply was ready at once, let the running loop below take the next step, because recursion would overflow
+    // the stack.
     if (isRunning) return;
     isRunning = true;
     while (next !== undefined) {

@@ -3,7 +3,7 @@
 import { Future, start, type Task, wait } from "./task.ts";
 
 export interface Timers {
-  /** Milliseconds, monotonic. All deadlines of tasks are by this clock. */
+  /** Monotonic time in milliseconds. All task deadlines use this clock. */
   now(): number;
   /** Milliseconds since 1970. */
   wallMs(): number;
@@ -12,7 +12,7 @@ export interface Timers {
 }
 
 export interface LedgerClock {
-  /** Milliseconds since 1970, by which the deadlines in the names of transactions pass. */
+  /** Milliseconds since 1970. The deadlines in transaction names are compared with this time. */
   readonly nowMs: number;
   readonly timers: Timers;
 }
@@ -37,7 +37,10 @@ export function sleep(timers: Timers, ms: number): Task<void> {
   return wait(future);
 }
 
-/** Limits the wait for a task, which itself goes on. @throws Timeout at `deadlineMs` */
+/**
+ * Waits for a task until a deadline. The task itself keeps running after a timeout.
+ * @throws Timeout at `deadlineMs`
+ */
 export function* withDeadline<T>(timers: Timers, deadlineMs: number, task: Task<T>): Task<T> {
   const future = new Future<T>();
   const cancel = timers.after(Math.max(0, deadlineMs - timers.now()), () => {

@@ -1,4 +1,7 @@
-/** `quorate tx` without a cluster: the state of a transaction is only in its participants. */
+/**
+ * Implements `quorate tx` without a cluster. There is no ledger then, so a transaction's state is read from its
+ * participants.
+ */
 
 import type { TxId } from "../../outcome.ts";
 import { abortAtDecider, outcomeAt } from "../decider.ts";
@@ -9,7 +12,10 @@ import type { LedgerClock } from "../timers.ts";
 import { inspectAtDecider } from "./decider-inspection.ts";
 import type { Listing, TxView } from "./inspection.ts";
 
-/** The transactions with prepared branches. They are `undecided` also while their deciding database does not answer. */
+/**
+ * Lists the transactions that have prepared branches. A transaction also shows as `undecided` while its deciding
+ * database does not answer.
+ */
 export function* inspectDatabases(participants: Resources, clock: LedgerClock): Task<Listing> {
   const problems: Record<string, string> = {};
   const prepared = new Map<TxId, readonly string[]>();
@@ -43,7 +49,8 @@ export function* inspectDatabases(participants: Resources, clock: LedgerClock): 
 }
 
 /**
- * Aborts a transaction unless it has committed, and ends its branches, since no copy of the application may be running.
+ * Aborts a transaction unless it has committed. It also finishes the branches, because there may be no running
+ * application instance to recover them.
  * @throws the error of a participant
  */
 export function* resolveAtDatabases(

@@ -1,6 +1,7 @@
 /**
- * The state of a transaction that a database decides, for administrators. The ledger has no record of it, so the state
- * is read from marker rows. With its decision the database commits a row for each other participant.
+ * Shows administrators the state of a transaction that a database decides. The ledger has no record of such a
+ * transaction, so the state is read from marker rows. Together with its decision, the deciding database commits one row
+ * for each other participant.
  */
 
 import type { TxId } from "../../outcome.ts";
@@ -13,7 +14,10 @@ import type { BranchView, TxView } from "./inspection.ts";
 
 type Found = "prepared" | "committed" | "missing" | "unreachable";
 
-/** The state is `undecided` also while the deciding database does not answer. */
+/**
+ * Reads a transaction's outcome and the state of each branch. It also shows as `undecided` while the deciding database
+ * does not answer.
+ */
 export function* inspectAtDecider(
   participants: Resources,
   tx: TxId,
@@ -23,7 +27,8 @@ export function* inspectAtDecider(
   const others = participants.names.filter((name) => name !== decider);
   const { timers } = clock;
   const endMs = timers.now() + ANSWER_MS;
-  // The order of the queries follows the protocol, so that a running transaction does not appear as lost.
+  // Query in the order of the protocol's steps, decision first, so that a transaction still in progress does not look
+  // lost.
   const outcome = yield* orElse(
     withDeadline(timers, endMs, outcomeAt(participants, tx, clock)),
     "undecided",
@@ -51,7 +56,10 @@ export function* inspectAtDecider(
   return { tx, state, decidedMs: null, deadlineMs: parseTxId(tx)!.deadlineMs, branches };
 }
 
-/** @throws the participant's error */
+/**
+ * Finds the state of a transaction's branch at one participant.
+ * @throws the participant's error
+ */
 function* find(participants: Resources, name: string, tx: TxId): Task<Found> {
   const participant = yield* wait(participants.get(name));
   if (participant === undefined) return "unreachable";

@@ -1,11 +1,13 @@
 /**
- * Heuristic outcomes of transactions that a database decides, for administrators. The ledger has no record of these
- * transactions, so the latest marker rows of each database are compared with the participants that they name:
+ * Finds _losses_ (heuristic outcomes) for administrators: branches that ended differently than their deciding database
+ * decided. The ledger has no record of these transactions, so each database's latest marker rows are compared with the
+ * participants that they name:
  *
- * - The deciding database has a row for each other participant. The branch there must be prepared or committed.
- * - The row of a committed branch names the deciding database. That database must have committed.
+ * - The deciding database has a row for each other participant. That participant's branch must be prepared or
+ *   committed.
+ * - A committed branch's row names the deciding database. That database must have committed.
  *
- * The row is the only record of a loss, so an acknowledgement removes it.
+ * The marker row is the only record of a loss, so acknowledging the loss removes the row.
  */
 
 import type { TxId } from "../../outcome.ts";
@@ -31,7 +33,7 @@ interface Loss {
 
 /** Number of marker rows that are read from each database. */
 const CHECKED = 10_000;
-/** An age that no decision has: prepared branches may still need old ones. */
+/** An age limit of 30 years, which makes `forget` keep all decisions. Prepared branches may still need old ones. */
 const KEEP_DECISIONS_MS = 30 * 365 * 86_400_000;
 
 /** Adds the losses of a ledger to a listing. Participants that have not answered for the listing are left out. */
@@ -101,6 +103,7 @@ export function* forgetLosses(
 }
 
 /**
+ * Returns the losses that one database's marker rows reveal when they are compared with another participant.
  * @param markers - Rows of the database `name` that name the participant `other`.
  * @throws the participant's error, also if `other` lacks commits and may be a replica
  */
@@ -118,12 +121,12 @@ function* compare(
     const { tx: id, participant } = parseBranchId(row)!;
     const tx = isDecision ? branchId(id, name) : row;
     if (isDecision) expected.set(tx, { tx, state: "committed", participant });
-    // Without a decision, the transaction is undecided until its deadline.
+    // A missing decision counts as an abort only after the deadline. Until then the transaction is undecided.
     else if (parseTxId(tx)!.deadlineMs < nowMs) {
       expected.set(id, { tx, state: "aborted", participant: name });
     }
   }
-  // In this order, a branch that commits between the queries does not appear as lost.
+  // Query prepared branches before committed ones, so that a branch that commits in between does not look lost.
   for (const tx of yield* wait(other.inDoubt(ledger))) expected.delete(tx);
   for (const tx of yield* committedAt(other, [...expected.keys()])) expected.delete(tx);
   if (expected.size > 0) yield* wait(other.checkPrimary?.());

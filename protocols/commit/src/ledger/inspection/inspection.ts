@@ -11,7 +11,9 @@ import { messageOf, type Task, together, wait } from "../task.ts";
 
 export interface BranchView {
   readonly participant: string;
-  /** `prepared`: it holds its locks. */
+  /**
+   * The branch's state in the ledger, or `prepared` if the participant lists it as prepared and still holds its locks.
+   */
   readonly state: BranchState | "prepared";
 }
 

@@ -1,10 +1,11 @@
 /**
- * Recovery without a cluster. Each copy of an application runs it, and so ends the branches that a failed copy has left.
+ * Recovery without a cluster. Every instance of an application runs it, and finishes the prepared branches that a
+ * failed instance left behind.
  *
- * The copies need no agreement and keep no state. The name of a prepared branch leads to the database that decides, and
- * the marker row there is the outcome. After the deadline, a copy inserts a row that refuses the transaction; the
- * primary key lets either that row or the commit of the client succeed. So a wrong clock can abort a transaction early,
- * but cannot split it.
+ * The instances need no agreement and keep no state. A prepared branch's name leads to the deciding database, and the
+ * marker row there is the outcome. After the deadline, an instance inserts a row that refuses the transaction. The
+ * primary key ensures that only one of the two succeeds: that insert or the client's commit. So a wrong clock can abort
+ * a transaction early, but cannot break its atomicity.
  */
 
 import type { TxId } from "../../outcome.ts";
@@ -48,7 +49,10 @@ export class DatabaseRecovery {
     this.schedule.tick(this.options.participants.names);
   }
 
-  /** Whether no prepared branch can need a decision of the database that is old enough for removal. */
+  /**
+   * Whether old marker rows may be removed from `decider`, which requires that no prepared branch can still need them
+   * as its decision.
+   */
   protected maySweep(decider: string): boolean {
     return this.schedule.needsNoOldDecision(this.options.participants.names, decider);
   }
@@ -82,7 +86,8 @@ class DatabasePoller implements ParticipantPoller {
     const atMs = clock.nowMs;
     const txs = new Set(yield* wait(participant.inDoubt(DATABASE_LEDGERS)));
     this.listing = { txs, atMs };
-    // The client of a new branch is about to end it. At the start of a copy, the age of a branch is unknown.
+    // Skip a branch that is new since the last poll and within its deadline, because its client is about to finish it.
+    // The first poll skips none, since it cannot know their age.
     const due = [...txs].filter((tx) => {
       const { decider, deadlineMs } = parseTxId(tx)!;
       return decider !== undefined && (earlier?.txs.has(tx) !== false || deadlineMs < atMs);

@@ -1,6 +1,7 @@
 /**
- * The queries of recovery to deciding databases, for the prepared branches of one participant. They run beside the
- * polls of that participant: a database that hangs, or waits for its standby, delays only the transactions it decides.
+ * Asks the deciding databases for the outcomes of one participant's prepared branches. The queries run in the
+ * background of that participant's polls. So a database that hangs, or waits for its standby, delays only the
+ * transactions that it decides.
  */
 
 import type { Outcome, TxId } from "../../outcome.ts";
@@ -17,7 +18,7 @@ type Options = Pick<RecoveryOptions, "participants" | "intervalMs" | "pollMs"> &
 export class DeciderQueries {
   /** Databases with a running query. */
   private readonly busy = new Set<string>();
-  /** Outcomes that were received and not returned yet. */
+  /** Outcomes that have arrived, but that `outcomes` has not returned yet. */
   private received = new Map<TxId, Outcome>();
 
   /**
@@ -43,7 +44,7 @@ export class DeciderQueries {
     this.busy.add(decider);
     for (const tx of txs.filter((each) => parseTxId(each)!.decider === decider)) {
       const query = outcomeAt(participants, tx, clock);
-      // If the database is unreachable, its own poll reports that.
+      // Ignore errors here: if the deciding database is unreachable, its own poll reports that.
       const outcome = yield* orElse(withDeadline(timers, timers.now() + pollMs, query), undefined);
       if (outcome !== undefined) this.received.set(tx, outcome);
     }

@@ -23,8 +23,9 @@ export function pendingAt(ledger: Ledger, name: string, beforeMs: number): reado
 }
 
 /**
- * Whether a marker row of the transaction may show a commit against an abort of the ledger. Rows of old transactions are
- * checked at their removal instead, so that failing polls do not collect transactions without a bound.
+ * Whether recovery should still check this transaction for a marker row that contradicts an abort in the ledger. Old
+ * transactions are checked when their rows are removed instead, so that the list cannot grow without bound while polls
+ * fail.
  */
 export function mayBeContrary(ledger: Ledger, tx: TxId, nowMs: number): boolean {
   if (parseTxId(tx)!.decider !== undefined || mayBeForgotten(tx, nowMs)) return false;
@@ -33,10 +34,10 @@ export function mayBeContrary(ledger: Ledger, tx: TxId, nowMs: number): boolean 
 }
 
 /**
- * Reports of the `ended` branches at a participant, where their state is certain and differs from that in the ledger.
- *
- * @param committed - Those with a marker row.
- * @param wasMissing - Those for which the previous poll found no marker row.
+ * Builds the ledger reports for a participant's `ended` branches. A branch is reported only if its state is certain and
+ * differs from the state in the ledger.
+ * @param committed - The ended branches that have a marker row.
+ * @param wasMissing - The branches for which the previous poll found no marker row.
  */
 export function endedReports(
   ledger: Ledger,
@@ -48,7 +49,7 @@ export function endedReports(
   return ended.flatMap((tx) => {
     const state = endedState(ledger.state(tx), committed.has(tx), wasMissing.has(tx));
     const known = ledger.decision(tx)?.branches.find(({ participant }) => participant === name);
-    // An administrator has acknowledged it during this poll.
+    // The ledger no longer lists this branch, because an administrator acknowledged the transaction during this poll.
     if (known === undefined && ledger.state(tx) === "committed") return [];
     const isNews = state !== undefined && state !== known?.state;
     return isNews ? [{ tx, participant: name, state }] : [];
@@ -62,7 +63,8 @@ function endedState(
   wasMissing: boolean,
 ): BranchReport["state"] | undefined {
   if (state === "committed" && isCommitted) return "done";
-  // A branch may commit between the two queries of a poll, so a second poll has to confirm it.
+  // The marker row is missing. But a branch may commit between a poll's two queries, so it counts as lost only if the
+  // previous poll missed it too.
   if (state === "committed") return wasMissing ? "contrary" : undefined;
   return state === "aborted" && isCommitted ? "contrary" : undefined;
 }

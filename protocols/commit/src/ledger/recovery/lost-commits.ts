@@ -1,10 +1,11 @@
 /**
- * Finds commits that a participant has lost after recovery confirmed them: by a fail-over to an asynchronous replica, or
- * by a restore.
+ * Finds commits that a participant has lost after recovery confirmed them, through a failover to an asynchronous
+ * replica or a restore from backup.
  *
- * A database loses the end of its log. A branch commits after its decision, and so after the prepares of all earlier
- * decisions. While the latest confirmed commit has its marker row, each earlier one is therefore committed or prepared,
- * and recovery commits the prepared ones again. So a poll usually reads only that row.
+ * In both cases a database loses only the end of its log. A branch commits after its decision, and therefore after the
+ * prepares of all transactions decided earlier. So as long as the latest confirmed commit has its marker row, every
+ * earlier one is either committed or still prepared, and recovery commits the prepared ones again. A poll therefore
+ * usually needs to read only that one row.
  */
 
 import type { TxId } from "../../outcome.ts";
@@ -14,8 +15,9 @@ import { committedAt, type Resource } from "../resource.ts";
 import { type Task, wait } from "../task.ts";
 
 /**
- * Those of the latest confirmed commits that are neither committed nor prepared at the participant. Call it before
- * recovery confirms a commit there, or commits the latest confirmed one again, which would restore its marker row.
+ * Returns the recently confirmed commits that are now neither committed nor prepared at the participant. Call this
+ * before recovery confirms a new commit there, or commits the latest confirmed one again. Either would provide a marker
+ * row that hides the loss.
  */
 export function* lostCommits(
   coordinator: Pick<Coordinator, "ledger" | "nowMs">,

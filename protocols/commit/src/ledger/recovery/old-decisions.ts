@@ -1,4 +1,4 @@
-/** When a database may remove the marker rows that are its decisions. */
+/** Determines when a deciding database may remove old marker rows, which are the only record of its decisions. */
 
 import type { TxId } from "../../outcome.ts";
 import { mayBeForgotten, parseTxId } from "../names.ts";
@@ -11,11 +11,14 @@ const CURRENT_MS = 600_000;
 /** The prepared branches of a participant. */
 export interface PreparedList {
   readonly txs: ReadonlySet<TxId>;
-  /** The time of its request. */
+  /** When the list was requested. */
   readonly atMs: number;
 }
 
-/** Whether a branch may need a decision of the database `decider` that is old enough for removal. */
+/**
+ * Whether a participant may have a prepared branch whose decision at `decider` is old enough to be removed. Without a
+ * current list of its branches, the answer is yes.
+ */
 export function mayNeedOldDecision(
   listing: PreparedList | undefined,
   decider: string,

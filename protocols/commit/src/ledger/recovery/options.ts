@@ -12,7 +12,10 @@ export interface RecoveryTimes {
   readonly graceMs: number;
   /** A participant that does not answer for this time is polled again on another connection. */
   readonly pollMs: number;
-  /** Time for the other participants to show their marker rows before a rollback. */
+  /**
+   * How long recovery waits, before a rollback, for the other participants to say whether they have committed the
+   * transaction.
+   */
   readonly checkMs: number;
   /** Interval between removals of old marker rows. */
   readonly sweepMs: number;

@@ -1,6 +1,6 @@
 /**
- * Schedules the polls of recovery. Each participant is polled on its own, so one that hangs delays no other, and less
- * often while it fails.
+ * Schedules recovery's polls. Each participant is polled independently, so that one that hangs delays no other. A
+ * failing participant is polled with exponential backoff.
  */
 
 import { messageOf, start, type Task } from "../task.ts";
@@ -11,11 +11,14 @@ import type { RecoveryEvent, RecoveryTimes } from "./options.ts";
 export interface ParticipantPoller {
   /** Ends the prepared branches with a known outcome. */
   poll(): Task<void>;
-  /** Removes old marker rows while `isSafe`. */
+  /** Removes old marker rows for as long as `isSafe` returns true. */
   sweep(isSafe: () => boolean): Task<void>;
-  /** A poller that goes on from the state of this one, which a poll that was given up may still change. */
+  /**
+   * Returns a new poller that continues from this one's state. It is used after a poll timed out, because that poll may
+   * still be running and change this object.
+   */
   successor(): ParticipantPoller;
-  /** Whether a branch here may need a decision of the database `decider` that is old enough for removal. */
+  /** Whether this participant may have a prepared branch whose decision at `decider` is old enough to be removed. */
   mayNeedOldDecision(decider: string): boolean;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The polls of recovery at one participant. Participants send no acknowledgements. Instead, a poll lists the prepared
- * branches: a decided transaction that is not among them has ended there, and its marker row shows with which outcome.
+ * Polls one participant on behalf of recovery. Unlike in textbook two-phase commit, participants send no
+ * acknowledgements. Instead, each poll lists the prepared branches. A decided transaction that is not on the list has
+ * ended at that participant, and its marker row shows with which outcome.
  */
 
 import type { Outcome, TxId } from "../../outcome.ts";
@@ -22,16 +23,16 @@ import { settleAll } from "./settle.ts";
 const BATCH = 1000;
 
 export class Poller implements ParticipantPoller {
-  /** The last list of prepared branches, and the time of its request by the clock of the ledger. */
+  /** The latest list of prepared branches, with the ledger time at which it was requested. */
   private listing: PreparedList | undefined;
   /**
-   * Transactions that were prepared there at the last listing, and that the ledger had not committed. Also those of
-   * earlier listings that need a check of their marker row.
+   * Transactions that were prepared at the last listing, and that the ledger had not committed. It also holds
+   * transactions from earlier listings whose marker row has not been checked yet.
    */
   private undecided: ReadonlySet<TxId> = new Set();
   /**
-   * Committed transactions with neither a prepared branch nor a marker row there. If the next poll finds neither, the
-   * outcome was heuristic.
+   * Committed transactions for which the last poll found neither a prepared branch nor a marker row. If the next poll
+   * finds neither again, the branch is reported as a heuristic outcome.
    */
   private missing: ReadonlySet<TxId> = new Set();
   private readonly deciders = new DeciderQueries();
@@ -71,20 +72,23 @@ export class Poller implements ParticipantPoller {
     if (listed.size > 0 && !(yield* coordinator.refresh())) return;
 
     const { outcomes, undecided } = yield* this.outcomesOf(listed);
-    // If this poll fails, the next one needs the transactions of both.
+    // Keep the unchecked transactions of earlier polls along with the new ones, so that the next poll has them all if
+    // this one fails.
     const earlier = [...this.undecided].filter((tx) =>
       mayBeContrary(ledger, tx, coordinator.nowMs),
     );
     this.undecided = new Set([...earlier, ...undecided]);
     const settleFailure = yield* this.settle(participant, outcomes);
-    // A confirmed commit would hide earlier losses from the next check.
+    // If the check for lost commits failed, confirm nothing: a newly confirmed commit would hide earlier losses from
+    // the next check.
     if (checkFailure !== undefined) throw checkFailure;
 
     const ended = [...decided, ...this.undecided].filter((tx) => !listed.has(tx));
     if (ended.length > 0) {
-      // Only coordinators end branches in key spaces, always as decided.
+      // A key space needs no marker rows, because only coordinators end its branches, and always as decided.
       const committed = marked === undefined ? new Set(decided) : yield* committedAt(marked, ended);
-      // These rows may be from after a fail-over that the first check has not seen.
+      // Check for lost commits again, because these rows may come from after a failover that happened since the first
+      // check.
       if (marked !== undefined && committed.size > 0) yield* this.reportLost(marked, new Set());
       if (!(yield* coordinator.refresh())) return;
       yield* this.confirm(marked, ended, committed);
@@ -94,9 +98,9 @@ export class Poller implements ParticipantPoller {
   }
 
   /**
-   * Reports lost commits. If the check fails, returns the error, so that the poll still ends the `prepared` branches:
-   * the read of marker rows may have queued behind a table lock that waits for one of them.
-   *
+   * Reports lost commits to the ledger. If the check fails, the error is returned instead of thrown, so that the poll
+   * still finishes the `prepared` branches. That matters because the read of marker rows may be queued behind a table
+   * lock that waits for one of those branches.
    * @throws if a commit would restore the marker row that the check needs, or if the server may be a lagging replica
    */
   private *reportLost(participant: Resource, prepared: ReadonlySet<TxId>): Task<Error | undefined> {
@@ -113,7 +117,10 @@ export class Poller implements ParticipantPoller {
     }
   }
 
-  /** The outcomes to apply to prepared branches now, and those of the transactions that the ledger has not committed. */
+  /**
+   * Returns the outcomes to apply to prepared branches now, and the prepared transactions that the ledger has not
+   * committed.
+   */
   private *outcomesOf(
     prepared: ReadonlySet<TxId>,
   ): Task<{ outcomes: ReadonlyMap<TxId, Outcome>; undecided: ReadonlySet<TxId> }> {
@@ -127,7 +134,10 @@ export class Poller implements ParticipantPoller {
     return { outcomes, undecided };
   }
 
-  /** Known outcomes of those of `txs` that a database decides. Until the second poll the client may be about to end them. */
+  /**
+   * Returns the known outcomes of those `txs` that a database decides. A transaction is skipped until a second poll
+   * sees it or its deadline passes, because its client may be about to finish it.
+   */
   private outcomesAtDeciders(txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
     const { ledger, nowMs } = this.options.coordinator;
     const due = txs.filter((tx) => {
@@ -146,7 +156,7 @@ export class Poller implements ParticipantPoller {
     if (state === "forgotten") return undefined;
     if (state === "aborted") return state;
     if (state === "committed") {
-      // The client may be about to end it.
+      // Leave a recent commit to its client, which is probably about to finish the branch.
       const timeMs = ledger.decision(tx)?.timeMs ?? 0;
       return timeMs > coordinator.nowMs - graceMs ? undefined : state;
     }
@@ -156,7 +166,10 @@ export class Poller implements ParticipantPoller {
     return outcome === "committed" || outcome === "aborted" ? outcome : undefined;
   }
 
-  /** {@link settleAll} for the branches that are not disputed. After an error the poll still confirms others. */
+  /**
+   * Runs {@link settleAll} on the branches that are not disputed. A branch's error is returned instead of thrown, so
+   * that the poll can still confirm the others.
+   */
   private *settle(
     participant: Recoverable,
     outcomes: ReadonlyMap<TxId, Outcome>,
@@ -171,9 +184,10 @@ export class Poller implements ParticipantPoller {
   }
 
   /**
-   * Those of `txs` that the ledger regards as aborted, although another participant has committed them: a ledger that
-   * was restored from a backup lacks later decisions. Reports them as heuristic outcomes. Their prepared branches are
-   * left to an administrator, since a rollback would lose the rest of a committed transaction.
+   * Returns the transactions that the ledger regards as aborted although another participant has committed them. That
+   * happens when the ledger was restored from a backup and lacks later decisions. They are reported as heuristic
+   * outcomes, and their prepared branches are left to an administrator, because a rollback would lose the rest of a
+   * committed transaction.
    */
   private *disputed(txs: readonly TxId[]): Task<ReadonlySet<TxId>> {
     const { coordinator, participants, checkMs } = this.options;
@@ -182,7 +196,7 @@ export class Poller implements ParticipantPoller {
     const presumed = aborted.filter((tx) => ledger.decision(tx) === undefined);
     const others =
       presumed.length === 0 ? [] : participants.names.filter((each) => each !== this.name);
-    // An unreachable participant must not keep the locks of the others.
+    // Limit the wait, so that an unreachable participant does not keep the others' locks held.
     const endMs = timers.now() + checkMs;
     const answers = yield* together(
       others.map((each) =>
@@ -197,7 +211,10 @@ export class Poller implements ParticipantPoller {
     ]);
   }
 
-  /** Reports the outcomes of the `ended` branches. @throws if a commit is missing on a server that may be a replica */
+  /**
+   * Reports the outcomes of the `ended` branches to the ledger.
+   * @throws if a commit is missing on a server that may be a replica
+   */
   private *confirm(
     marked: Resource | undefined,
     ended: readonly TxId[],
@@ -212,7 +229,10 @@ export class Poller implements ParticipantPoller {
     this.missing = missing;
   }
 
-  /** @throws if a heuristic outcome may not be recorded, since later steps could remove its evidence */
+  /**
+   * Sends branch reports to the ledger in batches.
+   * @throws if a heuristic outcome may not have been recorded, because later steps could remove its evidence
+   */
   private *report(reports: readonly BranchReport[]): Task<void> {
     const { coordinator, onEvent } = this.options;
     for (let start = 0; start < reports.length; start += BATCH) {
@@ -227,7 +247,10 @@ export class Poller implements ParticipantPoller {
     }
   }
 
-  /** Removes old marker rows while `isSafe`. A row of an aborted transaction means that an administrator committed the branch. */
+  /**
+   * Removes old marker rows for as long as `isSafe` returns true. A row of an aborted transaction means that an
+   * administrator committed the branch, which is reported first.
+   */
   *sweep(isSafe: () => boolean): Task<void> {
     const { coordinator, participants } = this.options;
     const { ledger } = coordinator;
@@ -239,7 +262,7 @@ export class Poller implements ParticipantPoller {
       yield* this.report(
         [...contrary].map((tx) => ({ tx, participant: this.name, state: "contrary" })),
       );
-      // The ledger has a record of the contrary ones now.
+      // The rows of contrary branches can go too, because the ledger has now recorded them.
       finished = old.filter((tx) => contrary.has(tx) || !ledger.unfinished.has(tx));
       if (!isSafe()) return;
       yield* wait(participant.forget(finished, MARKER_MS));
@@ -247,7 +270,7 @@ export class Poller implements ParticipantPoller {
   }
 }
 
-/** Reports of those `aborted` transactions that a participant has committed. */
+/** Returns a `contrary` report for each of the `aborted` transactions that the participant has committed. */
 function* contraryAt(
   participants: Resources,
   participant: string,

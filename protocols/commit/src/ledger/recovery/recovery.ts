@@ -1,8 +1,9 @@
 /**
- * Recovery: ends the prepared branches of clients that have failed. It runs on the leader of the ledger's group. During
- * a change of leader two nodes may run it at once, which is safe, since all its requests are idempotent.
+ * Recovery finishes the prepared branches that failed clients left behind. It runs on the leader of the ledger's
+ * consensus group. During a leader change two nodes may run it at once, which is safe because all its requests are
+ * idempotent.
  *
- * `poller.ts` has the steps at one participant. Without a cluster, `database-recovery.ts` takes the place of both.
+ * `poller.ts` has the steps at one participant. Without a cluster, `database-recovery.ts` replaces both files.
  */
 
 import { KEYSPACE } from "../ledger.ts";
@@ -58,14 +59,15 @@ export class Recovery {
   }
 
   /**
-   * While the time of the ledger is ahead of the clocks, other nodes and restarted ones continue it from the last
-   * command. Empty reports keep that command recent. They also let the keys of an idle ledger expire, since a long time
-   * without commands would count as a step of a clock.
+   * Sends an empty report, which only advances the ledger's time, in two situations. While the ledger's time is ahead
+   * of the clocks, other nodes and restarted ones count on from the last command, so that command must be recent. And
+   * an idle ledger needs regular commands for its idempotency keys to expire, because a long gap would count as a clock
+   * jump.
    */
   private recordTime(): void {
     const { coordinator, intervalMs, onEvent } = this.options;
     const aheadMs = coordinator.nowMs - this.timers.wallMs();
-    // The lower limit for the end avoids repeated warnings.
+    // Use a lower threshold for leaving the state than for entering it, to avoid repeated warnings.
     const isAhead = aheadMs > (this.isAhead ? SKEW_MS / 2 : SKEW_MS);
     if (isAhead && !this.isAhead) onEvent({ type: "ahead", aheadMs });
     this.isAhead = isAhead;
@@ -76,7 +78,10 @@ export class Recovery {
     start(coordinator.execute({ type: "report", branches: [] }));
   }
 
-  /** Whether no prepared branch can need a decision of the database that is old enough for removal. */
+  /**
+   * Whether old marker rows may be removed from `decider`, which requires that no prepared branch can still need them
+   * as its decision.
+   */
   protected maySweep(decider: string): boolean {
     return this.schedule.needsNoOldDecision(this.options.participants.names, decider);
   }
