@@ -5,7 +5,7 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-/** The events that cause a step of a node. */
+/** Formats the events that make a node take a step. */
 export const STEP = {
   start: (node: NodeId): string => `${node} starts`,
   crash: (node: NodeId): string => `${node} crashes`,
@@ -18,7 +18,7 @@ export const STEP = {
   idle: (node: NodeId): string => `${node}: idle`,
 };
 
-/** Effects of a step. `~` marks those that do not wait for the disk (K5). */
+/** Formats the effects of a step. A `~` marks an eager effect, which does not wait for the disk (K5). */
 export const EFFECT = {
   send: (to: string, message: string, eager: boolean): string =>
     `${eager ? "~>" : "->"} ${to}: ${message}`,

@@ -1,11 +1,10 @@
 /**
- * Checks whether a history is linearizable: whether there is a moment for each operation between
- * its call and its return, such that the operations, executed in this order on one copy of the
- * data, have the same results.
+ * Checks whether a history is linearizable. It is if each operation can be given a moment between its call and its
+ * return, so that running the operations in that order on a single copy of the data gives the recorded results.
  *
- * Keys are checked separately, since linearizability is compositional (Herlihy and Wing, 1990). All
- * keys share one budget and take turns of increasing length, so that a simple violation for one key
- * is found before the long search for another.
+ * Keys are checked separately, because linearizability is compositional (Herlihy and Wing, 1990). All keys share one
+ * budget and take turns of increasing length, so that a long search on one key does not hide a simple violation on
+ * another.
  */
 
 import { invariant } from "@quorate/kernel";
@@ -16,11 +15,14 @@ import { contentOf, keyValue, type KeyValueOp } from "./models/key-value.ts";
 import { pinpoint } from "./pinpoint.ts";
 import { LinearizationSearch } from "./linearizability.ts";
 
-/** Operations are identified by their index in the history, from 0. */
+/** The result of a linearizability check. It identifies operations by their index in the history, from 0. */
 export type Verdict =
   | {
       readonly verdict: "linearizable";
-      /** For each key, an order that explains all results. Unknown operations in it have taken effect. */
+      /**
+       * For each key, an order that explains all results. An operation with an unknown outcome appears in it if it took
+       * effect.
+       */
       readonly orders: ReadonlyMap<string, readonly number[]>;
     }
   | ({ readonly verdict: "illegal" | "unknown" } & Finding);
@@ -29,27 +31,27 @@ export type Verdict =
 export interface Finding {
   readonly key: string;
   /**
-   * The first operation, by return, for which no order explains all results so far. If the verdict
-   * is `unknown`, the operation that the search had reached.
+   * The first operation, in the order of returns, at which no order explains all results so far. If the verdict is
+   * `unknown`, this is the operation that the search had reached.
    */
   readonly op: number;
-  /** The longest order found for the key: it explains all results before that return. */
+  /** The longest order found for the key. It explains all results before `op` returned. */
   readonly order: readonly number[];
-  /** False if the budget was not enough to find the first such operation; `op` is a later one. */
+  /** False if the budget ran out before the first illegal operation was found. `op` may then be a later one. */
   readonly exact: boolean;
 }
 
 export interface JudgeOptions {
   /**
-   * The maximum work before the verdict is `unknown`. One unit is about one tried operation: about
-   * a million per second, with 20 bytes each.
+   * The maximum amount of work before the verdict is `unknown`. One unit is about one attempt to linearize an
+   * operation. The search does about a million units per second, and each takes about 20 bytes of memory.
    */
   readonly budget?: number;
   readonly limits?: Limits;
 }
 
 const BUDGET = 30_000_000;
-/** The length of the first turn. It doubles in each round. */
+/** Units of work that each key's search gets in the first round. The allowance doubles in each round. */
 const TURN = 20_000;
 
 /**
@@ -79,9 +81,8 @@ export function judge(
 }
 
 /**
- * Checks calls to one object with any {@link Model}. The key of the verdict is "".
- *
- * @param calls - Without those that definitely had no effect.
+ * Checks whether the calls to a single object are linearizable under any {@link Model}. The verdict uses "" as the key.
+ * @param calls - The calls, except those that definitely had no effect.
  * @example
  * const tickets = {
  *   name: "tickets",
@@ -124,7 +125,7 @@ function judgeParts<State, Op>(
     const still: typeof open = [];
     for (const entry of open) {
       const { key, part } = entry;
-      // Created when its turn comes, so that not all searches are in memory at once.
+      // A key's search is created only when its turn comes, so that not all searches are in memory at once.
       const search = (entry.search ??= new LinearizationSearch(model, part.calls));
       const before = search.work;
       const outcome = search.run(Math.min(turn, left));
@@ -159,7 +160,10 @@ function named<Op>(part: Part<Op>, order: readonly number[]): readonly number[] 
   return order.map((index) => part.indices[index]!);
 }
 
-/** Converts an operation for the model; undefined for an unknown read, which has no consequences. */
+/**
+ * Converts an operation into a call for the key-value model. Returns `undefined` for a read with an unknown result,
+ * because that cannot affect the verdict.
+ */
 function callOf(operation: Operation): Call<KeyValueOp> | undefined {
   const { call } = operation;
   const ret = operation.status === "info" ? undefined : (operation.ret ?? undefined);

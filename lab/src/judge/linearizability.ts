@@ -1,21 +1,20 @@
 /**
- * Just-in-time linearization (Lowe, *Testing for linearizability*, 2017, section 6) of the
- * operations of one key, by depth-first search.
+ * Searches depth-first for a linearization of one key's operations, using just-in-time linearization (Lowe, *Testing
+ * for linearizability*, 2017, section 6).
  *
- * The search processes the calls and returns in the order of time. A configuration consists of a
- * state and the pending operations that have already taken effect. Calls change nothing. At a
- * return, its operation must have taken effect; if not, pending operations are linearized, with as
- * few as possible, until it has.
+ * The search processes the calls and returns in the order of time. A configuration consists of a state and the pending
+ * operations that have already taken effect. Calls change nothing. At a return, the returning operation must have taken
+ * effect. If it has not, the search linearizes as few pending operations as possible until it has.
  *
- * Several rules limit the search:
+ * Several rules limit the search. An operation is "unknown" if the history does not say whether it took effect.
  *
- * - An operation that only reads is linearized as soon as the state agrees with its result. This
- *   excludes nothing, so no alternative is tried.
- * - Unknown operations with the same effect are counted, not distinguished. Among known ones with
- *   the same effect, the first to return is linearized first.
+ * - A read-only operation is linearized as soon as the state agrees with its result. This excludes nothing, so no
+ *   alternative is tried.
+ * - Unknown operations with the same effect are counted, not distinguished. Among known operations with the same
+ *   effect, the first to return is linearized first.
  * - An unknown operation is linearized only if a pending operation could see its effect.
- * - Configurations that another one {@link Visited dominates} are dropped.
- * - {@link Pruning} drops configurations that later results exclude.
+ * - A configuration is dropped if another one {@link Visited dominates} it.
+ * - {@link Pruning} drops configurations that later results rule out.
  *
  * The problem is NP-complete. The search can be stopped and resumed at any point.
  */
@@ -36,16 +35,24 @@ import { BLANK, REFUSED, States } from "./states.ts";
 import { BLIND, type Effect, type Horizon, type Item, type Timeline } from "./timeline.ts";
 import { timelineOf } from "./timeline.ts";
 
-/** `spent`: the allowed work was not enough. */
+/** The result of a search. `spent` means that it used up its allowance of work without a verdict. */
 export type Outcome = "linearizable" | "illegal" | "spent";
 
-/** The configurations at one return, before its operation has taken effect. */
+/**
+ * One level of the search's stack. It holds the configurations at one return whose operation still has to take effect.
+ */
 interface Frame<Op> {
   readonly position: number;
-  /** Configurations in which the operation has not taken effect, by length; `head` of them were tried. */
+  /**
+   * Configurations in which the returning operation has not taken effect yet, the shortest first. The first `head` of
+   * them have been tried.
+   */
   readonly queue: Configuration<Op>[];
   head: number;
-  /** Configurations in which it has, from which the search continues; the last one first. */
+  /**
+   * Configurations in which the returning operation has taken effect. The search continues from them, starting with the
+   * last.
+   */
   readonly goals: Configuration<Op>[];
 }
 
@@ -60,7 +67,10 @@ export class LinearizationSearch<State, Op> {
   private readonly frames: Frame<Op>[] = [];
   /** The configuration with the most progress. */
   private best: Configuration<Op>;
-  /** For each effect, the pending operation that returns first, and the expansion in which this was computed. */
+  /**
+   * For each effect, the pending operation with that effect that returns first. The entries are only set during one
+   * call of `expand`.
+   */
   private readonly leaders: (Item<Op> | undefined)[];
 
   /** @param horizon - The last return to consider. Default: all. */
@@ -101,7 +111,7 @@ export class LinearizationSearch<State, Op> {
     return this.timeline.events[this.best.position]?.item.index;
   }
 
-  /** Continues until the result is known or `allowance` is used up. */
+  /** Continues the search until it has a verdict or has done `allowance` units of work. */
   run(allowance: number): Outcome {
     const until = this.work + allowance;
     while (this.work < until) {
@@ -133,7 +143,7 @@ export class LinearizationSearch<State, Op> {
       if (!mayNeedChange && !present.isWatched(effect.leaves)) continue;
       const item = effect.unknown[countAt(from.used, effect.counter)];
       if (item === undefined || item.callAt > frame.position) continue;
-      // A known operation has the same effect, so the unknown one is not needed yet.
+      // A completed operation has the same effect, so the one with an unknown outcome is not needed yet.
       if (this.leaders[effect.id] !== undefined) continue;
       this.attempt(frame, from, item, target);
     }
@@ -142,7 +152,7 @@ export class LinearizationSearch<State, Op> {
     frame.goals.reverse();
   }
 
-  /** The known operations to try: for each effect, the first to return. */
+  /** Returns the pending writes that are worth trying. Of those with the same effect, only the first to return is. */
   private lead(from: Configuration<Op>): readonly Item<Op>[] {
     const effects: Effect<Op>[] = [];
     for (const item of this.present.writers) {
@@ -164,7 +174,8 @@ export class LinearizationSearch<State, Op> {
   ): void {
     this.work++;
     const { effect } = item;
-    // Without the unknown operation before it, all results would be the same.
+    // The last operation has an unknown outcome, and this write would overwrite it unseen. Leaving that operation out
+    // gives the same results.
     if (from.idle && effect.needs === BLIND) return;
     const state = this.states.after(from.state, effect);
     if (state === REFUSED || (item.unknown && state === from.state)) return;
@@ -182,7 +193,10 @@ export class LinearizationSearch<State, Op> {
     else frame.queue.push(to);
   }
 
-  /** The configuration after an operation, and after all others that can be linearized with it without alternatives. */
+  /**
+   * Returns the configuration after `item` takes effect. It also linearizes the operations that need no choice: reads
+   * that agree with the new state, and unseen writes that `item` overwrites.
+   */
   private follow(from: Configuration<Op>, item: Item<Op>, state: number): Configuration<Op> {
     const { effect, unknown } = item;
     const done = from.done.slice();
@@ -214,7 +228,7 @@ export class LinearizationSearch<State, Op> {
     };
   }
 
-  /** Linearizes writes that no result depends on directly before one that overwrites them. */
+  /** Linearizes the pending writes that no result depends on, directly before the write that overwrites them. */
   private hide(
     from: Configuration<Op>,
     overwriter: Item<Op>,
@@ -230,7 +244,7 @@ export class LinearizationSearch<State, Op> {
     this.work += this.present.writers.size;
   }
 
-  /** Moves to the next return of an operation that has not taken effect. */
+  /** Moves a configuration forward to the next return whose operation has not taken effect yet. */
   private advance(configuration: Configuration<Op>): void {
     const { events } = this.timeline;
     const { done, happened, state } = configuration;

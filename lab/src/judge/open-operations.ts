@@ -1,19 +1,19 @@
 /**
- * The pending operations at one position of a timeline. They do not depend on the configuration, so
- * the search has one instance, which moves back and forth.
+ * Tracks the operations that have been called but have not returned at one position of a history. They are the same for
+ * all configurations at that position, so the search keeps one instance and moves it back and forth.
  */
 
 import { ANYTHING, type Event, type Item, type Timeline } from "./timeline.ts";
 
 export class OpenOperations<Op> {
-  /** Events before this position are processed. */
+  /** Position in the history. All events before it have been processed. */
   position = 0;
-  /** Pending operations that may write, and those that only read. */
+  /** The pending operations that may write. `readers` has those that only read. */
   readonly writers: Set<Item<Op>> = new Set<Item<Op>>();
   readonly readers: Set<Item<Op>> = new Set<Item<Op>>();
   /** For each named state, the number of pending operations that need it. */
   private readonly watching: number[];
-  /** For each named state, the number of pending operations that only it rejects. */
+  /** For each named state, the number of pending operations that every state accepts except this one. */
   private readonly avoiding: number[];
   /** Number of pending operations that may depend on the state in unknown ways. */
   private watchingAnything = 0;
@@ -25,7 +25,7 @@ export class OpenOperations<Op> {
     this.avoiding = this.watching.slice();
   }
 
-  /** Whether a pending operation may need a change of the named state. */
+  /** Returns whether some pending operation may require the state to change from the one with this name. */
   mayNeedChange(name: number): boolean {
     return name < 0 || this.watchingAnything > 0 || this.avoiding[name]! > 0;
   }

@@ -1,18 +1,18 @@
 /**
- * Finds the first operation that violates linearizability. Since the search uses later results for
- * pruning, it may fail long before that operation. So the shortest illegal prefix of the history is
- * found by bisection over returns.
+ * Finds the first operation that violates linearizability. The search uses later results for pruning, so it may fail
+ * long before that operation. This file therefore finds the shortest illegal prefix of the history by a binary search
+ * over the returns.
  */
 
 import type { Call, Model } from "./model.ts";
 import { LinearizationSearch } from "./linearizability.ts";
 
 export interface Culprit {
-  /** Index among the calls. */
+  /** The index of the illegal operation among the calls. */
   readonly op: number;
-  /** An order that explains all results before its return. */
+  /** An order that explains all results before that operation returned. */
   readonly order: readonly number[];
-  /** False if the budget was not enough to show that it is the first. */
+  /** False if the budget was not enough to prove that no earlier operation is illegal. */
   readonly exact: boolean;
 }
 
@@ -33,7 +33,7 @@ export function pinpoint<State, Op>(
     .toSorted((a, b) => a.ret - b.ret || a.index - b.index);
   let { order } = search;
   let exact = true;
-  // The history before `low` is legal, the one up to `high` is not.
+  // Loop invariant: the history before return `low` is legal, and the history up to return `high` is not.
   let low = Math.max(
     0,
     returns.findIndex(({ index }) => index === search.stuckAt),

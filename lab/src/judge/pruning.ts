@@ -1,14 +1,14 @@
 /**
- * Uses the rest of a timeline to prune the search: whether a later result has become impossible in a configuration,
- * and which writes no later result can show.
+ * Prunes the linearizability search by looking ahead in the history. It detects when a later result has become
+ * impossible in a configuration, and which writes no later result can reveal.
  *
- * There are three rules. They are exact, and have no effect if the model does not name states:
+ * There are three rules. They never change the verdict, and they have no effect if the model does not name its states:
  *
- * - A state that only one operation produces never returns after a change. It must not be changed while a later
+ * - A state that only one operation produces cannot come back after a change. So it must not be changed while a later
  *   result needs it.
- * - The next result must be reachable by appends, from the current state or from one that a later operation sets: a
- *   text must be a prefix of the next text read.
- * - A write that no result shows can be treated as overwritten at once.
+ * - The next result must be reachable by appends, either from the current state or from one that a later operation sets
+ *   (a "reset"). For a text, that means being a prefix of the next text that is read.
+ * - A write that no result reveals can be treated as overwritten at once.
  */
 
 import { type Configuration, countAt, isDone } from "./configuration.ts";
@@ -30,18 +30,21 @@ export class Pruning<State, Op> {
   private readonly lastWatched: number[];
   /** The position of the last return of an operation that may depend on any state. */
   private lastWatchingAnything = -1;
-  /** Operations that set the state instead of growing it, ordered by call. */
+  /** The "resets": operations that replace the state instead of growing it, ordered by call. */
   private readonly resets: Item<Op>[] = [];
-  /** For each position, the number of such operations called before it. */
+  /** For each position in the history, the number of `resets` that were called before it. */
   private readonly resetsBefore: number[];
-  /** Whether the model supports growth and there are growing operations. */
+  /** Whether the model implements `reaches` and the history has operations that grow the state, such as appends. */
   private readonly growing: boolean;
-  /** Whether a write depends on the state in a way that the model cannot compare. */
+  /** Whether some write depends on the state in a way that the model's traits do not describe. */
   private readonly opaque: boolean;
   private readonly comparableUnknown: readonly Effect<Op>[];
-  /** For each operation, the unknown resets from which its result can be reached. */
+  /** Caches for each operation the overwrites with an unknown outcome from whose state its result can be reached. */
   private readonly unknownResets = new Map<Item<Op>, readonly Effect<Op>[]>();
-  /** For each position, that of the next return that the model can compare, or the end. */
+  /**
+   * For each position, the position of the next return whose result `Model.reaches` can test, or the end of the
+   * history.
+   */
   private readonly nextAnswer: number[];
 
   constructor(timeline: Timeline<Op>, states: States<State, Op>, present: OpenOperations<Op>) {
@@ -88,7 +91,7 @@ export class Pruning<State, Op> {
     return false;
   }
 
-  /** Whether no later result can show a write, from a position on. */
+  /** Returns whether this is a blind write that no result from `position` on can reveal. */
   isHidden({ needs, leaves }: Effect<Op>, position: number): boolean {
     return (
       needs === BLIND &&
@@ -98,7 +101,10 @@ export class Pruning<State, Op> {
     );
   }
 
-  /** Whether the remaining results are impossible after this step. `from`: the name of the previous state. */
+  /**
+   * Returns whether the step into this configuration has made a later result impossible. `from` is the name of the
+   * previous state.
+   */
   isDeadEnd(configuration: Configuration<Op>, from: number): boolean {
     return this.leftTooEarly(configuration, from) || this.isOutgrown(configuration);
   }
@@ -115,7 +121,10 @@ export class Pruning<State, Op> {
     return false;
   }
 
-  /** Whether the next result is unreachable, both from the configuration's state and from any later reset. */
+  /**
+   * Returns whether the next result has become unreachable: appends lead to it neither from `state` nor from any state
+   * that a later operation sets.
+   */
   isOutgrown(configuration: Configuration<Op>, state: number = configuration.state): boolean {
     if (!this.growing) return false;
     const answer = this.answerAfter(configuration);
@@ -123,7 +132,7 @@ export class Pruning<State, Op> {
     return !this.mayReset(configuration, answer);
   }
 
-  /** The next operation by return that the model can compare and that has not taken effect. */
+  /** Returns the next operation to return that has not taken effect yet and whose result `Model.reaches` can test. */
   private answerAfter(configuration: Configuration<Op>): Item<Op> | undefined {
     const { events } = this.timeline;
     let at = this.nextAnswer[configuration.position]!;
@@ -135,7 +144,7 @@ export class Pruning<State, Op> {
     return undefined;
   }
 
-  /** Whether a later operation may set a state from which the result can be reached. */
+  /** Returns whether a pending or later operation may set a state from which `answer`'s result can be reached. */
   private mayReset(configuration: Configuration<Op>, answer: Item<Op>): boolean {
     const { position, used } = configuration;
     for (const item of this.present.writers) {
@@ -165,8 +174,8 @@ export class Pruning<State, Op> {
   }
 
   /**
-   * Whether no result depends on the state, or on its growth, before it is replaced: the next result needs a
-   * replacement, and so do all earlier calls.
+   * Returns whether the state no longer matters, because no result can depend on it, or on appends to it, before it is
+   * overwritten. That is so if the next result, and those of all operations called before it, need an overwrite first.
    */
   isBlank(configuration: Configuration<Op>): boolean {
     const { state, position, used } = configuration;
@@ -211,7 +220,7 @@ function isComparable<Op>({ readOnly, needs }: Effect<Op>): boolean {
   return readOnly || needs >= 0;
 }
 
-/** Whether an operation without a return has taken effect. */
+/** Returns whether an operation that has not returned yet has already taken effect in this configuration. */
 function hasHappened<Op>(configuration: Configuration<Op>, item: Item<Op>): boolean {
   return item.callAt <= configuration.position && isDone(configuration, item);
 }

@@ -11,7 +11,7 @@ export interface Answer {
   readonly result?: boolean;
 }
 
-/** A recorded operation, which must be ended once. */
+/** Identifies a recorded operation. Pass it once to `complete`, `fail` or `info`. */
 export interface Token {
   readonly operation: number;
 }
@@ -33,7 +33,7 @@ export class Recorder {
   /** Number of unknown outcomes of each client. */
   private readonly lost = new Map<string, number>();
 
-  /** A client is about to send a request. */
+  /** Records that a client is about to send a request. */
   invoke(client: string, request: Request, call: number): Token {
     const lost = this.lost.get(client) ?? 0;
     const name = lost === 0 ? client : `${client}+${lost}`;
@@ -41,19 +41,19 @@ export class Recorder {
     return { operation: this.operations.length - 1 };
   }
 
-  /** The response was received. A cas that failed its comparison has a result, too. */
+  /** Records that the response was received. A compare-and-swap whose comparison failed also counts as completed. */
   complete(token: Token, ret: number, answer: Answer = {}): void {
     this.end(token, "ok", ret, answer);
   }
 
-  /** It definitely had no effect and never will. */
+  /** Records that the operation definitely had no effect and never will. */
   fail(token: Token, ret: number): void {
     this.end(token, "fail", ret, {});
   }
 
   /**
-   * The outcome is unknown: a timeout, a lost connection, an unclear error. After a write the client
-   * continues with a new name, since its call may still take effect.
+   * Records that the outcome is unknown, as after a timeout, a lost connection or an unclear error. After a write, the
+   * client continues under a new name, because the write may still take effect.
    */
   info(token: Token): void {
     const { client, type } = this.operations[token.operation]!;
@@ -77,7 +77,7 @@ export class Recorder {
     invariant(!this.ended.has(at), "an operation ends once");
     invariant(ret === null || ret >= operation.call, "an operation returns after its call");
     this.ended.add(at);
-    // The result matches the type of the request, as the caller must ensure.
+    // The cast relies on the caller to pass a result that matches the request's type.
     this.operations[at] = { ...operation, ...answer, ret, status } as Operation;
   }
 }

@@ -13,9 +13,9 @@ export interface Mix {
   readonly operations: number;
   readonly clients: number;
   readonly keys: number;
-  /** Percentage of unknown outcomes. */
+  /** Percentage of operations whose outcome is unknown. */
   readonly unknown: number;
-  /** Number of different values; 0: every write has a unique one. */
+  /** Number of different values that are written. With 0, every write has a unique value. */
   readonly values: number;
   /** Weights of get, put, del, append and cas. */
   readonly weights: readonly [number, number, number, number, number];
@@ -23,7 +23,7 @@ export interface Mix {
 
 interface Draft {
   readonly operation: Operation;
-  /** The moment at which it takes effect; infinite for never. */
+  /** The moment at which the operation takes effect, or `Infinity` if it never does. */
   readonly at: number;
 }
 
@@ -65,13 +65,13 @@ function requestOf(random: Random, { values, weights }: Mix, index: number): obj
     (_, i) => (pick -= weights[i]!) < 0,
   );
   const value = values === 0 ? `${index}.` : String(random.below(values));
-  // Unique values are compared with a recent one, since a cas would otherwise never succeed.
+  // If all values are unique, a compare-and-swap expects a recent one, because it would otherwise never succeed.
   const from = values === 0 ? `${index - random.below(10)}.` : String(random.below(values));
   if (type === "cas") return { type, from, to: value };
   return type === "get" || type === "del" ? { type } : { type, value };
 }
 
-/** Applies an operation to a value, or returns that it fails. The simplest possible store. */
+/** Returns a key's value after an operation. This is the simplest possible store. */
 export function after(before: Value, operation: Operation): Value {
   switch (operation.type) {
     case "get":

@@ -12,12 +12,12 @@ import type { Value } from "./models/key-value.ts";
 
 export type SequentialVerdict =
   | { readonly verdict: "sequential"; readonly order: readonly number[] }
-  /** `unknown`: the budget was spent. */
+  /** No valid order was found. The verdict is `unknown` if the budget ran out first. */
   | {
       readonly verdict: "illegal" | "unknown";
       /** The longest order found, as indices of the history. */
       readonly order: readonly number[];
-      /** The next operation of each client, none of which can follow. */
+      /** Each client's next operation after that order. None of them can be added to it. */
       readonly stuck: readonly number[];
     };
 
@@ -32,7 +32,7 @@ const BUDGET = 2_000_000;
 interface Step {
   readonly index: number;
   readonly operation: Operation;
-  /** Whether it may have had no effect. */
+  /** Whether the operation's outcome is unknown, so that the order may leave it out. */
   readonly optional: boolean;
 }
 
@@ -94,7 +94,7 @@ function clientsOf(operations: readonly Operation[]): readonly (readonly Step[])
   return [...clients.values()];
 }
 
-/** Places all next operations that read the current value. */
+/** Adds each client's next operations to the order, as long as they are reads that agree with the current value. */
 function takeReads(clients: readonly (readonly Step[])[], from: SearchState): SearchState {
   let place = from;
   for (let moved = true; moved;) {

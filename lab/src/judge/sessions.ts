@@ -1,9 +1,9 @@
 /**
- * Session guarantees (Terry et al. 1994): guarantees for a single client.
+ * Checks the session guarantees (Terry et al. 1994), which describe what a single client observes.
  *
- * Every written value must be unique. Then the calls of the clients determine an order of the versions of a key: a
- * version that a client writes or reads after another one is later. If this order has a cycle, at least one of the
- * guarantees in it was violated.
+ * Every written value must be unique. The clients' calls then determine an order of a key's versions: if a client
+ * writes or reads one version after another, that version is the later one. If this order has a cycle, at least one of
+ * the guarantees along the cycle was violated.
  */
 
 import { type Limits, LIMITS, type Operation, readHistory } from "./history.ts";
@@ -17,9 +17,9 @@ export type Guarantee =
 
 export interface SessionFinding {
   readonly key: string;
-  /** At least one of these was violated. In most cases there is only one. */
+  /** The guarantees along the cycle, of which at least one was violated. In most cases there is only one. */
   readonly guarantees: readonly Guarantee[];
-  /** Indices of operations, two for each edge of the cycle: the earlier and the later one. */
+  /** For each edge of the cycle, the indices of the earlier and the later operation. */
   readonly operations: readonly (readonly [number, number])[];
 }
 
@@ -122,7 +122,8 @@ function findingOf(
       }
     }
     for (let i = 1; i < touches.length; i++) {
-      // The latest earlier read and write. All other pairs follow from these.
+      // Link each access only to the client's latest earlier read and latest earlier write. All other pairs follow from
+      // these.
       const after = touches[i]!;
       const earlier = touches.slice(0, i);
       for (const before of [earlier.findLast((t) => t.wrote), earlier.findLast((t) => !t.wrote)]) {

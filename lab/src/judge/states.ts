@@ -1,23 +1,23 @@
-/** States as small integers, which are fast to compare and need little memory. */
+/** Represents the model's states as small integers, which are fast to compare and need little memory. */
 
 import type { Model } from "./model.ts";
 import { ANYTHING, BLIND, type Effect } from "./timeline.ts";
 
-/** {@link States.after}: the result of the operation is impossible. */
+/** Returned by {@link States.after} if the operation's result is impossible in the given state. */
 export const REFUSED = -1;
-/** Any state, since no result depends on it before it is replaced. */
+/** Stands for any state that no result depends on before it is overwritten. */
 export const BLANK = -2;
 
-/** All distinct states so far, and the next state for each effect. */
+/** Gives an id to each distinct state, and caches the next state for each pair of a state and an effect. */
 export class States<State, Op> {
   readonly initial: number;
   private readonly model: Model<State, Op>;
   private readonly effects: number;
   private readonly states: State[] = [];
-  /** Ids by hash. States with the same hash form a linked list. */
+  /** Maps a hash to the id of the first state with that hash. `next` links the states that share a hash. */
   private readonly first = new Map<number, number>();
   private readonly next: number[] = [];
-  /** The next state by state and effect. */
+  /** Caches the id of the next state for each pair of a state and an effect. */
   private readonly steps = new Map<number, number>();
 
   /** @param effects - Number of effects. */
@@ -53,13 +53,16 @@ export class States<State, Op> {
     return this.model.reaches !== undefined;
   }
 
-  /** Whether growth can lead from the state after `reset` to one that accepts `effect`. */
+  /**
+   * Returns whether growing operations, such as appends, can lead from the state that `reset` sets to a state that
+   * accepts `effect`.
+   */
   leadsTo(reset: Effect<Op>, effect: Effect<Op>): boolean {
     const left = this.model.leaves?.(reset.op);
     return left === undefined || this.model.reaches?.(left, effect.op) !== false;
   }
 
-  /** Whether growth can lead from a state to one that accepts the effect. */
+  /** Returns whether growing operations, such as appends, can lead from `state` to a state that accepts `effect`. */
   reaches(state: number, effect: Effect<Op>): boolean {
     return state !== BLANK && this.model.reaches?.(this.states[state]!, effect.op) !== false;
   }

@@ -1,21 +1,21 @@
 /**
- * The operations of one key as a sequence of calls and returns, with precomputed data for the
- * search: small integers for effects and names of states, and a bit for each pending operation.
+ * Turns one key's operations into a sequence of calls and returns, and precomputes data for the search: small integers
+ * for effects and for names of states, and a bit for each pending operation.
  *
- * At equal times calls come before returns, so that closed intervals overlap. Unknown operations
- * have a call but no return. Unknown reads are omitted, since they have no consequences.
+ * At equal times calls come before returns, so that closed intervals overlap. An operation with an unknown outcome has
+ * a call but no return. Reads with an unknown outcome are omitted, because they cannot affect the verdict.
  */
 
 import type { Call, Model } from "./model.ts";
 
-/** {@link Effect.needs}: all states accept it, and the next state is always the same. */
+/** The value of {@link Effect.needs} for a blind write: all states accept it, and the next state is always the same. */
 export const BLIND = -1;
-/** {@link Effect.needs} and {@link Effect.leaves}: unknown. */
+/** The value of {@link Effect.needs} or {@link Effect.leaves} if the model does not say which state it is. */
 export const ANYTHING = -2;
-/** {@link Effect.needs}: any state except {@link Effect.avoids}. */
+/** The value of {@link Effect.needs} for an operation that every state accepts except {@link Effect.avoids}. */
 export const OTHER = -3;
 
-/** Bits per word of a configuration. Small integers that JavaScript engines store without boxing. */
+/** Bits per word of a configuration's bit set. JavaScript engines store integers of this size without boxing. */
 const WORD_BITS = 30;
 
 /** The effect of operations on a state, shared by all operations with the same effect. */
@@ -24,31 +24,36 @@ export interface Effect<Op> {
   /** One of the operations with this effect. */
   readonly op: Op;
   readonly readOnly: boolean;
-  /** The state that it needs, {@link BLIND}, {@link OTHER} or {@link ANYTHING}. */
+  /** The id of the only state that accepts the operation, or else {@link BLIND}, {@link OTHER} or {@link ANYTHING}. */
   readonly needs: number;
-  /** The only state that rejects it, or {@link ANYTHING}. */
+  /** The id of the only state that rejects the operation, or else {@link ANYTHING}. */
   readonly avoids: number;
-  /** The next state, or {@link ANYTHING}. */
+  /** The id of the state after the operation, or else {@link ANYTHING}. */
   readonly leaves: number;
   readonly grows: boolean;
-  /** Unknown operations with this effect, ordered by call. */
+  /** The operations with this effect whose outcome is unknown, ordered by call. */
   readonly unknown: Item<Op>[];
-  /** Index among the effects of unknown operations, or -1. */
+  /**
+   * Index of this effect's counter in a configuration's `used`, or -1 if no operation with an unknown outcome has this
+   * effect.
+   */
   counter: number;
 }
 
 /** An operation that the search must or may linearize. */
 export interface Item<Op> {
-  /** Index among the given calls. */
+  /** The operation's index among the given calls. */
   readonly index: number;
   readonly effect: Effect<Op>;
-  /** Position of its call among the events. */
+  /** Position of the operation's call among the events. */
   callAt: number;
-  /** Position of its return; infinite if it may have no effect. */
+  /** Position of the operation's return among the events, or `Infinity` if it need not take effect. */
   returnAt: number;
-  /** Whether its outcome is unknown. Such operations are counted, not distinguished. */
+  /**
+   * Whether the operation's outcome is unknown. The search only counts such operations, and does not tell them apart.
+   */
   readonly unknown: boolean;
-  /** Position of its bit in a configuration. */
+  /** `word` and `bit` locate the operation's flag in a configuration's `done` bit set. */
   word: number;
   bit: number;
 }
@@ -62,15 +67,15 @@ export interface Timeline<Op> {
   readonly events: readonly Event<Op>[];
   readonly effects: readonly Effect<Op>[];
   readonly unknown: readonly Effect<Op>[];
-  /** Number of words in a configuration for operations that write, and for all. */
+  /** Number of words that a configuration's bit set has for writes. `words` is the total, including reads. */
   readonly writerWords: number;
   readonly words: number;
-  /** Number of named states, and the name of the initial one. */
+  /** Number of named states. `origin` is the id of the initial state's name. */
   readonly names: number;
   readonly origin: number;
 }
 
-/** The calls up to a given return. Operations that return later are optional. */
+/** Builds the timeline of the calls up to the return `horizon`. Operations that return later need not take effect. */
 export function timelineOf<State, Op>(
   model: Model<State, Op>,
   calls: readonly Call<Op>[],

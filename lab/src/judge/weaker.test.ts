@@ -9,7 +9,7 @@ import type { Operation } from "./history.ts";
 import { judge, judgeSequential, judgeSessions, Recorder } from "./index.ts";
 import { legalHistory } from "./sample.ts";
 
-/** Sequential operations. */
+/** Builds a history in which the operations run one after another, without overlap. */
 function inTurn(...drafts: readonly object[]): Operation[] {
   return drafts.map(
     (draft, i) => Object.assign({ call: 2 * i, ret: 2 * i + 1 }, draft) as Operation,

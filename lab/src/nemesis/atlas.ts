@@ -1,13 +1,12 @@
 /**
- * The fault atlas: selects from the seed, for each region of the replicated state, the nodes
- * with disks that may be damaged there (as in TigerBeetle's simulator). No region is damaged on more
- * nodes than the protocol tolerates, so a copy of each committed entry survives. Otherwise a
- * violation would not prove a bug.
+ * The fault atlas decides which disks may be damaged, as in TigerBeetle's simulator. For each region of the replicated
+ * state, it derives from the seed the nodes on which that region may be damaged. No region is damaged on more nodes
+ * than the protocol tolerates, so a copy of each committed entry survives. Otherwise a violation would not prove a bug.
  */
 
 import { type NodeId, Random } from "@quorate/kernel";
 
-/** Number of cached regions. Others are computed again with the same result. */
+/** Maximum number of regions in the cache. A region that is evicted is computed again with the same result. */
 const KNOWN = 10_000;
 
 export class Atlas {

@@ -1,4 +1,4 @@
-/** Nemeses of disks: stalls, full disks, lost sectors. */
+/** Fault injectors (nemeses) for disks: stalls, full disks and lost sectors. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -66,8 +66,9 @@ export class LostSectors implements Nemesis {
 }
 
 /**
- * Targets the last copies: isolates some nodes until only a minimal quorum has the newest regions, damages them on
- * one of its disks, and then lets only nodes with damaged or missing regions run for some time.
+ * Attacks the last copies of committed data. It first isolates some nodes until only a minimal quorum has the newest
+ * regions. It then damages those regions on one disk of that quorum, and for a while runs only the nodes on which they
+ * are damaged or missing.
  */
 export class LastCopies implements Nemesis {
   private phase: "complete" | "behind" | "damaged" = "complete";
@@ -116,8 +117,9 @@ export class LastCopies implements Nemesis {
 }
 
 /**
- * Sets the disk of one node back to an older copy, after all others have received a later position of it. Entries
- * committed since the copy are on a minimal quorum, which is down while the node communicates with the others.
+ * Rolls one node's disk back to an older copy, after all other nodes have learned of a later position of that disk. The
+ * entries committed since the copy are on only a minimal quorum. The rest of that quorum is down while the rolled-back
+ * node talks to the nodes that lack the entries.
  */
 export class SetBacks implements Nemesis {
   private phase: "begin" | "copied" | "ahead" | "back" | "over" = "begin";
@@ -153,7 +155,7 @@ export class SetBacks implements Nemesis {
     }
   }
 
-  /** The node may be running or stopped when its disk is copied. */
+  /** Picks a follower and copies its disk. The node may be running or stopped at that moment. */
   private begin(cluster: NemesisView): number {
     const { random, nodes, tolerates } = cluster;
     const [leader] = cluster.leaders();

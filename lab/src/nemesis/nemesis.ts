@@ -1,11 +1,14 @@
-/** The interface of nemeses, which inject faults. */
+/** The interface of a nemesis, which is the part of a simulation that chooses and injects faults. */
 
 import type { NodeId, Random } from "@quorate/kernel";
 
 import type { Action } from "../run/action.ts";
 import type { Tolerance } from "../subject.ts";
 
-/** The functions for a nemesis. It acts at the beginning of a millisecond, before all other events. */
+/**
+ * What a nemesis can see of the simulated cluster and do to it. A nemesis acts at the beginning of a millisecond,
+ * before all other events.
+ */
 export interface NemesisView {
   readonly now: number;
   readonly nodes: readonly NodeId[];
@@ -15,11 +18,16 @@ export interface NemesisView {
   readonly random: Random;
   isUp(node: NodeId): boolean;
   isDamaged(node: NodeId): boolean;
-  /** Whether all other nodes have received a later position of a node's disk than that of its copy. */
+  /**
+   * Whether the saved copy of a node's disk is outdated: every other node has learned of a later position of that disk.
+   */
   isCopyOutdated(node: NodeId): boolean;
-  /** Regions of the replicated state that may be damaged on a node's disk, according to the atlas. */
+  /**
+   * Returns the regions of the replicated state that may be damaged on a node's disk. The fault atlas limits them to
+   * what the protocol tolerates.
+   */
   corruptible(node: NodeId): readonly number[];
-  /** Number of disks with data of a region. */
+  /** Returns the number of disks that hold data of a region of the replicated state. */
   copies(region: number): number;
   /** Number of a node's records that are not durable yet. */
   unsynced(node: NodeId): number;
@@ -38,12 +46,12 @@ export function pick<T>(random: Random, among: readonly T[]): T {
   return among[random.below(among.length)]!;
 }
 
-/** Each element with a probability of one half. */
+/** Returns a random subset, which includes each element with a probability of one half. */
 export function some<T>(random: Random, among: readonly T[]): readonly T[] {
   return among.filter(() => random.chance(1, 2));
 }
 
-/** Usually a leader, if there is one; otherwise any node. */
+/** Picks the target of a fault. If there is a leader, a leader is chosen half of the time. Otherwise any node is. */
 export function target(cluster: NemesisView): NodeId {
   const leaders = cluster.leaders();
   if (leaders.length > 0 && cluster.random.chance(1, 2)) return pick(cluster.random, leaders);

@@ -60,7 +60,7 @@ function bridge(cluster: NemesisView): void {
   }
 }
 
-/** Delays all messages of some nodes, one after the other. */
+/** Repeatedly picks a node and delays all of its messages for a while. */
 export class Clogs implements Nemesis {
   act(cluster: NemesisView): number {
     const { random } = cluster;
@@ -84,7 +84,7 @@ export class LeaderAndFollower implements Nemesis {
     this.down = random.chance(2, 3) ? leader : follower;
     cluster.act({ type: "crash", node: this.down });
     cluster.act({ type: "release", node: leader });
-    // The only node with the entries cannot take part in the next election.
+    // Sometimes isolate the survivor, so that the only running node with the entries misses the next election.
     if (random.chance(1, 2))
       cluster.act({ type: "partition", way: "both", side: [other(this.down, leader, follower)] });
     return 1 + random.below(100);

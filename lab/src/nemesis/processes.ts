@@ -144,7 +144,7 @@ export class CrashStalledCandidate implements Nemesis {
     const followers = nodes.filter((node) => cluster.isUp(node) && !leaders.includes(node));
     if (leaders.length === 0 || followers.length === 0) return 20;
     this.victim = pick(random, followers);
-    // Restarts the node first, so that its counters have the same values after the next restart.
+    // Restart the node first, so that its in-memory counters repeat the same values after the next restart.
     cluster.act({ type: "crash", node: this.victim });
     cluster.act({ type: "start", node: this.victim });
     this.phase = "fresh";
@@ -199,9 +199,9 @@ export class Upgrades implements Nemesis {
 }
 
 /**
- * Damages the disks of at most as many nodes as the protocol tolerates, which the fault atlas
- * determines in advance; otherwise a violation would not prove a bug. A damaged node does not
- * start, or restarts with an empty disk if the protocol allows that.
+ * Damages whole disks. The victims are chosen in advance, and are no more than the protocol tolerates, because a
+ * violation would otherwise not prove a bug. A damaged node does not start, or it restarts with an empty disk if the
+ * protocol allows that.
  */
 export class Damage implements Nemesis {
   private atlas: readonly NodeId[] | undefined;
@@ -237,7 +237,7 @@ export class Jumps implements Nemesis {
   }
 }
 
-/** Makes one node hostile after a random time, whatever its role. */
+/** Makes one node Byzantine after a random time, whatever its role. */
 export class Subversion implements Nemesis {
   private begun = false;
 
@@ -252,7 +252,7 @@ export class Subversion implements Nemesis {
   }
 }
 
-/** A random order (Fisher and Yates). */
+/** Returns the nodes in a random order (Fisher–Yates shuffle). */
 function shuffled({ random }: NemesisView, nodes: readonly NodeId[]): readonly NodeId[] {
   const left = [...nodes];
   for (let i = left.length - 1; i > 0; i--) {

@@ -1,7 +1,7 @@
 /**
- * The operations of some clients of a register, as a history variable. It contains only which operations returned
- * before others were invoked, so that runs with the same order have the same state. An invalid call is a bug of the
- * model.
+ * A history variable that records the clients' operations on a register. It stores only which operations returned
+ * before others were invoked, so that runs with the same order lead to the same state. Calling these functions in an
+ * invalid order is a bug in the model.
  */
 
 import { invariant, type NodeId } from "@quorate/kernel";
@@ -9,14 +9,14 @@ import { invariant, type NodeId } from "@quorate/kernel";
 import type { Call, RegisterOp } from "../judge/index.ts";
 
 /**
- * Number of operations of each other client that had returned when this one was invoked; clients with none are
- * omitted.
+ * For each other client, the number of its operations that had returned when an operation was invoked. Clients with
+ * none are omitted.
  */
 type Before = Readonly<Record<NodeId, number>>;
 
 interface Invoked {
   readonly before: Before;
-  /** Undefined for a read. */
+  /** The value to write, or `undefined` for a read. */
   readonly write: string | undefined;
 }
 
@@ -83,7 +83,7 @@ export function callsOf(operations: Operations): readonly Call<RegisterOp>[] {
     }
     if (current === undefined) continue;
     const call = invocations[next++]!.time;
-    // A read without a result has no consequences.
+    // A pending read is left out, because it cannot affect the verdict.
     if (current.write !== undefined) calls.push({ op: opOf(current.write, undefined), call });
   }
   return calls;

@@ -1,10 +1,10 @@
 /**
- * Single-decree Paxos as in the example of the model checker Stateright: each server is proposer,
- * acceptor and learner, and each client writes one value and then reads. Messages are a bag without
- * loss or duplication; nothing crashes. The history of the clients' operations is a part of the
- * state, as there, and must be linearizable.
+ * Single-decree Paxos as in the example of the model checker Stateright. Each server is proposer, acceptor and learner,
+ * and each client writes one value and then reads. The network reorders messages but neither loses nor duplicates them,
+ * and nothing crashes. As in Stateright, the history of the clients' operations is a part of the state, and must be
+ * linearizable.
  *
- * This is the published model, for counting its states. The production protocol is in
+ * This model exists only to compare our number of states with the published one. The production protocol is in
  * `protocols/consensus/src/paxos`.
  */
 
@@ -45,10 +45,10 @@ type Message =
   | ({ readonly type: "accept" | "decided" } & Accepted)
   | { readonly type: "accepted"; readonly ballot: Ballot };
 
-/** An output of a client for the history variable. */
+/** A client outputs these reports, so that the history variable can record its operations. */
 type Report =
   | { readonly type: "invoke"; readonly write: string | undefined }
-  /** `read`: the value read. */
+  /** The operation has returned. For a read, `read` is the value. */
   | { readonly type: "return"; readonly read: string | undefined };
 
 type PaxosVocabulary = VocabularyOf<{ Message: Message; Output: Report }>;
@@ -159,11 +159,11 @@ function compare(a: Ballot, b: Ballot): number {
   return a[0] - b[0] || a[1] - b[1];
 }
 
-/** Writes one value, and reads after the response. */
+/** A client that writes one value, and reads once the write is acknowledged. */
 class Client implements Process<PaxosVocabulary> {
   private awaiting: number | undefined;
   private operations = 0;
-  /** Index among all nodes; servers come first. */
+  /** The client's index among all nodes. The servers come first. */
   private readonly index: number;
   private readonly servers: readonly NodeId[];
 
@@ -200,7 +200,7 @@ class Client implements Process<PaxosVocabulary> {
   }
 }
 
-/** The clients' operations, as far as they affect linearizability. */
+/** The history variable: it records as much of the clients' operations as the linearizability check needs. */
 const operations: History<PaxosVocabulary, Server | Client, Operations> = {
   initial: NO_OPERATIONS,
   after(history, client, event) {

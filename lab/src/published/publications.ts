@@ -1,12 +1,12 @@
 /**
- * Models with published numbers of states. If the checker gets the same numbers, it misses no state
+ * Models whose numbers of states have been published. If our model checker gets the same numbers, it misses no state
  * and counts none twice.
  *
- * Two-phase commit: TLC and Spin agree on the numbers of states; with symmetry reduction, the
- * numbers are those of orbits, which TLC reports for five and seven resource managers. (Sorting
- * nodes by their own states alone, as in an often cited example, gives 665 for five and depends on
- * the order of the search.) Paxos: the number for two clients is in the test of Stateright's
- * example.
+ * For two-phase commit, TLC and Spin agree on the numbers. With symmetry reduction, the numbers count orbits (classes
+ * of symmetric states), which TLC reports for five and seven resource managers. An often cited example sorts nodes by
+ * their own states alone, which gives 665 for five and depends on the order of the search.
+ *
+ * For Paxos, the number for two clients comes from the test of Stateright's example.
  */
 
 import type { Vocabulary } from "@quorate/kernel";

@@ -32,14 +32,14 @@ class TransactionManager implements Process<CommitVocabulary> {
     ctx.setTimer("abort", 0);
   }
 
-  /** TMRcvPrepared. */
+  /** The specification's action TMRcvPrepared: the manager notes that a resource manager has prepared. */
   onMessage(ctx: Ctx, from: NodeId): void {
     if (this.state !== "init") return;
     this.prepared.add(from);
     if (this.prepared.size === this.resources.length) ctx.setTimer("commit", 0);
   }
 
-  /** TMCommit and TMAbort. */
+  /** The specification's actions TMCommit and TMAbort: the manager decides and tells all resource managers. */
   onTimer(ctx: Ctx, timer: CommitVocabulary["Timer"]): void {
     const commit = timer === "commit";
     this.state = commit ? "committed" : "aborted";
@@ -56,12 +56,12 @@ class ResourceManager implements Process<CommitVocabulary> {
     ctx.setTimer("abort", 0);
   }
 
-  /** RMRcvCommitMsg and RMRcvAbortMsg. */
+  /** The specification's actions RMRcvCommitMsg and RMRcvAbortMsg: a resource manager follows the decision. */
   onMessage(ctx: Ctx, _from: NodeId, message: Message): void {
     this.leaveWorking(ctx, message.type === "commit" ? "committed" : "aborted");
   }
 
-  /** RMPrepare and RMChooseToAbort. */
+  /** The specification's actions RMPrepare and RMChooseToAbort: a resource manager votes. */
   onTimer(ctx: Ctx, timer: CommitVocabulary["Timer"]): void {
     this.leaveWorking(ctx, timer === "prepare" ? "prepared" : "aborted");
     if (timer === "prepare") ctx.send(MANAGER, { type: "prepared" });
@@ -85,7 +85,7 @@ export function twoPhaseCommit(resources: number): Model<CommitVocabulary, Manag
       node === MANAGER ? new TransactionManager(Object.freeze([...ids])) : new ResourceManager(),
     network: "persistent",
     symmetry: { nodes: ids, alike: ["resources"] },
-    /** TCConsistent: it never happens that one has committed and another aborted. */
+    /** The invariant TCConsistent: no resource manager has committed while another has aborted. */
     always({ nodes }) {
       let [committed, aborted] = [false, false];
       for (const { id, process } of nodes) {

@@ -5,7 +5,10 @@ import { type NodeId, type Process, unreachable, type Vocabulary } from "@quorat
 import type { Way } from "../simulator/network.ts";
 import type { Simulation } from "../simulator/simulation.ts";
 
-/** The state of the nodes outside of the core: stopped, isolated, or isolated in one direction. */
+/**
+ * What happens to the nodes outside of the core, the nodes that must recover at the end of a run. They are stopped
+ * (`down`), isolated (`cut`), or isolated in one direction (`deaf`, `mute`).
+ */
 export type Outside = "down" | "cut" | "deaf" | "mute";
 
 export type Action =
@@ -15,10 +18,10 @@ export type Action =
   | { readonly type: "damage"; readonly node: NodeId }
   /** A node's disk loses a region of the replicated state. */
   | { readonly type: "corrupt"; readonly node: NodeId; readonly region: number }
-  /** The disk of a node is copied; `restore` sets it back to that copy. */
+  /** Saves a copy of a node's disk. A later `restore` rolls the disk back to that copy. */
   | { readonly type: "copy"; readonly node: NodeId }
   | { readonly type: "restore"; readonly node: NodeId }
-  /** From now on the node sends arbitrary messages. */
+  /** Makes a node Byzantine: from now on it sends arbitrary messages. */
   | { readonly type: "subvert"; readonly node: NodeId }
   | { readonly type: "upgrade"; readonly node: NodeId }
   | { readonly type: "pause"; readonly node: NodeId }
@@ -33,19 +36,24 @@ export type Action =
   | { readonly type: "mend"; readonly from: NodeId; readonly to: NodeId }
   | { readonly type: "partition"; readonly way: Way; readonly side: readonly NodeId[] }
   | { readonly type: "heal" }
-  /** A client sends operation `op` to a node: the request that `words` spell out, or else a random one. */
+  /**
+   * A client sends operation number `op` to a node. `words` is the request as text. Without it, the request is random.
+   */
   | {
       readonly type: "ask";
       readonly node: NodeId;
       readonly op: number;
       readonly words?: readonly string[];
     }
-  /** All faults within the core end; the other nodes are excluded. */
+  /**
+   * Ends all faults among the nodes in `core`, which must then converge. `outside` says how the other nodes are
+   * excluded.
+   */
   | { readonly type: "calm"; readonly outside: Outside; readonly core: readonly NodeId[] };
 
 /**
- * Performs an action, or does nothing if it is impossible: in an edited run, a node may be running
- * that was down in the original. The run itself handles `ask` and `calm`.
+ * Performs an action, or does nothing if it is impossible. That can happen in an edited run, where a node may be
+ * running that was down in the original. The caller handles `ask` and `calm` itself.
  */
 export function perform<V extends Vocabulary, P extends Process<V>>(
   simulation: Simulation<V, P>,

@@ -1,6 +1,6 @@
 /**
- * Active faults: nodes that are down, paused or isolated, and stalled disks. From two such states,
- * the actions that lead from one to the other can be computed.
+ * Tracks which faults are active at one moment: nodes that are down, paused or isolated, and stalled disks. It can
+ * compute the actions that lead from one such state to another, which is needed to cut a time span out of a run.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -9,7 +9,9 @@ import type { Action } from "./action.ts";
 
 type Flag = "down" | "paused" | "stalled" | "full" | "damaged";
 
-/** The actions that set and end each state of a node. Only a wipe ends damage of a disk. */
+/**
+ * For each fault of a node, the action that starts it and the action that ends it. Only a wipe ends damage to a disk.
+ */
 const FLAGS: { readonly [F in Flag]: readonly [sets: OnNode, ends: OnNode] } = {
   down: ["crash", "start"],
   paused: ["pause", "resume"],
@@ -27,13 +29,13 @@ type Corruption = Extract<Action, { readonly type: "corrupt" }>;
 
 export class ActiveFaults {
   private readonly flags: Map<Flag, Set<NodeId>> = new Map();
-  /** Cuts and partitions since the last repair of the network, reverted ones included. */
+  /** The actions that cut links, mend links or partition the network since it was last healed. */
   private cuts: readonly Action[] = [];
-  /** The time until which the messages of a node are delayed. */
+  /** For each node with delayed messages, the time at which the delay ends. */
   private readonly clogs: Map<NodeId, number> = new Map();
-  /** One element per upgrade. */
+  /** The upgraded nodes. A node appears once for each upgrade. */
   private upgrades: readonly NodeId[] = [];
-  /** Damage of disks that were not wiped since. */
+  /** The corruptions of disk regions that are still in effect, because the disk has not been wiped since. */
   private corruptions: readonly Corruption[] = [];
 
   /** Records an action at time `now`. */

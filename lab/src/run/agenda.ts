@@ -1,4 +1,4 @@
-/** Tasks of a workload at later times of a run, outside of all nodes. */
+/** Holds the tasks that a workload has scheduled for later in virtual time. They run outside of all nodes. */
 
 import { type Due, Heap, OUT } from "../simulator/heap.ts";
 
@@ -13,7 +13,10 @@ export class Agenda {
     return this.tasks.peek()?.time ?? Infinity;
   }
 
-  /** Returns a function that cancels the task. Tasks with the same time run in the order of these calls. */
+  /**
+   * Schedules a task and returns a function that cancels it. Tasks with the same time run in the order in which they
+   * were added.
+   */
   add(time: number, task: () => void): () => void {
     const entry = { time, order: this.order++, at: OUT, task };
     this.tasks.push(entry);

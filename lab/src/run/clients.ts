@@ -7,14 +7,14 @@ import { type Nemesis, pick, type NemesisView } from "../nemesis/nemesis.ts";
 export class Clients implements Nemesis {
   private readonly thinkMs: number;
   private operations = 0;
-  /** The node named in the last rejection. */
+  /** The node to which the last rejected request was redirected. The next request usually goes there. */
   private hint: NodeId | undefined;
 
   constructor(thinkMs: number) {
     this.thinkMs = thinkMs;
   }
 
-  /** A request was rejected with the name of a node that may accept it. */
+  /** Records that a request was rejected, along with the node that may accept it instead. */
   redirect(elsewhere: NodeId | undefined): void {
     this.hint = elsewhere;
   }
@@ -39,7 +39,10 @@ export class Clients implements Nemesis {
   }
 }
 
-/** An operation's own random numbers: from the low half of the seed and the number of the operation. */
+/**
+ * Returns the random number generator of one operation. It depends only on the low 32 bits of the seed and on the
+ * operation's number.
+ */
 export function randomOf(seed: number, op: number): Random {
   return new Random((seed % 0x1_0000_0000) + (op % 0x20_0000) * 0x1_0000_0000);
 }

@@ -1,17 +1,17 @@
 /**
- * Records every decision of a run with its time: all actions, and the result of every choice,
- * including default ones. From this log the list of decisions for a replay is derived.
+ * Records everything that steers a run, with its time: all actions, and the result of every choice, including default
+ * results. The list of decisions for a replay is derived from this log.
  *
- * A time span can be removed: later decisions move to its start, and faults that are active at its
- * end are injected at its start. The rest of the run may then differ, but often it does not, if the
- * cluster is in a similar state at both ends.
+ * A time span can be cut out of the log. Later decisions then move up to its start, and the faults that were active at
+ * its end are injected at its start. The rest of the run may change as a result, but often it does not, if the cluster
+ * is in a similar state at both ends.
  */
 
 import type { Action } from "./action.ts";
 import { Counts, type ChoiceKind, type Intervention, type Timed } from "./intervention.ts";
 import { ActiveFaults } from "./active-faults.ts";
 
-/** The result of a choice. */
+/** The result of one of the simulator's choices, such as the delay of a message. */
 export interface Answer {
   readonly type: "answer";
   /** Time of the choice, in milliseconds since the start of the run. */
@@ -19,7 +19,7 @@ export interface Answer {
   readonly kind: ChoiceKind;
   readonly on: string;
   readonly value: number;
-  /** Whether it is the default result, which need not be recorded. */
+  /** Whether the value is the default for this choice, so that a replay need not list it. */
   readonly isDefault: boolean;
 }
 
@@ -34,7 +34,7 @@ export interface TimeSpan {
 }
 
 export class DecisionLog {
-  /** In chronological order. */
+  /** All actions and results of choices, in chronological order. */
   readonly entries: Entry[] = [];
 
   act(at: number, action: Action): void {
@@ -46,7 +46,7 @@ export class DecisionLog {
   }
 }
 
-/** Whether an entry is a decision: an action, or a choice with another result than the default. */
+/** Returns whether an entry is a decision: an action, or a choice whose result differs from the default. */
 export function isDecision(entry: Entry): boolean {
   return entry.type === "action" || !entry.isDefault;
 }

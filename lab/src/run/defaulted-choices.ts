@@ -1,10 +1,13 @@
-/** A source of choices in which some kinds of decisions have their default results. */
+/** A source of choices that is random except for some kinds of decisions, which get their default results. */
 
 import { type Choices, LOST } from "../simulator/choices.ts";
 import type { Concern } from "./intervention.ts";
 import { DefaultChoices } from "./listed-choices.ts";
 
-/** Always calls `seeded`, so that its other random numbers stay the same. */
+/**
+ * Replaces the `defaulted` kinds of random choices by their defaults. It still calls `seeded` for every choice, so that
+ * the remaining random numbers stay the same.
+ */
 export class DefaultedChoices implements Choices {
   private readonly seeded: Choices;
   private readonly defaults: Choices;

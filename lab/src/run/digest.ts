@@ -6,7 +6,7 @@ import type { Kind } from "../simulator/sim-event.ts";
 import type { Action } from "./action.ts";
 import type { Spectator } from "./play.ts";
 
-/** Pass it to `play` as the spectator; {@link text} is valid after the run. */
+/** Computes the digest of a run. Pass it to `play` as the spectator, and read {@link text} after the run. */
 export class RunDigest implements Spectator {
   private low = 0;
   private high = 0;
@@ -38,7 +38,7 @@ export class RunDigest implements Spectator {
     this.add([node, response]);
   }
 
-  /** Sixteen hexadecimal digits. */
+  /** The digest as sixteen hexadecimal digits. */
   get text(): string {
     const hex = (word: number): string => (word >>> 0).toString(16).padStart(8, "0");
     return hex(this.high) + hex(this.low);

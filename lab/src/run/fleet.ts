@@ -1,4 +1,7 @@
-/** Many runs of one subject: the settings and the scenario for each seed, and the sum of the results. */
+/**
+ * Helpers for simulating a protocol with many seeds: they derive each seed's settings and scenario, and add up the
+ * results.
+ */
 
 import { Random } from "@quorate/kernel";
 
@@ -10,16 +13,15 @@ import { COMMON, special } from "./scenario.ts";
 export interface FleetPlan {
   /** Parameters that all runs share. The others are random for each seed. */
   readonly given: Settings;
-  /** The scenario of all runs. Without it, each seed selects one, `swarm` in half of the cases. */
+  /** The scenario for all runs. If it is omitted, each seed selects its own, which is `swarm` in half of the cases. */
   readonly scenario?: string;
   readonly bug?: string;
-  /** Duration of the faults in virtual milliseconds, if it differs from that of the scenario. */
+  /** Duration of the faults in virtual milliseconds. It overrides the scenario's duration. */
   readonly safetyMs?: number;
 }
 
 /**
- * The run for a seed.
- *
+ * Derives a run from a seed, which selects the parameters and the scenario that `plan` leaves open.
  * @throws RunError for invalid settings.
  */
 export function runOfSeed(subject: Subject, seed: number, plan: FleetPlan): Run {
@@ -49,7 +51,7 @@ export function runOfSeed(subject: Subject, seed: number, plan: FleetPlan): Run 
 export class Tally {
   runs = 0;
   steps = 0;
-  /** Virtual time, in milliseconds. */
+  /** Total virtual time of all runs, in milliseconds. */
   ms = 0;
   asked = 0;
   served = 0;
@@ -66,7 +68,7 @@ export class Tally {
     }
   }
 
-  /** Marks of a subject that no run has reached. */
+  /** Returns the names of the subject's coverage points (marks) that no run has reached. */
   unreached(subject: Subject): readonly string[] {
     return subject.marks.map(({ name }) => name).filter((name) => !this.marks.has(name));
   }

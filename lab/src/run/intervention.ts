@@ -1,9 +1,9 @@
 /**
- * Decisions of a run: an action with its time, or the result of a choice. A list of them replays a run without random
- * numbers.
+ * The decisions that steer a run. Each is an action with its time, or the result of a choice. A list of them replays a
+ * run without random numbers.
  *
- * Each is encoded as a short token of letters, digits and `._-`, so that a list can be part of a URL: `1200.crash.n1`,
- * `message.n1.n2.17.lost`.
+ * Each decision is encoded as a short token of letters, digits and `._-`, so that a list can be part of a URL:
+ * `1200.crash.n1`, `message.n1.n2.17.lost`.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -11,7 +11,10 @@ import type { NodeId } from "@quorate/kernel";
 import type { Way } from "../simulator/network.ts";
 import type { Action, Outside } from "./action.ts";
 
-/** The kinds of choices, with the number of words that identify the subject of each. */
+/**
+ * The kinds of choices that the simulator makes. The number says how many words in a token name what the choice is
+ * about, such as two nodes for a link.
+ */
 const CHOICES = {
   message: 2,
   copy: 2,
@@ -31,9 +34,11 @@ export type ChoiceKind = keyof typeof CHOICES;
 export interface Choice {
   readonly type: "choice";
   readonly kind: ChoiceKind;
-  /** The subject, joined by dots: `n1.n2` for a message on that link, `n1.election` for a timer. */
+  /**
+   * What the choice is about, as words joined by dots: `n1.n2` for a message on that link, `n1.election` for a timer.
+   */
   readonly on: string;
-  /** The number of the choice among those with the same kind and subject, from 0. */
+  /** The index of this choice among those with the same `kind` and `on`, from 0. */
   readonly nth: number;
   readonly value: number;
 }
@@ -58,11 +63,11 @@ function fateKey(kind: ChoiceKind, on: string, nth: number): string {
   return `${kind}.${on}.${nth}`;
 }
 
-/** Counts the choices of each kind and subject. */
+/** Counts how often each kind of choice has been made about each node, link or timer. */
 export class Counts {
   private readonly counts: Map<string, number> = new Map();
 
-  /** The number of the next choice, from 0. */
+  /** Counts one more choice and returns its index, from 0. */
   next(kind: ChoiceKind, on: string): number {
     const question = `${kind}.${on}`;
     const count = this.counts.get(question) ?? 0;
@@ -106,7 +111,10 @@ function wordsOf(action: Action): readonly (string | number)[] {
 const WAYS: readonly string[] = ["both", "in", "out"] satisfies Way[];
 const OUTSIDE: readonly string[] = ["down", "cut", "deaf", "mute"] satisfies Outside[];
 
-/** @throws RangeError for an invalid token. */
+/**
+ * Parses a token such as `1200.crash.n1` into a decision.
+ * @throws RangeError for an invalid token.
+ */
 export function readToken(text: string): Intervention {
   const words = text.split(".");
   const [first = "", second = ""] = words;
@@ -169,7 +177,10 @@ function readAction(verb: string, words: readonly string[]): Action | undefined 
   }
 }
 
-/** A space is `-`, and any other character but letters and digits is its UTF-16 unit: `_002e` for a full stop. */
+/**
+ * Escapes a word for use in a token. A space becomes `-`, and any other character except letters and digits becomes its
+ * UTF-16 code unit, such as `_002e` for a full stop.
+ */
 function escaped(word: string): string {
   return word.replaceAll(/[^A-Za-z0-9]/g, (unit) => {
     return unit === " " ? "-" : `_${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
@@ -186,7 +197,7 @@ function natural(text: string): boolean {
   return /^\d{1,15}$/.test(text);
 }
 
-/** The nodes in an intervention, so that they can be checked against a cluster. */
+/** Returns the nodes that a decision names, so that the caller can check that the cluster has them. */
 export function nodesOf(intervention: Intervention): readonly NodeId[] {
   if (intervention.type === "choice") {
     const words = intervention.on.split(".");

@@ -1,4 +1,7 @@
-/** Default choices, recorded choices, and choices that are read from a record. */
+/**
+ * Sources of the simulator's choices for replays: one gives default results, one reads results from a recording, and
+ * one makes such a recording.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -42,7 +45,7 @@ export class DefaultChoices implements Choices {
     return false;
   }
 
-  /** Cycles through all options. */
+  /** Answers `ctx.choose` by cycling through all options. */
   choice(node: number, count: number): number {
     return (node + this.counts.next("choice", `${node}`)) % count;
   }
@@ -68,16 +71,16 @@ export class DefaultChoices implements Choices {
   }
 }
 
-/** Looks up the results of a run's choices in a record. */
+/** Looks up the results of the simulator's choices in a recording of a run. */
 export interface Answers {
   /** The recorded result of the next choice of this kind, if there is one. */
   next(kind: ChoiceKind, about: About): number | undefined;
 }
 
-/** The subject of a choice: the number of a node or a link, or a timer. */
+/** What a choice is about: the index of a node or a link, or a node's timer. */
 export type About = number | string;
 
-/** Values by the kind and subject of a choice. */
+/** A map whose key is the kind of a choice together with the node, link or timer that it is about. */
 export class ByQuestion<T> {
   private readonly kinds: Map<ChoiceKind, Map<About, T>> = new Map();
   private readonly numbers: ReadonlyMap<NodeId, number>;
@@ -90,7 +93,10 @@ export class ByQuestion<T> {
     return this.kinds.get(kind)?.get(about);
   }
 
-  /** The value for a choice in text form, created if it does not exist. */
+  /**
+   * Returns the entry for a choice, and creates it with `make` if there is none. `on` is the text form, such as
+   * `n1.n2`.
+   */
   for(kind: ChoiceKind, on: string, make: () => T): T {
     const about = this.about(kind, on);
     const known = this.get(kind, about);
@@ -109,7 +115,10 @@ export class ByQuestion<T> {
   }
 }
 
-/** Recorded results of one choice, and how often it was made. */
+/**
+ * The recorded results of one recurring choice, such as the delays on one link, and a count of how often it has been
+ * made.
+ */
 class Question {
   readonly values: Map<number, number> = new Map();
   private asked = 0;
@@ -119,7 +128,10 @@ class Question {
   }
 }
 
-/** Finds results by the number of the choice. Choices without recorded results are not counted. */
+/**
+ * Matches recorded results to choices by counting: the nth choice about a node, link or timer gets the result recorded
+ * for the nth. Choices that have no recorded results at all are not counted.
+ */
 export class CountedAnswers implements Answers {
   private readonly questions: ByQuestion<Question>;
 
@@ -136,8 +148,8 @@ export class CountedAnswers implements Answers {
 }
 
 /**
- * Returns the recorded result of a choice, or else that of `usual`, or the default. `usual` is always called, so that
- * its random numbers stay the same.
+ * Answers each choice with its recorded result, and falls back on `usual`, which gives default results unless you pass
+ * another source. `usual` is called for every choice, so that its random numbers stay the same.
  */
 export class ListedChoices implements Choices {
   private readonly size: number;
@@ -222,7 +234,7 @@ function timerWord(node: number, timer: string): string {
   return `${node} ${timer}`;
 }
 
-/** Forwards choices and records every result that is not the default. */
+/** Passes each choice on to `inner`, and reports the result to `note` together with whether it is the default. */
 export class RecordingChoices implements Choices {
   private readonly nodes: readonly NodeId[];
   private readonly inner: Choices;
@@ -297,7 +309,7 @@ export class RecordingChoices implements Choices {
     return `${this.nodes[from]}.${this.nodes[to]}`;
   }
 
-  /** The name of a timer is one word in a token, whatever characters it contains. */
+  /** Escapes a timer's name, so that it is one word in a token whatever characters it contains. */
   private timer(node: number, timer: string): string {
     const word = encodeURIComponent(timer).replaceAll(".", "%2E").replaceAll("~", "%7E");
     return `${this.nodes[node]}.${word}`;

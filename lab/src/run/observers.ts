@@ -7,7 +7,7 @@ import type { Workload } from "../subject.ts";
 
 type AnyObserver = Observer<Vocabulary, Process<Vocabulary>>;
 
-/** The hooks of a workload, without undefined ones. */
+/** Builds an observer from those hooks that a workload defines. */
 export function hooksOf(workload: Workload): AnyObserver {
   const observer: { -readonly [K in keyof AnyObserver]: AnyObserver[K] } = {};
   if (workload.started !== undefined)
@@ -30,7 +30,7 @@ export function hooksOf(workload: Workload): AnyObserver {
   return observer;
 }
 
-/** Calls one observer, then the other. */
+/** Combines two observers into one that calls `one` and then `two` for each event. */
 export function both(one: AnyObserver, two: AnyObserver): AnyObserver {
   return {
     started(...args) {

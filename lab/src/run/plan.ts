@@ -1,4 +1,7 @@
-/** What follows from a run before it begins: its plan, its budget of steps, and the order of its actions. */
+/**
+ * Derives from a run's description what is needed before it begins: its plan of faults, its budget of steps, and the
+ * order of its actions.
+ */
 
 import { type NodeId, Random } from "@quorate/kernel";
 
@@ -7,13 +10,13 @@ import { type Intervention, nodesOf, type Timed } from "./intervention.ts";
 import { LISTED, type Run, RunError } from "./run.ts";
 import { type Plan, scenarioNamed, SCENARIOS } from "./scenario.ts";
 
-/** More steps than any useful run needs if faults last for {@link SAFETY_MS}. */
+/** The default budget of steps. It is more than any useful run needs if its faults last for {@link SAFETY_MS}. */
 export const BUDGET = 3_000_000;
-/** Longer than the faults of any scenario last. */
+/** An upper bound on how long the faults of any scenario last. */
 const SAFETY_MS = 20_000;
 
 /**
- * The plan of a run's scenario; undefined for a recorded list.
+ * Returns the plan of a run's scenario, or `undefined` if the run only replays a list of decisions.
  * @throws RunError for an unknown scenario
  */
 export function planOf(run: Run, cluster: Cluster): Plan | undefined {
@@ -33,7 +36,7 @@ export function budgetOf({ safetyMs = 0 }: Run): number {
 }
 
 /**
- * The timed interventions in order.
+ * Checks that the interventions name only known nodes, and returns the actions among them in the order of time.
  * @throws RunError for an unknown node.
  */
 export function checked(

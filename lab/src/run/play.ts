@@ -1,7 +1,9 @@
 /**
- * Simulates a run. In the first phase there are faults, and all invariants must hold. In the second phase the faults
- * end within a core of the nodes, which must converge and serve (safety, then liveness, as in TigerBeetle's
- * simulator). Every run has a budget of steps. Exceeding it is a violation, since a correct protocol becomes idle.
+ * Simulates a run in two phases: safety, then liveness, as in TigerBeetle's simulator. In the first phase there are
+ * faults, and all invariants must hold. In the second phase the faults end among a subset of the nodes, the "core",
+ * which must then converge and serve requests.
+ *
+ * Every run has a budget of steps. Exceeding it is a violation, because a correct protocol becomes idle.
  */
 
 import {
@@ -38,8 +40,8 @@ import { type Past, TimedAnswers } from "./timed-answers.ts";
 /** A violation found in a run. */
 export interface Finding {
   /**
-   * The violated invariant. `stops`: a process threw; `livelock`: the budget of steps was exceeded; `liveness`: the
-   * core did not converge in time.
+   * The name of the violated invariant, or one of three special names: `stops` if a process threw, `livelock` if the
+   * budget of steps was exceeded, and `liveness` if the cluster did not converge in time after the faults.
    */
   readonly invariant: string;
   readonly text: string;
@@ -52,13 +54,13 @@ export interface Outcome {
   readonly steps: number;
   /** The end of the run in virtual time. */
   readonly atMs: number;
-  /** Number of requested operations, and of successful ones. */
+  /** Number of operations that clients requested. `served` is the number that succeeded. */
   readonly asked: number;
   readonly served: number;
   readonly marks: ReadonlyMap<string, number>;
-  /** Every decision that differs from the default, in order; empty unless requested. */
+  /** Every decision that differs from the default, in order. It is empty unless the `record` option is set. */
   readonly decisions: readonly Intervention[];
-  /** The complete decision log; empty unless requested. */
+  /** The complete decision log. It is empty unless the `record` option is set. */
   readonly entries: readonly Entry[];
   /** The clients' history, if the subject records it. */
   readonly history: string | undefined;
@@ -69,7 +71,7 @@ export interface Spectator extends Observer<Vocabulary, Process<Vocabulary>> {
   /** Called once, before the nodes start. */
   opened?(simulation: { readonly now: number; readonly steps: number }): void;
   acted?(action: Action): void;
-  /** A client has sent `request` to a node that runs. Its response will have this id. */
+  /** Called when a client has sent `request` to a running node. The response will have the same `id`. */
   asked?(node: NodeId, id: RequestId, request: unknown): void;
 }
 
@@ -85,9 +87,15 @@ export interface PlayOptions {
   readonly history?: boolean;
   /** Whether to freeze all messages and records, which detects later changes of them but is slower. */
   readonly freeze?: boolean;
-  /** Another run. Each choice gets the result that the same choice had there at about the same time. */
+  /**
+   * A recording of another run. Each choice gets the result that the same choice had in that run at about the same
+   * time.
+   */
   readonly past?: Past;
-  /** Kinds of decisions without random results, for a run of the same scenario with fewer events. */
+  /**
+   * The kinds of decisions that get their default result instead of a random one. This gives a run of the same scenario
+   * with fewer events.
+   */
   readonly defaulted?: ReadonlySet<Concern>;
 }
 
@@ -97,7 +105,10 @@ const RECORDED = 2_000_000;
 const DEADLINE_MS = 3_000;
 /** After the faults, the interval at which convergence is checked and an operation is requested. */
 const PROBE_MS = 100;
-/** The lowest number of an operation after the faults, above those of the clients except in a long run. */
+/**
+ * The lowest number of an operation that probes the cluster after the faults. It is above the clients' numbers, except
+ * in a long run.
+ */
 const PROBES = 1_000_000;
 
 /**
@@ -108,7 +119,7 @@ export function play(subject: Subject, run: Run, options: PlayOptions = {}): Out
   return new Play(subject, run, options).toTheEnd();
 }
 
-/** A source of actions with its own schedule. */
+/** A nemesis or the clients, together with the time `at` which it acts next. */
 interface Actor {
   at: number;
   readonly nemesis: Nemesis;
@@ -120,7 +131,10 @@ interface Asked {
   readonly deadline: number;
 }
 
-/** A run that is being simulated. {@link play} takes it to its end; a viewer advances it by parts, and changes its future. */
+/**
+ * A run that is being simulated. {@link play} simulates it to its end. A viewer can instead advance it bit by bit, and
+ * change its future actions.
+ */
 export class Play {
   private readonly run: Run;
   private readonly options: PlayOptions;
@@ -134,12 +148,12 @@ export class Play {
   private isStarted = false;
   private listed: readonly Timed[];
   private nextListed = 0;
-  /** Disks have lost sectors, so all remaining nodes may be needed to repair them. */
+  /** Whether any disk has lost sectors. If so, all remaining nodes may be needed to repair them. */
   private corrupted = false;
   private readonly decisionLog: DecisionLog | undefined;
   private readonly view: SimulationView;
   private finding: Finding | undefined;
-  /** Operations without a response by request, the oldest first. */
+  /** The operations that are waiting for a response, by request id, the oldest first. */
   private readonly waiting: Map<RequestId, Asked> = new Map();
   /** Responses of the current step. The workload receives them after the step. */
   private answers: { readonly op: number; readonly response: unknown }[] = [];
@@ -230,7 +244,10 @@ export class Play {
     };
   }
 
-  /** Simulates the events up to and at a time, unless the run ends before. Returns the violation, if there is one. */
+  /**
+   * Simulates all events up to and including the time `ms`, unless the run ends earlier. Returns the violation, if
+   * there is one.
+   */
   advanceTo(ms: number): Finding | undefined {
     try {
       if (!this.isStarted) for (const node of this.cluster.nodes) this.simulation.start(node);
@@ -242,7 +259,7 @@ export class Play {
     return this.finding;
   }
 
-  /** Replaces the listed actions. Those up to the time that the run has reached must be the same. */
+  /** Replaces the run's list of actions. The actions up to the current time must stay the same. */
   revise(interventions: readonly Intervention[]): void {
     this.listed = checked(interventions, this.cluster.nodes);
   }
@@ -273,7 +290,7 @@ export class Play {
     }
   }
 
-  /** Limits the size of the record, which grows with the run. */
+  /** Throws if the recorded decisions or the history, which grow with the run, have exceeded their limit. */
   private checkRecording(): void {
     const { recordedMost = RECORDED, history } = this.options;
     const entries = this.decisionLog?.entries.length ?? 0;
@@ -317,7 +334,8 @@ export class Play {
       return this.ask(action.node, action.op, action.words);
     }
     if (action.type !== "calm") return perform(simulation, action);
-    // A hostile member may make the others unavailable, so only crashes of the others count as violations.
+    // Skip the liveness phase, because a Byzantine member can make the other nodes unavailable. Only a crash of another
+    // node counts as a violation.
     if (simulation.hostile.exist) {
       this.converged = true;
       return;
@@ -329,7 +347,10 @@ export class Play {
     endFaults(simulation, action.core, action.outside);
   }
 
-  /** A random core of minimal size, without permanently lost nodes. */
+  /**
+   * Creates the action that ends the faults. It picks a random core of nodes that must converge, often of minimal size,
+   * and leaves out nodes that are lost for good.
+   */
   private calmAction(simulation: AnySimulation): Action {
     const random = new Random(this.run.seed).fork(21);
     const { nodes, tolerates } = this.cluster;
@@ -343,7 +364,10 @@ export class Play {
     return { type: "calm", outside, core: left };
   }
 
-  /** Requests an operation from the core, and checks whether it has converged. */
+  /**
+   * Checks whether the core has converged and served an operation since the faults ended. If not, sends it another
+   * operation.
+   */
   private probe(simulation: AnySimulation, now: number): void {
     const core = this.core!;
     const missing = this.workload.missing(core);
@@ -412,7 +436,7 @@ export class Play {
     this.finding ??= { invariant, text, atMs, step };
   }
 
-  /** A process has thrown: an assertion failed, or there is another bug. */
+  /** Turns an error that a process threw, from a failed assertion or another bug, into a finding. */
   private stopped(error: unknown): void {
     const node = this.simulation.failed ?? "a node";
     const text = error instanceof Error ? error.message : String(error);
@@ -451,7 +475,7 @@ export class Play {
     return defaulted === undefined ? seeded : new DefaultedChoices(nodes.length, seeded, defaulted);
   }
 
-  /** Writes checkpoints, if the workload supports them. */
+  /** Returns the simulation option that lets the workload write checkpoints, if the workload supports them. */
   private layerAbove(): Pick<SimulationOptions<Vocabulary, Process<Vocabulary>>, "checkpoint"> {
     const { workload } = this;
     if (workload.checkpoint === undefined) return {};
@@ -462,7 +486,7 @@ export class Play {
     const { workload, options } = this;
     const stepped = (node: NodeId, process: Process<Vocabulary>): void => {
       if (this.simulation.hostile.exist) return;
-      // A node on an older copy of its disk may violate invariants, so only the other nodes are checked.
+      // A node whose disk was rolled back to an older copy may violate invariants, so only the other nodes are checked.
       const { copies } = this.simulation;
       if (!copies.isRestored(node)) this.broken(this.invariants.stepped(node, process));
       this.broken(workload.stepped(node, process));

@@ -1,7 +1,7 @@
 /**
- * Removes unnecessary decisions from a failing run (delta debugging, Zeller & Hildebrandt 2002). A removed decision
- * has its default result. The others keep the result that they had in the original run at about the same time
- * (`timed-answers.ts`), or with the same number if the first method makes no more progress.
+ * Removes unnecessary decisions from a failing run (delta debugging, Zeller & Hildebrandt 2002). A choice that is
+ * removed gets its default result. The remaining choices keep their results from the original run. They are matched by
+ * time first (`timed-answers.ts`), and by counting if that makes no more progress.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -27,14 +27,17 @@ export function writtenDown(run: Run, { decisions, entries }: Outcome, finding: 
   return { run: list, finding, entries };
 }
 
-/** How the results of a run are found again: by time, with a tolerance in milliseconds, or by number. */
+/**
+ * How a candidate's choices are matched to the recorded results: by time, with this tolerance in milliseconds, or by
+ * counting.
+ */
 type Alignment = number | "counted";
 
-/** Methods, tried in this order. */
+/** The ways of matching recorded results, in the order in which they are tried. */
 const ALIGNMENTS: readonly Alignment[] = [3, 30, "counted"];
-/** A candidate may take this many times the steps of the original, since shorter pauses allow more events. */
+/** A candidate run may take this many times as many steps as the original, because shorter pauses allow more events. */
 const SLACK = 4;
-/** A candidate with changed times may fail this much later than the original. */
+/** A candidate run whose timing was changed may fail this much later than the original. */
 const SLACK_MS = 200;
 /** Minimum length of a removed time span. */
 const SHORTEST_MS = 8;
@@ -108,7 +111,7 @@ export class Reduction {
   ): void {
     let all = list();
     for (let size = all.length >> 1; size >= least; size >>= 1) {
-      // Starts at the end, since no later decision depends on the last ones.
+      // Start at the end, because no later decision depends on the last ones.
       for (let end = all.length; end >= least; end -= size) {
         if (end > all.length) continue;
         if (change(all.slice(Math.max(0, end - size), end))) all = list();
@@ -133,7 +136,7 @@ export class Reduction {
     });
   }
 
-  /** Removes time spans with decisions: first everything except the end, then shorter ones anywhere. */
+  /** Tries to cut time spans out of the run: first everything except the end, and then shorter spans anywhere. */
   private dropSpans(): void {
     for (let last = SHORTEST_MS; last < this.decidedMs; last *= 2) {
       this.dropSpan(1, this.decidedMs - last);
@@ -163,7 +166,7 @@ export class Reduction {
     if (finding.step < step || (finding.step === step && finding.atMs < atMs)) this.keep(played);
   }
 
-  /** Shortens delays as much as possible. */
+  /** Shortens the remaining delays by halving them for as long as the run still fails. */
   private shorten(): void {
     for (let i = this.size - 1; i >= 0;) {
       const entry = this.decisions[i];
@@ -185,7 +188,7 @@ export class Reduction {
     return entries.with(entries.indexOf(answer), { ...answer, value });
   }
 
-  /** Runs a candidate, and records it if it has the same violation. */
+  /** Simulates a candidate run. Returns its recording if it violates the same invariant, and `undefined` otherwise. */
   private played(
     entries: readonly Entry[],
     until: number,
@@ -202,7 +205,8 @@ export class Reduction {
     const options = { ...past, budget: this.maxSteps };
     const { invariant } = this.best.finding;
     if (this.stepBudget.play(run, options).finding?.invariant !== invariant) return undefined;
-    // Only a successful candidate is recorded, since recording takes longer than the run.
+    // Replay with recording only now that the candidate is known to fail, because recording takes longer than the run
+    // itself.
     const outcome = this.stepBudget.play(run, { ...options, record: true });
     return outcome.finding && writtenDown(run, outcome, outcome.finding);
   }
@@ -224,7 +228,7 @@ function kindOf(entry: Entry): string {
   return entry.type === "action" ? entry.action.type : concernOf(entry);
 }
 
-/** The kind of a decision, with its node or link. */
+/** Returns a key for a decision's kind and its node or link. Decisions with the same key are removed together. */
 function placeOf(entry: Entry): string {
   if (entry.type === "answer") return `${kindOf(entry)} ${entry.on}`;
   return `${kindOf(entry)} ${"node" in entry.action ? entry.action.node : ""}`;

@@ -11,25 +11,27 @@ import type { Settings, Subject } from "../subject.ts";
 import { type Intervention, readToken, token } from "./intervention.ts";
 
 export interface Run {
-  /** Name and version of the subject. With another version the result may differ. */
+  /** The name of the simulated protocol. With another `version` of it, the same run may have a different result. */
   readonly subject: string;
   readonly version: number;
-  /** Every parameter. */
+  /** The values of all of the protocol's parameters. */
   readonly settings: Settings;
   /** The planted bug, if any. */
   readonly bug: string | undefined;
   readonly seed: number;
   /** The name of a scenario, or {@link LISTED}. */
   readonly scenario: string;
-  /** Additional decisions; all of them if the scenario is {@link LISTED}. */
+  /**
+   * Decisions that apply on top of the scenario. If the scenario is {@link LISTED}, these are the run's only decisions.
+   */
   readonly interventions: readonly Intervention[];
-  /** End of a listed run in milliseconds; otherwise it follows from the scenario. */
+  /** The time in milliseconds at which a run of listed decisions ends. Other runs end as their scenario says. */
   readonly until: number | undefined;
-  /** Duration of the faults in milliseconds, if it differs from that of the scenario. */
+  /** Duration of the faults in milliseconds. It overrides the scenario's duration. */
   readonly safetyMs: number | undefined;
 }
 
-/** The scenario with only the listed decisions. */
+/** The name of the scenario that has no random faults, and only replays the run's list of decisions. */
 export const LISTED = "list";
 
 /** Thrown for an invalid run. */
@@ -37,7 +39,10 @@ export class RunError extends Error {
   override readonly name = "RunError";
 }
 
-/** All parameters of a subject: the given ones, and defaults for the others. @throws RunError */
+/**
+ * Returns the values of all of a protocol's parameters: the given ones, and defaults for the others.
+ * @throws RunError for an unknown parameter or a value out of range.
+ */
 export function settingsOf(subject: Subject, given: Settings): Settings {
   const settings: { [name: string]: number } = {};
   for (const [name, { fallback }] of Object.entries(subject.parameters)) settings[name] = fallback;
@@ -69,7 +74,10 @@ export function encodeRun(run: Run, subject: Subject): string {
   return fields.join(",");
 }
 
-/** The name of the subject in an encoded run. @throws RunError */
+/**
+ * Returns the protocol's name from an encoded run, such as `raft` from `raft@1,seed=17`.
+ * @throws RunError if the text does not begin with a name and a version.
+ */
 export function subjectOf(text: string): string {
   const name = /^([A-Za-z0-9-]+)@\d+(,|$)/.exec(text)?.[1];
   if (name === undefined)
@@ -77,7 +85,10 @@ export function subjectOf(text: string): string {
   return name;
 }
 
-/** @throws RunError with the reason if the text is invalid. */
+/**
+ * Parses a run from the line that `encodeRun` produces.
+ * @throws RunError with the reason if the text is invalid.
+ */
 export function decodeRun(text: string, subject: Subject): Run {
   const [head = "", ...fields] = text.trim().split(",");
   const version = Number(head.slice(head.indexOf("@") + 1));

@@ -1,7 +1,7 @@
 /**
- * The kinds of faults in a run. Some scenarios target one weakness. `swarm` selects a random mix for each seed (swarm
- * testing, Groce et al. 2012), since faults mask each other: with every kind at once, a run rarely reaches interesting
- * states.
+ * The scenarios, each of which is a mix of faults for a run. Some target one weakness. `swarm` selects a random mix for
+ * each seed (swarm testing, Groce et al. 2012), because faults mask each other: with every kind at once, a run rarely
+ * reaches interesting states.
  */
 
 import type { Random } from "@quorate/kernel";
@@ -37,21 +37,21 @@ export interface Plan {
   readonly safetyMs: number;
   /** Mean interval between client operations; undefined without clients. */
   readonly thinkMs: number | undefined;
-  /** The end of a run that does not name one. Without it, the run ends after its second phase. */
+  /** The time at which the run ends, unless it sets its own. Without either, the run ends after the liveness phase. */
   readonly untilMs?: number;
 }
 
 export interface Scenario {
   readonly name: string;
   readonly summary: string;
-  /** Only for replicated logs, which are the subjects with {@link Subject.placeholderOf}. */
+  /** Whether the scenario only suits replicated logs, which are the protocols with {@link Subject.placeholderOf}. */
   readonly isForLogs?: true;
-  /** Never selected by a seed. */
+  /** Whether the scenario runs only when it is requested by name. A seed never selects it. */
   readonly isManual?: true;
   plan(random: Random, cluster: Cluster): Plan;
 }
 
-/** Random delays of a network and of local disks. */
+/** Returns fault-free conditions with random latencies for the network and the disks. */
 function ordinary(random: Random): Conditions {
   return { ...NO_FAULTS, latencyMs: [1, 2 + random.below(20)], syncMs: [1, 1 + random.below(20)] };
 }
@@ -229,12 +229,14 @@ export const SCENARIOS: readonly Scenario[] = [
   },
 ];
 
-/** Scenarios that seeds select from, for any subject. {@link special} adds those that are suitable for only some. */
+/**
+ * The scenarios from which a seed selects for any protocol. {@link special} adds those that suit only some protocols.
+ */
 export const COMMON: readonly Scenario[] = SCENARIOS.filter(({ isForLogs, isManual }) => {
   return isForLogs !== true && isManual !== true;
 });
 
-/** Further scenarios that are suitable for this subject. */
+/** Returns the scenarios beyond {@link COMMON} that suit this protocol. */
 export function special(subject: Subject): readonly Scenario[] {
   return subject.placeholderOf === undefined
     ? []

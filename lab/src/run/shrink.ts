@@ -1,8 +1,8 @@
 /**
- * Shrinks a failing run. The run is recorded, and unnecessary decisions are removed (`reduction.ts`). If many remain,
- * there may be a simpler run with the same violation. So the scenario runs with other seeds and fewer random
- * decisions, and short failing runs are reduced, too. Nemeses still select their targets there, while recorded
- * actions have fixed times.
+ * Shrinks a failing run. The run is recorded, and unnecessary decisions are removed (`reduction.ts`). If many remain, a
+ * simpler run with the same violation may exist. So the scenario is run again with other seeds and fewer random
+ * decisions, and the short runs that fail are reduced, too. This helps because in those runs the fault injectors still
+ * choose their targets, whereas recorded actions have fixed times.
  */
 
 import { invariant } from "@quorate/kernel";
@@ -16,13 +16,13 @@ import { Reduction, type Written, writtenDown } from "./reduction.ts";
 import { LISTED, type Run } from "./run.ts";
 
 export interface Shrunk {
-  /** A listed run with the same violation. */
+  /** The shrunk run, as a list of decisions. It violates the same invariant as the original. */
   readonly run: Run;
   readonly finding: Finding;
-  /** Number of decisions in the original and in the shrunk run. */
+  /** Number of decisions in the original run. `to` is the number in the shrunk run. */
   readonly from: number;
   readonly to: number;
-  /** Number of replays, and of their steps. */
+  /** Number of replays that the shrinking took. `spent` is their total number of steps. */
   readonly replays: number;
   readonly spent: number;
 }
@@ -33,20 +33,25 @@ export interface ShrinkOptions {
 }
 
 const BUDGET = 10_000_000;
-/** Other seeds get one in this many steps of the budget. */
+/** The search with other seeds may use the total budget of steps divided by this number. */
 const CALMER_SHARE = 10;
 /** No other seeds are tried if at most this many decisions remain. */
 const FEW = 10;
-/** Number of other seeds. */
+/** Maximum number of other seeds to try. */
 const CALMER_SEEDS = 2_000;
 /** Maximum number of steps of a run with another seed, as a multiple of the steps of the best run so far. */
 const CALMER_STEPS = 2;
-/** Minimum of that limit. The maximum is the number of steps of the original run. */
+/** A run with another seed may always take this many steps, but never more than the original run took. */
 const CALMER_LEAST_STEPS = 300;
-/** Decisions that occur at most this often stay random, since they are easy to remove later. */
+/**
+ * Kinds of decisions that occur at most this often stay random with other seeds, because they are easy to remove later.
+ */
 const SELDOM = 20;
 
-/** @throws InvariantViolation if `run` does not fail, or a replay has another result. */
+/**
+ * Returns a run with as few decisions as possible that violates the same invariant as `run`.
+ * @throws InvariantViolation if `run` does not fail, or a replay has another result.
+ */
 export function shrink(subject: Subject, run: Run, options: ShrinkOptions = {}): Shrunk {
   return new Shrinker(subject, run, options.budget ?? BUDGET).shrink();
 }
@@ -66,10 +71,13 @@ class Shrinker {
   private readonly cluster: Cluster;
   private readonly budget: number;
   private readonly stepBudget: StepBudget;
-  /** The original run as a list. */
+  /** The original failing run, recorded as a list of decisions. */
   private readonly found: Written;
   private best: Written;
-  /** Seeds and steps of runs that were reduced. Disabling decisions that do not occur gives the same run again. */
+  /**
+   * The seed and number of steps of each run that has been reduced. This avoids repeated work, because disabling a kind
+   * of decision that never occurs gives the same run again.
+   */
   private readonly reduced: Set<string> = new Set();
 
   constructor(subject: Subject, run: Run, budget: number) {
@@ -85,7 +93,7 @@ class Shrinker {
 
   shrink(): Shrunk {
     this.best = this.reduce(this.found);
-    // A livelock cannot be shown with fewer steps.
+    // Do not try other seeds for a livelock, because no run can show one in fewer steps.
     const isEndless = this.found.finding.invariant === "livelock";
     if (this.given.scenario !== LISTED && !isEndless) this.calmer();
     this.replay();
@@ -95,7 +103,7 @@ class Shrinker {
     return { run, finding, from, to: run.interventions.length, replays, spent };
   }
 
-  /** Checks that the recorded list alone has the same result. */
+  /** Checks that the best run's list of decisions, replayed on its own, gives the same violation at the same step. */
   private replay(): void {
     const { invariant: broken, step } = this.best.finding;
     const { finding } = this.stepBudget.play(this.best.run, {});
@@ -136,7 +144,7 @@ class Shrinker {
   }
 }
 
-/** Sets of decision kinds to disable: all frequent ones, all but one, all but two, and none. */
+/** Returns the sets of decision kinds to try disabling: all frequent kinds, all but one, all but two, and none. */
 function defaultedSets(entries: readonly Entry[]): readonly ReadonlySet<Concern>[] {
   const counts = new Map<Concern, number>();
   for (const each of entries) {

@@ -5,13 +5,13 @@ import { type Outcome, play, type PlayOptions } from "./play.ts";
 import type { Run } from "./run.ts";
 
 export class StepBudget {
-  /** Number of replays, and of their steps. */
+  /** Number of replays so far. `spent` is their total number of steps. */
   replays = 0;
   spent = 0;
   private readonly subject: Subject;
   private limit: number;
 
-  /** @param limit - Total number of steps. The run that exceeds it is completed. */
+  /** @param limit - Total number of steps for all replays. The replay that exceeds the limit still runs to its end. */
   constructor(subject: Subject, limit: number) {
     this.subject = subject;
     this.limit = limit;

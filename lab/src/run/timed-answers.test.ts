@@ -12,7 +12,7 @@ function delayed(at: number, value: number): Answer {
   return { type: "answer", at, kind: "message", on: "n1.n2", value, isDefault: value === 1 };
 }
 
-/** The results for messages from n1 to n2 at these times. */
+/** Returns the delays that messages from n1 to n2 get when they are sent at these times. */
 function asked(
   times: readonly number[],
   entries: readonly Entry[],

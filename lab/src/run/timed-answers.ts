@@ -1,8 +1,7 @@
 /**
- * Gives a choice the result that it had in another run at about the same time. If results were
- * matched by number, one additional or missing choice would shift all later ones. Periodic timers,
- * however, keep their times. So after the removal of a decision, matching by time keeps a run
- * similar to the original for longer.
+ * Gives each choice the result that it had in another run at about the same time. If results were matched by counting,
+ * one extra or missing choice would shift all later ones. Periodic timers keep their times, however. So after a
+ * decision has been removed, matching by time keeps the run similar to the original for longer.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -11,10 +10,13 @@ import type { Answer, Entry } from "./decision-log.ts";
 import type { ChoiceKind } from "./intervention.ts";
 import { type About, type Answers, ByQuestion } from "./listed-choices.ts";
 
-/** The recorded results of choices, by kind and subject, in chronological order. */
+/**
+ * The recorded results of choices in chronological order, with one list for each kind of choice and each node, link or
+ * timer.
+ */
 type Lanes = ByQuestion<Answer[]>;
 
-/** A recorded run, its removed entries, and the tolerance for times. */
+/** A recorded run whose choices are to be reused. `gone` has the entries that were removed from it. */
 export interface Past {
   readonly lanes: Lanes;
   readonly gone: ReadonlySet<Entry>;
@@ -33,7 +35,7 @@ export function lanesOf(nodes: readonly NodeId[], entries: readonly Entry[]): La
 export class TimedAnswers implements Answers {
   private readonly past: Past;
   private readonly clock: { readonly now: number };
-  /** Number of results of each list that were used or have become too old. */
+  /** For each list of recorded results, how many of them have been used or skipped as too old. */
   private readonly given: Map<readonly Answer[], number> = new Map();
 
   constructor(past: Past, clock: { readonly now: number }) {

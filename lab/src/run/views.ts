@@ -1,4 +1,4 @@
-/** The views of a run for workloads and nemeses. */
+/** The restricted views of a simulation that workloads and fault injectors (nemeses) get. */
 
 import type { NodeId, Process, Random, Vocabulary } from "@quorate/kernel";
 
@@ -11,7 +11,7 @@ import { Agenda } from "./agenda.ts";
 
 export type AnySimulation = Simulation<Vocabulary, Process<Vocabulary>>;
 
-/** A workload's view. Created before the simulation. */
+/** A workload's view of the run. It is created before the simulation, so `simulation` is set later. */
 export class SimulationView implements RunView {
   simulation: AnySimulation | undefined;
   readonly marks: Map<string, number> = new Map();
@@ -49,7 +49,7 @@ export class SimulationView implements RunView {
   }
 }
 
-/** A nemesis's view, with its actions. */
+/** A fault injector's view of the run, through which it also performs its actions. */
 export class RunNemesisView implements NemesisView {
   readonly nodes: readonly NodeId[];
   readonly tolerates: Tolerance;

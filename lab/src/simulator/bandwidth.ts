@@ -1,11 +1,14 @@
-/** Links that carry a limited number of bytes in a millisecond, and keep the order of messages like a TCP connection. */
+/**
+ * Simulates links that carry a limited number of bytes per millisecond, and keep messages in order like a TCP
+ * connection.
+ */
 
 interface Queue {
-  /** When the last byte has left, in units of the time that one byte takes. */
+  /** The time at which the last queued byte will have left, in units of the time that one byte takes. */
   freeAt: number;
-  /** When the last message in the queue arrives. */
+  /** The time at which the last message in the queue arrives, in milliseconds. */
   arrivesAt: number;
-  /** All bytes so far. */
+  /** Total number of bytes that were sent on the link. */
   bytes: number;
 }
 
@@ -18,8 +21,9 @@ export class Bandwidth {
   }
 
   /**
-   * Returns the time that a message takes. An urgent one delays the queue, but does not wait for it.
-   * @param latencyMs - The time that it would take without any bytes.
+   * Queues a message on a link and returns the time until it arrives. An urgent message uses up bandwidth like any
+   * other, but does not wait for the queue.
+   * @param latencyMs - The time that the message would take if it had no bytes.
    */
   delay(link: number, message: unknown, isUrgent: boolean, now: number, latencyMs: number): number {
     const { bytesPerMs } = this;
@@ -38,7 +42,7 @@ export class Bandwidth {
   }
 }
 
-/** About the length of the encoding: the length of byte arrays, and two bytes for any other value. */
+/** Estimates the encoded size of a value: byte arrays count with their length, and any other primitive as two bytes. */
 function sizeOf(value: unknown): number {
   if (value instanceof Uint8Array) return value.length;
   if (typeof value !== "object" || value === null) return 2;

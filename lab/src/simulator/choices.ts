@@ -1,22 +1,25 @@
 /**
- * All choices of a run, as functions that are called one at a time. An implementation returns
- * random results according to the conditions, or results from a recorded list, with which failing
- * runs are replayed, edited and shrunk.
+ * The interface through which the simulator makes every nondeterministic choice, such as the delay of a message. One
+ * implementation returns random results according to the run's conditions. Another reads them from a recorded list,
+ * which is how failing runs are replayed, edited and shrunk.
  *
- * Nodes are numbered in the order of the cluster's list.
+ * Nodes are identified by their index in the cluster's list.
  */
 
 import { Random } from "@quorate/kernel";
 
 import { NO_FAULTS, type Conditions } from "./conditions.ts";
 
-/** The message, or its second copy, is lost. */
+/** Returned in place of a delay if a message, its duplicate or a hint never arrives. */
 export const LOST = -1;
 
 export interface Choices {
-  /** Delay of the next message on a directed link, or {@link LOST}. `crowded`: the link has reached its capacity. */
+  /**
+   * Returns the delay of the next message on a directed link, or {@link LOST}. `crowded` says that the link has reached
+   * its capacity.
+   */
   message(from: number, to: number, crowded: boolean, now: number): number;
-  /** Delay of a second copy of the last message, or {@link LOST}. */
+  /** Returns the delay of a duplicate of the last message, or {@link LOST} if there is no duplicate. */
   copy(from: number, to: number): number;
   /** A timer's jitter, in `[0, range]`. */
   jitter(node: number, timer: string, range: number): number;
@@ -36,12 +39,13 @@ export interface Choices {
   rate(node: number): number;
   /** Initial value of a node's clock. */
   offset(node: number): number;
-  /** From now on, nothing is lost, duplicated or stalled. */
+  /** Ends the random faults: from now on, nothing is lost, duplicated or stalled. */
   calm(): void;
 }
 
 /**
- * -256·ln(1 − (i + ½)/64), rounded. A table, since logarithms differ between JavaScript engines.
+ * Quantiles of the exponential distribution: -256·ln(1 − (i + ½)/64), rounded. They are in a table because logarithms
+ * differ between JavaScript engines.
  */
 const EXPONENTIAL: readonly number[] = [
   2, 6, 10, 14, 19, 23, 27, 32, 36, 41, 46, 51, 56, 61, 66, 71, 76, 82, 87, 93, 99, 105, 111, 117,
@@ -55,8 +59,8 @@ const LONGEST = EXPONENTIAL.at(-1)!;
 const FAIR_MS = 10;
 
 /**
- * Random results. Each kind of choice has its own generator, so that an additional choice of one
- * kind does not affect the others.
+ * Makes random choices from a seed. Each kind of choice has its own generator, so that an extra choice of one kind does
+ * not affect the others.
  */
 export class SeededChoices implements Choices {
   private conditions: Conditions;

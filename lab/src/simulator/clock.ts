@@ -4,10 +4,10 @@
  */
 
 export class Clock {
-  /** Its value at `since`. */
+  /** The clock's reading at the simulation time `since`. */
   private base: number;
   private since: number;
-  /** Deviation of its rate, in parts per thousand. */
+  /** How much faster than simulation time the clock runs, in parts per thousand. It is negative for a slow clock. */
   private readonly rate: number;
 
   constructor(now: number, offset: number, rate: number) {
@@ -22,12 +22,12 @@ export class Clock {
     return this.base + passed + Math.floor((passed * this.rate) / 1000);
   }
 
-  /** The minimum real time in which `local` milliseconds pass on this clock. */
+  /** Returns how much simulation time it takes for at least `local` milliseconds to pass on this clock. */
   lasts(local: number): number {
     return this.rate === 0 ? local : Math.ceil((local * 1000) / (1000 + this.rate));
   }
 
-  /** Jumps forward. */
+  /** Moves the clock forward by `ms` milliseconds. */
   jump(now: number, ms: number): void {
     this.base = this.at(now) + ms;
     this.since = now;

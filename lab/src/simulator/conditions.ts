@@ -1,38 +1,38 @@
 /**
- * The conditions of a run: the behaviour of its network, disks and clocks. Faults of a nemesis (crashes, partitions,
- * stalled disks) are separate.
+ * The conditions of a run: how its network, disks and clocks behave throughout. Injected faults, such as crashes,
+ * partitions and stalled disks, come from a nemesis instead.
  *
- * Times are integers in milliseconds, and probabilities integers in parts per thousand, so that results are the same
- * on every JavaScript engine.
+ * Times are integers in milliseconds, and probabilities are integers in parts per thousand, so that results are the
+ * same on every JavaScript engine.
  */
 
 export interface Conditions {
   /** Message delay, `[min, max]`. */
   readonly latencyMs: readonly [min: number, max: number];
-  /** The distribution of delays; `exponential`: most are short, up to `max`. */
+  /** The distribution of message delays. With `exponential`, most delays are short and a few approach the maximum. */
   readonly latencyShape: "uniform" | "exponential";
-  /** Maximum additional delay of each directed link. */
+  /** Each directed link gets a constant extra delay of up to this many milliseconds. */
   readonly linkSpreadMs: number;
   /** Lost messages, per thousand. */
   readonly lossPermille: number;
   /** Duplicated messages, per thousand. */
   readonly duplicatePermille: number;
-  /** Messages per thousand that block their link: nothing on it arrives for up to {@link clogMs}. */
+  /** How many messages in a thousand block their link, so that nothing on it arrives for up to {@link clogMs}. */
   readonly clogPermille: number;
   readonly clogMs: number;
   /** Maximum number of messages in flight on one directed link; further ones are lost. 0: no limit. */
   readonly capacity: number;
   /**
-   * Bytes that a directed link carries in a millisecond. Messages then wait for the link and arrive in order, except
-   * urgent ones (K22). 0: no limit, and no order.
+   * The bandwidth of each directed link, in bytes per millisecond. With a limit, messages queue for the link and arrive
+   * in order, except urgent ones (K22). With 0, there is no limit and no order.
    */
   readonly bytesPerMs: number;
   /** Duration of a write, `[min, max]`. */
   readonly syncMs: readonly [min: number, max: number];
-  /** Writes per thousand that take up to {@link stallMs} longer. */
+  /** How many disk writes in a thousand take up to {@link stallMs} longer. */
   readonly stallPermille: number;
   readonly stallMs: number;
-  /** Checkpoints per thousand that are never completed. */
+  /** How many checkpoints in a thousand are never completed. */
   readonly lostCheckpointPermille: number;
   /** Whether the first few unsynced records may survive a crash. */
   readonly tornWrites: boolean;

@@ -3,7 +3,10 @@ import { test } from "node:test";
 
 import { Disk } from "./disk.ts";
 
-/** The range of indices in a record; 0 to 0 for a record without a placeholder. */
+/**
+ * A record that covers a range of log indices. The range 0 to 0 stands for a record that has no placeholder, and so
+ * cannot be corrupted.
+ */
 type TestRecord = readonly [from: number, to: number, lost?: true];
 
 function disk(...records: readonly TestRecord[]): Disk<TestRecord> {

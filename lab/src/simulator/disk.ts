@@ -1,17 +1,16 @@
 /**
- * A node's disk: the records of a checkpoint and those after it. In a crash it loses records that
- * were not reported durable, except the first few if a write was torn. It can be slow, stalled,
- * full, or damaged, completely or in regions. It has no other faults, as protocols may assume
- * (kernel K14).
+ * A node's simulated disk, which holds the records of a checkpoint and the records after it. In a crash it loses the
+ * records that were not reported durable, except the first few if a write was torn. It can also be slow, stalled, full,
+ * or damaged as a whole or in regions. Protocols may assume that it has no other faults (kernel K14).
  */
 
 import type { DiskState, Position } from "@quorate/kernel";
 
-/** The placeholder of a record with lost bytes. */
+/** The placeholder that stands in for a record whose bytes were lost. */
 export interface Substitute<R> {
   /** The record that the process recovers instead. */
   readonly record: R;
-  /** The range of indices of the replicated state in the record: from `from` on, before `to`. */
+  /** The record covers the indices of the replicated state from `from` up to, but not including, `to`. */
   readonly from: number;
   readonly to: number;
 }
@@ -25,7 +24,7 @@ export interface DiskCopy<R> {
   readonly starts: number;
 }
 
-/** Number of indices in a region, which is damaged as a whole. */
+/** Number of indices of the replicated state in one region. A region is always damaged as a whole. */
 const REGION_PLACES = 8;
 
 export class Disk<R> {
@@ -35,9 +34,9 @@ export class Disk<R> {
   base: Position = 0;
   persisted: Position = 0;
   durable: Position = 0;
-  /** Number of replacements and losses of durable records. */
+  /** Counts how often durable records were replaced or lost, so that a cached recovery can tell that it is outdated. */
   replaced = 0;
-  /** A write is in progress. */
+  /** Whether a write is in progress. */
   writing = false;
   stalled = false;
   /** The position of a write that would be complete if the disk had not stalled. */
@@ -58,7 +57,9 @@ export class Disk<R> {
     return this.persisted - this.durable;
   }
 
-  /** A process starts from this disk. `incarnation` distinguishes starts from different copies. */
+  /**
+   * Records that a process starts from this disk. `incarnation` distinguishes starts from different copies of the disk.
+   */
   start(incarnation: number): void {
     const starts = this.state.starts + 1;
     this.state = { directory: "", starts, start: String(incarnation), position: this.durable };
@@ -70,7 +71,7 @@ export class Disk<R> {
     return { checkpointed, records, base, durable, starts: state.starts };
   }
 
-  /** Replaces the content of the disk by a copy. Only while no process runs. */
+  /** Replaces the disk's content by a copy. Call it only while the node is down. */
   restore({ checkpointed, records, base, durable, starts }: DiskCopy<R>): void {
     this.checkpointed = checkpointed;
     this.records = [...records];
@@ -94,7 +95,7 @@ export class Disk<R> {
     this.replaced++;
   }
 
-  /** The node crashes; the first `kept` unsynced records are on the disk. */
+  /** Simulates a crash, which only the first `kept` unsynced records survive. */
   crash(kept: number): void {
     this.durable = Math.min(this.persisted, this.durable + kept);
     this.records.length = this.durable - this.base;
@@ -103,7 +104,7 @@ export class Disk<R> {
     this.overdue = undefined;
   }
 
-  /** The regions of the replicated state with records that can be lost. */
+  /** The regions of the replicated state for which this disk has durable records that can be corrupted. */
   get regions(): readonly number[] {
     const regions = new Set<number>();
     const durable = this.records.slice(0, this.durable - this.base);

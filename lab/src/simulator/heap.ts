@@ -3,11 +3,11 @@
 export interface Due {
   readonly time: number;
   readonly order: number;
-  /** Index in the heap; negative if it is not in the heap. */
+  /** The item's index in the heap, or a negative number if it is not in the heap. */
   at: number;
 }
 
-/** {@link Due.at} of an item that is in no queue. */
+/** The value of {@link Due.at} for an item that is not in any queue. */
 export const OUT = -1;
 
 export class Heap<T extends Due> {

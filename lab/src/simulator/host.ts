@@ -1,4 +1,4 @@
-/** A node: its process, with the context and state that the simulator keeps for it. */
+/** A simulated node: its process, the context that the process uses, and its disk, clock and timers. */
 
 import {
   type Checkpoint,
@@ -22,7 +22,7 @@ import type { SimulationOptions } from "./options.ts";
 
 export type HostEvent<V extends Vocabulary, P extends Process<V>> = SimEvent<Host<V, P>>;
 
-/** What a node uses of its simulation. */
+/** The part of the simulation that a node needs. */
 interface Simulation<V extends Vocabulary, P extends Process<V>> {
   readonly now: number;
   readonly options: SimulationOptions<V, P>;
@@ -66,17 +66,17 @@ type Effect<V extends Vocabulary> =
 
 export class Host<V extends Vocabulary, P extends Process<V>> implements Context<V> {
   readonly self: NodeId;
-  /** Index of the node. */
+  /** The node's index in the cluster's list. */
   readonly index: number;
   /** Local time, constant within a step. */
   now = 0;
   process: P | undefined;
-  /** Number of the node's start, from 1. */
+  /** Counts the node's starts. It is 1 during the first. */
   incarnation = 0;
-  /** The software release of the next start. */
+  /** The software release that the node will run at its next start. */
   release = 0;
   paused = false;
-  /** The end of the last step that took processor time. */
+  /** The time until which the node is busy with the last step that took processor time. */
   busyUntil = 0;
   readonly disk: Disk<V["Record"]>;
   readonly recovery: Recovery<V, P>;
@@ -98,7 +98,7 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
     this.recovery = new Recovery(this.disk, () => simulation.options.create(self, this.release));
   }
 
-  // The context of the process.
+  // The methods of `Context`, which the process calls.
 
   send(to: NodeId, message: V["Message"]): void {
     const { disk } = this;
@@ -193,14 +193,14 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
     }
   }
 
-  /** A step has ended. Charges its processor time. */
+  /** Called after a step. Keeps the node busy for the processor time that the step has used. */
   charge(process: P): void {
     const workMs = this.simulation.options.workMs?.(process) ?? 0;
     if (workMs > this.workMs) this.busyUntil = this.simulation.now + workMs - this.workMs;
     this.workMs = workMs;
   }
 
-  /** Ends an incarnation: drops the process and all held effects. */
+  /** Resets the node when it stops: drops the process, its timers and all effects that were waiting for the disk. */
   clear(): void {
     this.process = undefined;
     this.held.clear();

@@ -6,11 +6,11 @@
 import { Bandwidth } from "./bandwidth.ts";
 import { LOST } from "./choices.ts";
 
-/** The direction in which a partition blocks messages, from the view of its side: into it, out of it, or both. */
+/** Which messages a partition blocks: those into the group of nodes that it separates, those out of it, or both. */
 export type Way = "both" | "in" | "out";
 
 interface Partition {
-  /** 1 for the nodes on the side. */
+  /** One flag per node, which is 1 if the node is in the group that the partition separates. */
   readonly side: Uint8Array;
   readonly way: Way;
 }
@@ -25,7 +25,7 @@ export class Network {
   private readonly inFlight: Map<number, number> = new Map();
   private readonly bandwidth: Bandwidth | undefined;
 
-  /** @param bytesPerMs - Of each directed link; 0: no limit. */
+  /** @param bytesPerMs - The bandwidth of each directed link, or 0 for no limit. */
   constructor(size: number, bytesPerMs: number) {
     this.size = size;
     this.bandwidth = bytesPerMs > 0 ? new Bandwidth(bytesPerMs) : undefined;
@@ -35,7 +35,10 @@ export class Network {
     return this.bandwidth !== undefined;
   }
 
-  /** Adds the time that a message needs because of the bandwidth to its latency, unless that is {@link LOST}. */
+  /**
+   * Returns a message's total delay: its latency plus the time that the link's bandwidth adds. A latency of {@link
+   * LOST} stays as it is.
+   */
   delay(
     from: number,
     to: number,
@@ -66,7 +69,7 @@ export class Network {
     this.partitions.push({ side: marked, way });
   }
 
-  /** Ends partitions and cuts. Delays end by themselves. */
+  /** Removes all partitions and restores all cut links. Delays of nodes expire by themselves. */
   heal(): void {
     this.severed.clear();
     this.partitions = [];
@@ -107,7 +110,7 @@ export class Network {
   arrives(from: number, to: number): void {
     const link = from * this.size + to;
     const left = (this.inFlight.get(link) ?? 0) - 1;
-    // Entries of 0 are deleted, since ten thousand nodes have many links.
+    // Delete counts of 0 to save memory, because a cluster of ten thousand nodes has very many links.
     if (left > 0) this.inFlight.set(link, left);
     else this.inFlight.delete(link);
   }

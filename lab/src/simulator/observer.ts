@@ -6,14 +6,20 @@ import type { Kind } from "./sim-event.ts";
 
 export interface Observer<V extends Vocabulary, P extends Process<V>> {
   started?(node: NodeId, process: P): void;
-  /** A node crashed. The first `kept` of the unsynced records are on the disk; `lost` are not. */
+  /**
+   * Called when a node has crashed. The first `kept` of its unsynced records reached the disk, and the remaining `lost`
+   * did not.
+   */
   stopped?(node: NodeId, kept: number, lost: number): void;
   wiped?(node: NodeId): void;
   persisted?(node: NodeId, record: V["Record"], position: Position): void;
   durable?(node: NodeId, position: Position): void;
   /** A checkpoint is complete: these records replace all earlier ones. */
   checkpointed?(node: NodeId, records: readonly V["Record"][]): void;
-  /** `delays`: one for each copy; empty if the message is lost. */
+  /**
+   * Called when a node sends a message. `delays` has the delay of each copy that will arrive, so it is empty if the
+   * message is lost.
+   */
   sent?(
     from: NodeId,
     to: NodeId,
@@ -21,14 +27,14 @@ export interface Observer<V extends Vocabulary, P extends Process<V>> {
     eager: boolean,
     delays: readonly number[],
   ): void;
-  /** A timer is set to expire at `atMs` of the simulation; `Infinity` if it is cancelled. */
+  /** Called when a timer is set to fire at the simulation time `atMs`. For a cancelled timer, `atMs` is `Infinity`. */
   armed?(node: NodeId, timer: V["Timer"], atMs: number): void;
   noted?(node: NodeId, note: V["Note"]): void;
   output?(node: NodeId, output: V["Output"]): void;
   answered?(node: NodeId, request: RequestId, response: V["Response"]): void;
   /**
-   * Called before a step of a node. `from`: the sender, or the unreachable node. `cause`: the number of the step that
-   * caused it.
+   * Called before a node takes a step. `from` is the message's sender, or the unreachable node. `cause` is the number
+   * of the step that caused this one.
    */
   steps?(node: NodeId, kind: Kind | "start", from: NodeId, payload: unknown, cause: number): void;
   /** Called after a step of a node, including `onIdle` if it was due. */
@@ -41,7 +47,10 @@ interface Listeners<V extends Vocabulary, P extends Process<V>> {
   readonly onOutput?: (node: NodeId, output: V["Output"]) => void;
 }
 
-/** Converts an observer, or one of the two functions that most tests need, into an observer. */
+/**
+ * Returns the `observer` option, or else builds an observer from `onNote` and `onOutput`, which are all that most tests
+ * need.
+ */
 export function observerOf<V extends Vocabulary, P extends Process<V>>({
   observer,
   onNote,

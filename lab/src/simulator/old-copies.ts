@@ -1,7 +1,7 @@
 /**
- * Copies of disks, and the positions of disks that other nodes have received since the first copy. A node on an older
- * copy exchanges no messages with nodes that have received a later position of its disk (kernel K21). This is a rule of
- * the driver, which a planted bug can disable.
+ * Simulates disks that are rolled back to an older copy. It keeps the copies, and tracks which position of each disk
+ * the other nodes have seen since the first copy was taken. A rolled-back node exchanges no messages with nodes that
+ * have seen a later position of its disk (kernel K21). The driver enforces this rule, and a planted bug can disable it.
  */
 
 import {
@@ -19,12 +19,12 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
   private readonly hosts: ReadonlyMap<NodeId, Host<V, P>>;
   private readonly isChecked: boolean;
   private readonly copies: Map<NodeId, DiskCopy<V["Record"]>> = new Map();
-  /** By observer, then by node. */
+  /** The last disk state that each node has seen of each other node, keyed first by the observer. */
   private readonly seen: Map<NodeId, Map<NodeId, DiskState>> = new Map();
-  /** For nodes on older copies, the process recovered from the replaced disk. */
+  /** For each rolled-back node, the process that its disk would have recovered just before the rollback. */
   private readonly replaced: Map<NodeId, P> = new Map();
 
-  /** @param isChecked - Nodes reject others that are on an older copy. */
+  /** @param isChecked - Whether nodes refuse to talk to a node whose disk was rolled back. */
   constructor(hosts: ReadonlyMap<NodeId, Host<V, P>>, isChecked: boolean) {
     this.hosts = hosts;
     this.isChecked = isChecked;
@@ -35,7 +35,7 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
     this.copies.set(node, this.hosts.get(node)!.disk.copy());
   }
 
-  /** Whether every other node has received a later position of a node's disk than that of its copy. */
+  /** Returns whether every other node has seen a later position of a node's disk than the saved copy has. */
   isOutdated(node: NodeId): boolean {
     const copy = this.copies.get(node);
     if (copy === undefined) return false;
@@ -47,8 +47,8 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
   }
 
   /**
-   * Replaces a stopped node's disk by its copy. Has no effect unless all other nodes can detect that the copy is
-   * outdated, since the protocol cannot tolerate an undetected one.
+   * Rolls a stopped node's disk back to its saved copy. This does nothing unless all other nodes can detect that the
+   * copy is outdated, because the protocol cannot tolerate an undetected rollback.
    */
   restore(node: NodeId): void {
     const { process, disk, recovery } = this.hosts.get(node)!;
@@ -57,7 +57,10 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
     disk.restore(this.copies.get(node)!);
   }
 
-  /** For a node on an older copy, the process recovered from its replaced disk; `undefined` for all others. */
+  /**
+   * Returns the process that a node's disk would have recovered just before its rollback, or `undefined` if it was not
+   * rolled back.
+   */
   replacedProcess(node: NodeId): P | undefined {
     return this.replaced.get(node);
   }

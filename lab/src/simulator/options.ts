@@ -20,24 +20,29 @@ export interface SimulationOptions<
   readonly onNote?: (node: NodeId, note: V["Note"]) => void;
   readonly onOutput?: (node: NodeId, output: V["Output"]) => void;
   readonly observer?: Observer<V, P>;
-  /** The placeholder of a lost record. Without this function, disks lose no records. */
+  /**
+   * Returns the placeholder that a process recovers in place of a corrupted record. Without this function, records are
+   * never corrupted.
+   */
   readonly substitute?: (record: V["Record"]) => Substitute<V["Record"]> | undefined;
   /**
-   * Called after a step without further pending input, on behalf of the layer above the process.
-   * Returns records for a checkpoint if one is due.
+   * Lets the caller write checkpoints on behalf of the layer above the process. It is called after a step if no more
+   * input is pending, and returns the checkpoint's records if one is due.
    */
   readonly checkpoint?: (id: NodeId, process: P) => Iterable<V["Record"]> | undefined;
   /**
-   * The processor time that a process has used since its start, in whole milliseconds. After a step its node handles
-   * nothing for as long as that has grown. Default: steps take no time.
+   * Returns the processor time that a process has used since its start, in whole milliseconds. If a step increases it,
+   * the node handles nothing else for that long. By default, steps take no time.
    */
   readonly workMs?: (process: P) => number;
   /** Whether the nodes are initially stopped. */
   readonly down?: boolean;
-  /** The encoding on the wire, which the messages of hostile members go through. */
+  /** The codec of the protocol's messages. The messages of Byzantine members must pass through it. */
   readonly messages?: Codec<V["Message"]>;
-  /** Planted bug: nodes accept messages of a node on an older copy of its disk (kernel K21). */
+  /**
+   * Plants a bug: nodes accept messages from a node whose disk was rolled back, although kernel rule K21 forbids that.
+   */
   readonly acceptsOldCopies?: boolean;
-  /** The source of choices, instead of random numbers and conditions. */
+  /** Supplies the simulator's choices, in place of random ones that follow from the seed and the conditions. */
   readonly choices?: Choices;
 }

@@ -11,12 +11,15 @@ interface Item extends Queued<Item> {
 
 type Operation =
   | { readonly type: "push"; readonly after: number }
-  /** Pushes an item with an earlier order again, as for the events of a paused node. */
+  /** Pushes an item again with its original, earlier order, as happens to the events of a paused node. */
   | { readonly type: "return"; readonly after: number }
   | { readonly type: "pop" }
   | { readonly type: "remove"; readonly pick: number };
 
-/** Short delays, so that many items are due together, or delays around the limit of the lists. */
+/**
+ * Delays that are either short, so that many items are due together, or near the boundary between the queue's lists and
+ * its heap.
+ */
 const after = fc.oneof(
   { weight: 3, arbitrary: fc.nat(20) },
   { weight: 1, arbitrary: fc.integer({ min: 2030, max: 2070 }) },
@@ -33,7 +36,7 @@ const operations: fc.Arbitrary<readonly Operation[]> = fc.array(
   { maxLength: 200 },
 );
 
-/** A simple queue: an array that is sorted after every push. */
+/** The reference queue for the comparison: an array that is sorted after every push. */
 class SortedArray {
   readonly items: Item[] = [];
 

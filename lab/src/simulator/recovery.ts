@@ -7,11 +7,13 @@ import type { Disk } from "./disk.ts";
 export class Recovery<V extends Vocabulary, P extends Process<V>> {
   private readonly disk: Disk<V["Record"]>;
   private readonly create: () => P;
-  /** Created on first use, and updated on later uses. */
+  /** The recovered process. It is created on first use, and later uses feed it only the new records. */
   private recovered: P | undefined;
-  /** The last recovered position. */
+  /** Position of the last record that `recovered` has been given. */
   private position: Position = 0;
-  /** The value of {@link Disk.replaced} when it was created. */
+  /**
+   * The value of {@link Disk.replaced} when `recovered` was created. If the disk's value differs, recovery starts over.
+   */
   private replaced = 0;
 
   constructor(disk: Disk<V["Record"]>, create: () => P) {
@@ -19,7 +21,10 @@ export class Recovery<V extends Vocabulary, P extends Process<V>> {
     this.create = create;
   }
 
-  /** The process after `recover` of all durable records. It is not started and must not be changed. */
+  /**
+   * Returns the process as it is after `recover` has been called with all durable records. It has not been started, and
+   * you must not change it.
+   */
   get process(): P {
     const { disk } = this;
     if (this.recovered === undefined || this.replaced !== disk.replaced) this.begin();
@@ -31,7 +36,7 @@ export class Recovery<V extends Vocabulary, P extends Process<V>> {
     return process;
   }
 
-  /** Another release reads the disk from now on. */
+  /** Discards the recovered process, because another software release reads the disk from now on. */
   forget(): void {
     this.recovered = undefined;
   }

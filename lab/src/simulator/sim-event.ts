@@ -10,7 +10,7 @@ export class SimEvent<Host> implements Queued<SimEvent<Host>> {
   at: number = OUT;
   previous: SimEvent<Host> | undefined;
   next: SimEvent<Host> | undefined;
-  /** Changes if the node is paused or the timer is set again. */
+  /** The time at which the event is due. It changes if the node is paused or the timer is set again. */
   time: number;
   order: number;
   readonly kind: Kind;
@@ -20,9 +20,12 @@ export class SimEvent<Host> implements Queued<SimEvent<Host>> {
   readonly payload: unknown;
   /** The id of a request, the position of a write, or the index of a message's sender. */
   readonly number: number;
-  /** The incarnation of the node that receives it; 0 for messages, which every incarnation receives. */
+  /**
+   * The start (incarnation) of the node for which the event is meant. It is 0 for messages, which may also arrive after
+   * a restart.
+   */
   readonly incarnation: number;
-  /** The number of the step that caused it. */
+  /** The number of the step that caused this event. */
   cause: number;
   /** Whether the message counts towards the capacity of its link. */
   onLink = false;

@@ -17,7 +17,9 @@ import {
 export type Element = string | number | boolean;
 export type ListKey = string | number;
 
-/** One operation of a transaction. `null`: a read with an unknown result. */
+/**
+ * One operation of a transaction: an append or a read. A read has `null` in place of the list if its result is unknown.
+ */
 export type MicroOperation =
   | readonly ["append", ListKey, Element]
   | readonly ["r", ListKey, readonly Element[] | null];
@@ -79,7 +81,7 @@ export function statusOf({ status, ret }: Transaction): Status {
   return ret === undefined || ret === null ? "info" : (status ?? "ok");
 }
 
-/** The key of a list or element in maps: `1` and `"1"` differ. */
+/** Converts a list's key or an element into a string for use as a map key. `1` and `"1"` give different strings. */
 export function nameOf(value: Element): string {
   return typeof value === "string" ? `"${value}` : String(value);
 }

@@ -1,6 +1,6 @@
 /**
- * Derives from the reads of lists: the order of the elements, the transaction that appended each,
- * and anomalies of single reads (Adya 1999; Kingsbury & Alvaro, *Elle*, 2020, §4).
+ * Infers from the reads of each list the order of its elements and the transaction that appended each. It also finds
+ * the anomalies that show in single reads (Adya 1999; Kingsbury & Alvaro, *Elle*, 2020, §4).
  */
 
 import {
@@ -13,9 +13,9 @@ import {
 } from "./transactions.ts";
 
 export type ReadAnomaly =
-  /** An element that an aborted transaction appended was read. */
+  /** Aborted read: a transaction read an element that an aborted transaction appended. */
   | "G1a"
-  /** A list was read with only a part of a transaction's appends. */
+  /** Intermediate read: a transaction saw only some of another transaction's appends to a list. */
   | "G1b"
   /** A transaction did not see its own earlier operation. */
   | "internal"
@@ -34,7 +34,7 @@ interface ReadFinding {
   readonly text: string;
 }
 
-/** The transaction that appended an element. */
+/** Says which transaction appended an element. */
 export interface Append {
   readonly transaction: number;
   readonly element: Element;
@@ -42,12 +42,12 @@ export interface Append {
   readonly final: boolean;
 }
 
-/** The derived data of one list. */
+/** What the history shows about one list. */
 export interface List {
   readonly key: ListKey;
-  /** The longest list that was read. */
+  /** The order of the list's elements, taken from its longest read. */
   order: readonly Element[];
-  /** Appends by element. */
+  /** The append of each element, keyed by `nameOf(element)`. */
   readonly appends: Map<string, Append>;
   /** Reads of committed transactions, with the length of the list that they saw. */
   readonly reads: { readonly transaction: number; readonly length: number }[];
@@ -95,7 +95,7 @@ function noteAppends(
   }
 }
 
-/** Checks one read against the other data of its list. */
+/** Checks one read against the list's appends and its earlier reads, and records the read in `list`. */
 function take(
   list: List,
   read: readonly Element[],
@@ -142,7 +142,10 @@ function take(
 /** Checks that a transaction sees its own earlier reads and appends. */
 function internal(steps: readonly MicroOperation[], reader: number): readonly ReadFinding[] {
   const findings: ReadFinding[] = [];
-  /** The state of each list in the transaction; `whole` if it was read, not only appended to. */
+  /**
+   * What the transaction knows of each list so far. `whole` is true if it has read the list, and false if it has only
+   * appended to it.
+   */
   const known = new Map<string, { whole: boolean; elements: Element[] }>();
   for (const [type, key, value] of steps) {
     const name = nameOf(key);

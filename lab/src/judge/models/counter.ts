@@ -3,7 +3,7 @@
 import type { Model, Traits } from "../model.ts";
 
 export type CounterOp =
-  /** `total`: the sum afterwards; undefined if it was not returned. */
+  /** Adds `amount`. `total` is the counter's new value, or `undefined` if the operation did not return it. */
   | { readonly type: "add"; readonly amount: number; readonly total?: number | undefined }
   | { readonly type: "read"; readonly total: number };
 

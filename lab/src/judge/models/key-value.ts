@@ -16,10 +16,16 @@ export type Value = string | number | boolean | null;
 
 /** A value in the form that the model compares. */
 export interface Content {
-  /** Strings begin with a quotation mark, so that `1` and `"1"` differ. Null: the key does not exist. */
+  /**
+   * The value as text, or null if the key does not exist. Strings begin with a quotation mark, so that `1` and `"1"`
+   * differ.
+   */
   readonly text: string | null;
   readonly hash: number;
-  /** The last appended text. Texts with another end are distinguished without comparing the rest. */
+  /**
+   * The most recently appended text. It lets the model tell texts with different endings apart without comparing the
+   * rest.
+   */
   readonly tail: string;
 }
 
@@ -109,7 +115,7 @@ function append(state: Content, text: string): Content {
 
 function casTraits(from: string, to: string, swapped: boolean | undefined): Traits {
   if (swapped === false) return { effect: `not ${from}`, readOnly: true, avoids: from };
-  // The length makes the concatenation of the two texts unambiguous.
+  // The length of `from` is included so that the two joined names are unambiguous.
   return {
     effect: `cas ${from.length} ${from} ${to}`,
     readOnly: from === to,

@@ -4,13 +4,13 @@ import type { Model, Traits } from "../model.ts";
 
 export interface LockOp {
   readonly type: "acquire" | "release";
-  /** The client. While the lock is held, every acquire fails, also that of its holder. */
+  /** The client that makes the call. The lock is not reentrant: while it is held, even the holder's acquire fails. */
   readonly owner: string;
-  /** Whether it succeeded; undefined if that is unknown. */
+  /** Whether the acquire or release succeeded, or `undefined` if that is unknown. */
   readonly granted: boolean | undefined;
 }
 
-/** The state is the holder, or null. */
+/** The model of a lock. Its state is the holder's name, or null if the lock is free. */
 export const lock: Model<string | null, LockOp> = {
   name: "lock",
   initial: null,

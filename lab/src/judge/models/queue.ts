@@ -6,7 +6,7 @@ import type { Model, Traits } from "../model.ts";
 
 export type QueueOp =
   | { readonly type: "enqueue"; readonly value: string }
-  /** The returned value; null if the queue was empty, undefined if that is unknown. */
+  /** A dequeue. `value` is what it returned: null if the queue was empty, and `undefined` if the result is unknown. */
   | { readonly type: "dequeue"; readonly value: string | null | undefined };
 
 export const queue: Model<readonly string[], QueueOp> = {

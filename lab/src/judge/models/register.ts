@@ -4,10 +4,10 @@ import type { Model, Traits } from "../model.ts";
 
 export type RegisterOp =
   | { readonly type: "write"; readonly value: string }
-  /** `value`: the value read; null if nothing was written. */
+  /** A read. `value` is what it returned, or null if nothing had been written. */
   | { readonly type: "read"; readonly value: string | null };
 
-/** A prefix distinguishes values from a missing one. */
+/** Names a state of the register. The prefix distinguishes an empty string from a missing value. */
 function nameOf(value: string | null): string {
   return value === null ? "" : `=${value}`;
 }
