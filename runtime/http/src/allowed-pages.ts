@@ -1,4 +1,7 @@
-/** Which web pages may use a service. Browsers let every page connect to every server, and name the page's origin. */
+/**
+ * Decides which web pages may use a service. A browser lets any page connect to any server, but it sends the page's
+ * origin, which the server can check.
+ */
 
 import type { IncomingMessage } from "node:http";
 
@@ -10,19 +13,22 @@ export type AllowedOrigins = "*" | readonly string[];
 export interface AllowedPages {
   readonly origins: AllowedOrigins;
   /**
-   * Also pages from the host of the request, at any port: an application in development has its own server. Only behind
-   * a router, which checks that the host is this one.
+   * Whether to also allow pages from the request's own host at any port, because an application in development has its
+   * own server. Use this only behind a router, which checks that the request's host is this server.
    */
   readonly ofOwnHost?: boolean;
-  /** Also extensions of browsers, such as wallets. */
+  /** Whether to also allow browser extensions, such as wallets. */
   readonly extensions?: boolean;
-  /** The end of a refusal, such as the name of a setting. */
+  /** Advice that is appended to the refusal message, such as the name of the setting that would allow the page. */
   readonly remedy: string;
 }
 
 const EXTENSION = /^(chrome|moz|safari-web)-extension:\/\//;
 
-/** Why a request is refused; undefined for an allowed page, and for programs that are not browsers. */
+/**
+ * Returns the reason for refusing a request. Returns undefined for an allowed page, and for a client that is not a
+ * browser and so sends no origin.
+ */
 export function pageRefusal(
   { headers: { origin, host = "" } }: IncomingMessage,
   { origins, ofOwnHost = false, extensions = false, remedy }: AllowedPages,
@@ -33,7 +39,7 @@ export function pageRefusal(
   return `web pages from ${origin} are not allowed: ${remedy}`;
 }
 
-/** Empty for an origin without a host, such as `null`. */
+/** Returns a URL's host name, or "" for an origin without a host, such as `null`. */
 function hostOf(url: string): string {
   return URL.canParse(url) ? new URL(url).hostname.replaceAll(/^\[|\]$/g, "") : "";
 }

@@ -9,7 +9,7 @@ import { readJson } from "./body.ts";
 function begin(): { readonly body: PassThrough; readonly status: Promise<number> } {
   const headers = { "content-type": "application/json" };
   const body = Object.assign(new PassThrough(), { headers });
-  // The parts of a request that are used.
+  // The cast is safe because the stream has all the parts of a request that `readJson` uses.
   const read = readJson(body as unknown as IncomingMessage, 1 << 30);
   return { body, status: read.then((each) => ("refusal" in each ? each.refusal.status : 200)) };
 }

@@ -15,15 +15,20 @@ export interface Unread {
   readonly error: string;
 }
 
-/** JSON values of a body. They are parsed in one step, which delays heartbeats. */
+/**
+ * Maximum number of JSON values in a body. `JSON.parse` blocks the event loop, so a larger body would delay heartbeats.
+ */
 const VALUES = 200_000;
-/** Bodies up to this length need no part of the budget, so that long ones cannot block them. */
+/** Bodies up to this length do not count against the memory budget, so that long bodies cannot block them. */
 const SHORT_BYTES = 16 << 10;
-/** Time for the rest of a longer body. A port may allow requests more time, for uploads that are not collected. */
+/**
+ * Timeout for the rest of a body once it has exceeded `SHORT_BYTES`. The port's own request timeout may be longer, for
+ * uploads that are not collected in memory.
+ */
 const LONG_MS = 10_000;
 const ABORTED: Unread = { status: 400, error: "the client has aborted the request" };
 
-/** Memory for the bodies that have arrived in part, at all ports of the process. */
+/** The memory budget for partly received bodies, shared by all ports of the process. */
 const partial = new SharedBudget(budgetBytes(256 << 20));
 
 /** Reads a body of `application/json`. */
@@ -47,7 +52,7 @@ export async function readJson(request: IncomingMessage, maxBytes: number): Prom
   }
 }
 
-/** Reads a body of any type. */
+/** Reads a body of any content type as UTF-8 text. */
 export async function readText(
   request: IncomingMessage,
   maxBytes: number,
@@ -56,7 +61,10 @@ export async function readText(
   return Buffer.isBuffer(body) ? body.toString("utf8") : body;
 }
 
-/** @param longMs - Time for a long body. */
+/**
+ * Reads a body of at most `maxBytes` into one buffer.
+ * @param longMs - Timeout for the rest of a body once it has exceeded 16 KiB.
+ */
 export function readBytes(
   request: IncomingMessage,
   maxBytes: number,

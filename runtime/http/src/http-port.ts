@@ -36,7 +36,10 @@ export class HttpPort {
     });
   }
 
-  /** May be called for several addresses. @throws ListenError */
+  /**
+   * Listens at an address. May be called for several addresses.
+   * @throws ListenError if the port cannot listen at the address.
+   */
   listen(address: Listener): Promise<Address> {
     return this.port.listen(address);
   }

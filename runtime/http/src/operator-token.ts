@@ -10,7 +10,10 @@ import path from "node:path";
 
 import { isLoopback, parseAddress } from "@quorate/net";
 
-/** Not `Authorization`, which has the token of a service's user in the same request. */
+/**
+ * The header that carries the operator token. We cannot use `Authorization`, because the same request may carry a
+ * service user's token there.
+ */
 export const OPERATOR_HEADER = "quorate-operator-token";
 
 const TOKEN = /^[!-~]{16,1024}$/;
@@ -39,7 +42,10 @@ export function createOperatorToken(file: string): void {
   }
 }
 
-/** @throws Error if the file is unreadable, is open to all users, or contains no token */
+/**
+ * Reads the operator token from its file.
+ * @throws Error if the file is unreadable, is open to all users, or contains no token
+ */
 export function readOperatorToken(file: string): string {
   const token = fs.readFileSync(file, "utf8").trim();
   if (process.platform !== "win32" && (fs.statSync(file).mode & 0o006) !== 0) {
@@ -51,7 +57,10 @@ export function readOperatorToken(file: string): string {
   throw new Error(`${file} must contain one token of 16 to 1024 ASCII characters, without spaces`);
 }
 
-/** Compares in constant time. Reads the file each time, so a token is replaced without a restart. */
+/**
+ * Checks a presented token in constant time. The file is read on every call, so that the token can be replaced without
+ * a restart.
+ */
 export function isOperatorToken(presented: string, file: string): boolean {
   const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
   try {
@@ -62,11 +71,11 @@ export function isOperatorToken(presented: string, file: string): boolean {
 }
 
 /**
- * The headers of an operator's request to the node at `host:port`.
- *
- * @param file - Default: `QUORATE_OPERATOR_TOKEN_FILE`. Without either, this user's token is used if there is one, but
- *   never sent to another machine, which could use it against the clusters on this one.
- * @throws Error as {@link readOperatorToken}, for a file that was named
+ * Returns the headers that authenticate an operator's request to the node at `host:port`.
+ * @param file - The token file. Default: `QUORATE_OPERATOR_TOKEN_FILE`. If neither is set, this user's own token is
+ *   used, but only for a node on this machine, because another machine could use that token against the clusters on
+ *   this one.
+ * @throws Error as {@link readOperatorToken} does, if the file was named explicitly
  */
 export function operatorHeaders(endpoint: string, file?: string): Readonly<Record<string, string>> {
   const named = file || process.env["QUORATE_OPERATOR_TOKEN_FILE"];
@@ -75,7 +84,8 @@ export function operatorHeaders(endpoint: string, file?: string): Readonly<Recor
     if (!isThisMachine(parseAddress(endpoint)?.host ?? "")) return {};
     return { [OPERATOR_HEADER]: readOperatorToken(defaultTokenFile()) };
   } catch {
-    // The client may have a certificate instead. Otherwise the node's refusal names the remedy.
+    // Send the request without a token, because the client may have a certificate instead. If it has none, the node's
+    // refusal explains what to do.
     return {};
   }
 }

@@ -1,10 +1,11 @@
 /**
  * Detects requests that a browser sends on behalf of another site's page.
  *
- * A page can send requests to any address, including this machine, but the browser adds the page's origin. With DNS
- * rebinding, the page's own name resolves to this server, so the origin matches. So a server only accepts requests for
- * its address, `localhost`, and the host names in its configuration. With TLS it accepts other names, too, except on
- * loopback, since the browser has compared name and certificate.
+ * A page can send requests to any address, including this machine, but the browser adds the page's origin, which we
+ * check. That is not enough against DNS rebinding, where the page's own name resolves to this server and the origin
+ * matches. A server therefore only accepts requests for its address, for `localhost`, and for the host names in its
+ * configuration. With TLS it also accepts other names, except on loopback, since the browser has checked the name
+ * against the certificate.
  */
 
 import type { IncomingMessage } from "node:http";
@@ -15,9 +16,10 @@ import { TLSSocket } from "node:tls";
 import { isLoopback } from "@quorate/net";
 
 /**
- * Why a request is rejected; undefined for an accepted one.
- *
- * @param hostNames - Returns the names of this server. Undefined accepts every name beyond loopback, and there the machine's.
+ * Returns the reason for rejecting a request from another origin or for a foreign host, or undefined if the request is
+ * accepted.
+ * @param hostNames - Returns this server's names. If it is undefined, a loopback address accepts the machine's host
+ *   name, and any other address accepts every name.
  */
 export function foreignOrigin(
   request: IncomingMessage,
@@ -31,14 +33,17 @@ export function foreignOrigin(
   );
 }
 
-/** Why a request is rejected because of the host that it names: the only protection against DNS rebinding. */
+/**
+ * Returns the reason for rejecting a request whose `Host` header does not name this server, or undefined. This check is
+ * the only protection against DNS rebinding.
+ */
 export function foreignHost(
   { headers: { host }, socket }: IncomingMessage,
   hostNames: (() => readonly string[]) | undefined,
 ): string | undefined {
   const local = (socket.localAddress ?? "").replace(/^::ffff:/, "");
   const isAnyName = !isLoopback(local) && (hostNames === undefined || socket instanceof TLSSocket);
-  // Browsers always name a host.
+  // A request without a `Host` header is safe, because browsers always send one.
   const isOwn = host === undefined || isAnyName || isOwnName(host, hostNames);
   return isOwn ? undefined : `"${host}" is not a configured name of this node; use its address`;
 }

@@ -6,7 +6,10 @@ export interface HttpResponse {
   readonly status: number;
   /** Media type of the body. */
   readonly type: string;
-  /** A stream is read as fast as the client receives it, and always begun, so that it can release what it holds. */
+  /**
+   * The body. A stream is read only as fast as the client receives it. Its iteration is always started, even if the
+   * client is gone, so that it can release its resources.
+   */
   readonly body: string | Uint8Array | AsyncIterable<Uint8Array>;
   readonly headers?: OutgoingHttpHeaders;
 }
@@ -15,10 +18,13 @@ export function json(status: number, value: unknown): HttpResponse {
   return { status, type: "application/json; charset=utf-8", body: `${JSON.stringify(value)}\n` };
 }
 
-/** Time for a client to receive a part of a stream. */
+/** Timeout for a client to receive one part of a streamed body. */
 const STALLED_MS = 30_000;
 
-/** Sends a response; a HEAD request gets no body. Rejects if a stream fails: the client must not take it for complete. */
+/**
+ * Sends a response. A HEAD request gets no body. The promise rejects if a streamed body fails, because the client must
+ * not mistake the truncated response for a complete one.
+ */
 export async function send(
   request: IncomingMessage,
   response: ServerResponse,
@@ -28,7 +34,8 @@ export async function send(
   const isStream = typeof body === "object" && Symbol.asyncIterator in body;
   response.writeHead(status, {
     ...headers,
-    // The unread part of a request body would be parsed as the next request.
+    // Close the connection if the request's body was not read completely, because the rest would be parsed as the next
+    // request.
     ...(request.complete ? {} : { Connection: "close" }),
     "Content-Type": type,
     ...(isStream ? {} : { "Content-Length": Buffer.byteLength(body) }),

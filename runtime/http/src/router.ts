@@ -9,20 +9,27 @@ import { foreignHost, foreignOrigin } from "./origin.ts";
 import { UnreadResponses } from "./unread-responses.ts";
 
 export interface Route {
-  /** GET includes HEAD. A route for ANY gets all methods, also from pages of other sites: it checks both itself. */
+  /**
+   * The accepted method. GET includes HEAD. An ANY route gets all methods, even from pages of other sites, so it must
+   * check the method and the origin itself.
+   */
   readonly method: "GET" | "POST" | "ANY";
   readonly answer: (request: IncomingMessage) => Promise<HttpResponse> | HttpResponse;
 }
 
 export interface RouterOptions {
   /**
-   * Routes by path; a path that ends with `/*` has all names below it that have no route. `/FIRST/**` has all requests below
-   * `/FIRST`, at any depth, that no other route takes. Read for each request.
+   * Returns the routes by path, and is called for each request. A path that ends with `/*` matches every name directly
+   * below it that has no route of its own. `/FIRST/**` matches every request below `/FIRST`, at any depth, that no
+   * other route takes.
    */
   readonly routes: () => ReadonlyMap<string, Route>;
   /** Headers of all responses. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** Names of this server besides its addresses. Default: any, but on loopback. */
+  /**
+   * Returns this server's host names, which are accepted besides its addresses. By default any name is accepted, except
+   * on loopback.
+   */
   readonly hostNames?: () => readonly string[];
   /** Memory for responses that clients have not read. Default 512 MiB. */
   readonly unreadBytes?: number;

@@ -7,13 +7,13 @@ import { budgetBytes, SharedBudget } from "@quorate/net";
 
 type Connection = Pick<Socket, "destroyed"> & { once(event: "close", listener: () => void): void };
 
-/** A connection may always have this much, so that short responses do not depend on other clients. */
+/** A connection may always have this many unread bytes, so that other clients cannot block its short responses. */
 export const SHORT_BYTES: number = 64 << 10;
-/** Time for which a client of HTTP may read nothing of a response. */
+/** An HTTP client that reads nothing of a response for this long is disconnected. */
 const STALLED_MS = 30_000;
 const TOTAL_BYTES = budgetBytes(512 << 20);
 
-/** The responses of one port. */
+/** Accounts for the unread responses of one port, by connection. */
 export class UnreadResponses {
   readonly budget: SharedBudget;
   private readonly held = new WeakMap<Connection, { bytes: number }>();
@@ -23,8 +23,9 @@ export class UnreadResponses {
   }
 
   /**
-   * Counts a response until it is sent or its connection ends.
-   * @returns A function to call when it is sent; undefined if it exceeds the share of the connection, or that has ended.
+   * Counts a response against the budget until it is sent or its connection closes.
+   * @returns A function to call when the response has been sent. Undefined if the response exceeds the connection's
+   *   share, or if the connection has closed.
    */
   hold(connection: Connection, bytes: number): (() => void) | undefined {
     if (connection.destroyed) return undefined;
@@ -36,7 +37,10 @@ export class UnreadResponses {
     return () => this.release(held, bytes);
   }
 
-  /** Counts a response of HTTP, and ends its connection if the client stops reading. False if there is no room for it. */
+  /**
+   * Counts an HTTP response against the budget, and closes its connection if the client stops reading. Returns false if
+   * the budget has no room for the response.
+   */
   admits(response: ServerResponse, bytes: number): boolean {
     if (bytes <= SHORT_BYTES) return true;
     const onSent = this.hold(response.req.socket, bytes);
@@ -54,7 +58,7 @@ export class UnreadResponses {
   }
 
   private release(held: { bytes: number }, bytes: number): void {
-    // The end of the connection may have released all.
+    // If the connection has closed, all of its bytes have been released already.
     const released = Math.min(bytes, held.bytes);
     held.bytes -= released;
     this.budget.give(released);

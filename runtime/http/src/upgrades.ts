@@ -1,17 +1,23 @@
-/** Routes requests for another protocol, such as WebSocket, by the beginning of their path. */
+/** Routes HTTP upgrade requests, such as those for WebSocket, by the prefix of their path. */
 
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 
 import { foreignHost } from "./origin.ts";
 
-/** Takes over a connection. Pages of other sites can send such requests: the function checks their origin. */
+/**
+ * Takes over the connection of an upgrade request. Pages of other sites can send such requests, so the function must
+ * check the origin.
+ */
 export type AcceptUpgrade = (request: IncomingMessage, socket: Socket, head: Buffer) => void;
 
 export interface UpgradeOptions {
-  /** By path: `/a` stands for `/a` and everything below it. Read for each request. */
+  /** Returns the handlers by path, and is called for each request. `/a` matches `/a` and everything below it. */
   readonly upgrades: () => readonly (readonly [path: string, accept: AcceptUpgrade])[];
-  /** Names of this server besides its addresses; read for each request. Default: any, but on loopback. */
+  /**
+   * Returns this server's host names, which are accepted besides its addresses. It is called for each request. By
+   * default any name is accepted, except on loopback.
+   */
   readonly hostNames?: () => readonly string[];
 }
 

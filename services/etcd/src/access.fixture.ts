@@ -1,4 +1,7 @@
-/** The rights at the ports of etcd and of key spaces while users are enabled, over gRPC and JSON. */
+/**
+ * Checks who may do what at the ports of etcd and of key spaces while authentication is enabled, over both gRPC and
+ * JSON.
+ */
 
 import assert from "node:assert/strict";
 import http2 from "node:http2";
@@ -30,16 +33,19 @@ const RULES: Rules = {
     RoleAdd RoleGet RoleList RoleDelete RoleGrantPermission RoleRevokePermission`,
   operator: "MemberAdd MemberRemove MemberUpdate MemberPromote",
 };
-/** Methods that are not etcd's own, and have no JSON. */
+/** gRPC's own methods (health and reflection), which the JSON gateway does not serve. */
 const OF_GRPC = `/grpc.health.v1.Health/Check /grpc.health.v1.Health/Watch
   /grpc.reflection.v1.ServerReflection/ServerReflectionInfo /grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo`;
 const PAGE_RULES: Rules = { anonymous: "/health /livez /readyz /metrics /version" };
 
-/** Fields with their numbers and their names in JSON. Strings stand for bytes. Numbers and lengths are below 128. */
+/**
+ * A request as a list of fields, each with its number, its JSON name and its value. Strings stand for bytes. Numbers
+ * and lengths must be below 128.
+ */
 type Message = readonly (readonly [number, string, string | number | Message])[];
 
 const LEASE = 7;
-/** Holds the lock, and leads the election, with the name `SECRET`. */
+/** The key that holds the lock named `SECRET`, and that leads the election of the same name. */
 const KEY = `${SECRET}/${LEASE}`;
 const OF_KEY: Message = [[1, "key", KEY]];
 const OF_LEASE: Message = [[1, "ID", LEASE]];
@@ -49,7 +55,7 @@ const LEADER: Message = [
   [1, "leader", [...OF_NAME, [2, "key", KEY], [3, "rev", 2], [4, "lease", LEASE]]],
 ];
 
-/** The requests that are not empty. */
+/** The request to send to each method. Methods that are not listed get an empty request. */
 const REQUESTS: Readonly<Record<string, Message>> = {
   Range: OF_KEY,
   Put: OF_KEY,
@@ -66,7 +72,7 @@ const REQUESTS: Readonly<Record<string, Message>> = {
   Leader: OF_NAME,
   Observe: OF_NAME,
   Resign: LEADER,
-  // Disarms NOSPACE.
+  // This request disarms the NOSPACE alarm.
   Alarm: [
     [1, "action", 2],
     [3, "alarm", 1],
@@ -117,7 +123,8 @@ async function routesOf(
     async (method, role) => {
       const answer = await send(method, REQUESTS[method] ?? [], store.headersOf(role));
       assert.doesNotMatch(answer, /invalid auth token|unmarshal/);
-      // Root, too, gets "user name is empty", for a request that names no user.
+      // "user name is empty" counts as a refusal only for anonymous callers, because root also gets this error for a
+      // request that names no user.
       const isAdmitted = !(
         role === "anonymous" ? /permission denied|user name is empty/ : /permission denied/
       ).test(answer);
@@ -148,7 +155,7 @@ async function routesOf(
   ];
 }
 
-/** The views of the status page. A group has the name of its port. */
+/** The routes of the status page's views. Each group is named after its port. */
 function viewsOf(http: string, group: string, store: ProtectedStore): RouteSet {
   const bodies: Readonly<Record<string, object>> = {
     locks: {},

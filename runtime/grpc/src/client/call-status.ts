@@ -1,11 +1,11 @@
-/** The end of a call, as the client sees it. */
+/** The final status of a gRPC call, as the client sees it. */
 
 import http2, { type ClientHttp2Stream, type IncomingHttpHeaders } from "node:http2";
 
 import { Status } from "../server/status.ts";
 
 export interface CallStatus {
-  /** One of {@link Status}, or another number of the server. */
+  /** The gRPC status code: one of {@link Status}, or any other number that the server sent. */
   readonly code: number;
   readonly message: string;
   /** Whether the server may have executed the call, though it has not reported success. */
@@ -25,7 +25,7 @@ export const LATE: CallStatus = {
   isUnknown: true,
 };
 
-/** A server may send these after it has begun to execute a call. */
+/** Status codes that leave the outcome unknown, because a server may send them after it has begun to execute a call. */
 const AMBIGUOUS: ReadonlySet<number> = new Set([
   Status.cancelled,
   Status.unknown,
@@ -54,7 +54,7 @@ export function statusOf(stream: ClientHttp2Stream): Promise<CallStatus> {
   });
 }
 
-/** The status of a call that has ended without one. */
+/** The status of a call whose stream closed before the server sent a `grpc-status`. */
 function broken(resetCode: number | undefined): CallStatus {
   // REFUSED_STREAM means that the server has not processed the call.
   return { ...UNSENT, isUnknown: resetCode !== http2.constants.NGHTTP2_REFUSED_STREAM };

@@ -41,7 +41,7 @@ async function serve(t: TestContext): Promise<{ server: GrpcServer; connection: 
 /** SETTINGS and WINDOW_UPDATE with windows of 1 GiB. */
 const GREETING = "00000604000000000000044000000000000408000000000040000000";
 
-/** More than the buffers of both sockets hold. */
+/** A message that is larger than the buffers of both sockets together. */
 const UNSENDABLE: Load = { data: Buffer.alloc(16 << 20) };
 
 /** A server that sends its settings, and neither reads nor sends anything else. */

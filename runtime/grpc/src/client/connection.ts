@@ -1,8 +1,8 @@
 /**
- * The client's side of gRPC: calls over one HTTP/2 connection. For tools and applications, which make few calls compared to
- * a server, so it uses `node:http2`.
+ * A gRPC client: calls over one HTTP/2 connection. It uses `node:http2`, because tools and applications make few calls
+ * compared to a server.
  *
- * The end of a call says whether the server may have executed it, because a client may only repeat a write that was
+ * The status of a call says whether the server may have executed it, because a client may only retry a write that was
  * certainly not executed.
  */
 
@@ -18,13 +18,13 @@ import { framed, MessageReader } from "./framing.ts";
 
 /** A method of a service with the codecs of its messages. */
 export interface GrpcMethod<Request, Response> {
-  /** `/package.Service/Method`. */
+  /** The method's HTTP path, in the form `/package.Service/Method`. */
   readonly path: string;
   readonly request: MessageCodec<Request>;
   readonly response: MessageCodec<Response>;
 }
 
-/** Certificates as PEM. */
+/** The certificates and the private key for TLS, in PEM format. */
 export interface GrpcTls {
   readonly ca?: string;
   readonly cert?: string;
@@ -32,21 +32,23 @@ export interface GrpcTls {
 }
 
 export interface OpenOptions {
-  /** Undefined for an unencrypted connection. */
+  /** The TLS settings, or undefined for an unencrypted connection. */
   readonly tls?: GrpcTls | undefined;
-  /** Time for the whole handshake. */
+  /** Timeout for the whole handshake. */
   readonly timeoutMs: number;
 }
 
 export interface CallOptions {
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Whether the process may end before the call. Default false. */
+  /** Whether the process may exit while the call is still running. Default false. */
   readonly isBackground?: boolean;
 }
 
 export interface UnaryOptions extends CallOptions {
   readonly timeoutMs: number;
-  /** Whether the call gets that time again whenever a part of its response has arrived in it. Default false. */
+  /**
+   * Whether the call is extended by another `timeoutMs` as long as parts of its response keep arriving. Default false.
+   */
   readonly isOfAnySize?: boolean;
 }
 
@@ -54,26 +56,32 @@ export interface UnaryOptions extends CallOptions {
 export interface GrpcStream<Request, Response> {
   readonly send: (message: Request) => void;
   readonly cancel: () => void;
-  /** The responses. Ends with the call, without an error. The server waits for a reader that falls behind. */
+  /**
+   * The server's messages. The iterator finishes without an error when the call ends. If the reader falls behind, flow
+   * control makes the server wait.
+   */
   readonly responses: AsyncIterableIterator<Response>;
   readonly ended: Promise<CallStatus>;
 }
 
-/** Interval of PINGs while streams are open. Servers allow one in 5 s. */
+/** Interval between keepalive PINGs while streams are open. Servers allow at most one PING in 5 s. */
 const PING_MS = 6000;
-/** Windows for what the server sends, in bytes. */
+/** HTTP/2 flow-control windows for the data that the server sends, in bytes. */
 const STREAM_WINDOW = 1 << 20;
 const CONNECTION_WINDOW = 8 << 20;
 
 export class GrpcConnection {
   private readonly session: ClientHttp2Session;
-  /** Destroys the socket. The session only ends it, which waits for the handshake and for unsent bytes. */
+  /**
+   * Aborting this controller destroys the socket. The session alone would only call `end` on it, which waits for the
+   * handshake and for unsent bytes.
+   */
   private readonly dropping: AbortController;
   /** Number of running calls. */
   private calls = 0;
   /** Number of calls that keep the process alive. */
   private awaited = 0;
-  /** Number of open streams, for which the connection is tested. */
+  /** Number of open streaming calls. While there are any, PINGs check that the connection is alive. */
   private streams = 0;
   private pinging: NodeJS.Timeout | undefined;
   private isSilent = false;
@@ -87,8 +95,8 @@ export class GrpcConnection {
 
   /**
    * Connects to `host:port`. Resolves once the server has accepted the connection.
-   * @throws Error of the connection; with the code `ABORT_ERR` after `timeoutMs`, and `EPROTONOSUPPORT` if the server uses
-   * another protocol.
+   * @throws Error if connecting fails. Its code is `ABORT_ERR` after `timeoutMs`, and `EPROTONOSUPPORT` if the server
+   *   uses another protocol.
    */
   static open(endpoint: string, { tls, timeoutMs }: OpenOptions): Promise<GrpcConnection> {
     const dropping = new AbortController();
@@ -117,7 +125,7 @@ export class GrpcConnection {
       session.on("error", fail);
       // A rejected client certificate can be reported here, or only after the handshake.
       session.on("connect", (_, socket) => {
-        // The event can follow a failure.
+        // The `connect` event can still arrive after the attempt has failed.
         if (session.destroyed) return;
         socket.on("error", fail);
         session.setLocalWindowSize(CONNECTION_WINDOW);
@@ -133,12 +141,12 @@ export class GrpcConnection {
     });
   }
 
-  /** Whether calls can begin. */
+  /** Whether the connection accepts new calls. */
   get isOpen(): boolean {
     return !this.isRetired && !this.session.closed && !this.session.destroyed;
   }
 
-  /** Calls a method with one request and one response, which is undefined after an error. */
+  /** Calls a method with one request and one response. The result has no `response` if the call failed. */
   unary<Request, Response>(
     { path, request, response }: GrpcMethod<Request, Response>,
     message: Request,
@@ -196,7 +204,7 @@ export class GrpcConnection {
 
   /** Takes no more calls, and closes the connection after the last one. */
   retire(): void {
-    // A session of `node:http2` that is closing sends no PINGs.
+    // We do not call `session.close()` here, because a closing `node:http2` session sends no more PINGs.
     this.isRetired = true;
     if (this.calls === 0) this.close();
   }
@@ -208,7 +216,7 @@ export class GrpcConnection {
     this.dropping.abort();
   }
 
-  /** Undefined if the connection has ended. */
+  /** Opens the HTTP/2 stream for a call. Returns undefined if the connection accepts no more calls. */
   private begin(
     path: string,
     { metadata, isBackground = false }: CallOptions,
@@ -236,7 +244,10 @@ export class GrpcConnection {
     });
   }
 
-  /** Closes the connection if the server stops to answer while a stream is open, on which it may be silent for hours. */
+  /**
+   * Pings the server while a stream is open, and closes the connection if a PING gets no answer. The stream itself
+   * cannot reveal a dead server, because it may be silent for hours.
+   */
   private watch(stream: ClientHttp2Stream): void {
     stream.once("close", () => {
       if (--this.streams === 0) clearInterval(this.pinging);
@@ -251,7 +262,7 @@ export class GrpcConnection {
   }
 }
 
-/** Ends a call at once, also if the reset of its stream cannot be sent. */
+/** Cancels a call at once, even if its RST_STREAM frame cannot be sent. */
 function cancel(stream: ClientHttp2Stream): void {
   stream.close(http2.constants.NGHTTP2_CANCEL);
   stream.destroy();
@@ -270,7 +281,7 @@ async function* messagesOf<Response>(
       yield* messages.splice(0);
     }
   } catch (error) {
-    // The status of the call has the reason of a lost connection.
+    // A lost connection is not thrown here, because the call's status reports it.
     if (error instanceof ProtobufError) throw error;
   }
 }

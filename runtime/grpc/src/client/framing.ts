@@ -1,4 +1,7 @@
-/** Messages in the body of a call: each has a byte for compression, which is not used, and its length in front. */
+/**
+ * gRPC's message framing. In the body of a call, each message is preceded by a compression flag, which we do not use,
+ * and by its length.
+ */
 
 const HEAD_BYTES = 5;
 
@@ -34,7 +37,10 @@ export class MessageReader {
     }
   }
 
-  /** Length of the first message with its head, or that of the head while it is incomplete. */
+  /**
+   * Length of the first buffered message including its prefix. While the prefix is incomplete, the length of the prefix
+   * alone.
+   */
   private needed(): number {
     if (this.length < HEAD_BYTES) return HEAD_BYTES;
     if (this.chunks[0]!.length < HEAD_BYTES) this.chunks = [Buffer.concat(this.chunks)];

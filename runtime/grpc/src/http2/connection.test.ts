@@ -345,7 +345,7 @@ reset("8.3: a request without a path", Http2Code.protocolError, (client) => {
 reset("10.5.1: a header list that is too large", Http2Code.enhanceYourCalm, (client) => {
   const filler = Array.from({ length: 6 }, (_, i) => [`x-${i}`, "y".repeat(2700)] as const);
   const large = encodeHeaders([...grpcHeaders, ...filler]);
-  // Inserted into the dynamic table once, then referenced repeatedly.
+  // A large field is inserted into the dynamic table once, and then referenced repeatedly.
   client.frame(frameType.headers, 0, 1, large.subarray(0, 16_000));
   client.frame(frameType.continuation, 0, 1, large.subarray(16_000));
   const field = Buffer.concat([

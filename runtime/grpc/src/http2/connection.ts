@@ -34,30 +34,30 @@ import type { Http2Stream, StreamOwner } from "./stream.ts";
 /** The part of the server that a connection uses. */
 export interface ConnectionHost extends OutboundHost {
   readonly limits: Http2Limits;
-  /** For the open streams of all connections. */
+  /** The heap budget that the open streams of all connections share. */
   readonly streamHeap: SharedBudget;
-  /** A request with valid headers has arrived. `undefined` refuses it. */
+  /** Creates the stream for a request whose headers are valid. Returns undefined to refuse the request. */
   openStream(
     connection: Http2Connection,
     id: number,
     headers: HeaderBlock,
   ): Http2Stream | undefined;
-  /** The socket is closed. */
+  /** Called when the connection's socket has closed. */
   onConnectionClosed(connection: Http2Connection): void;
-  /** An unexpected exception. */
+  /** Reports an unexpected exception. */
   onError(error: unknown): void;
 }
 
 const headerTableBytes = 4096;
 const rememberedResets = 64;
-/** Time for the peer to read the last frames, after a failure and after a shutdown. */
+/** How long the socket stays open after a failure and after a shutdown, so that the peer can read the last frames. */
 const failureLingerMs = 1_000;
 const shutdownLingerMs = 30_000;
-/** The payloads of the server's PINGs, which identify the answers. */
+/** The payloads of the server's PINGs. An acknowledgement repeats the payload, which shows which PING it answers. */
 const keepalivePing: Buffer = Buffer.from("keepaliv");
 const shutdownPing: Buffer = Buffer.from("shutdown");
 
-/** A connection after its preface. Reads from the socket as soon as it is constructed. */
+/** An HTTP/2 connection whose preface has been read. It reads from the socket as soon as it is constructed. */
 export class Http2Connection implements FrameSink, StreamOwner {
   readonly outbound: Outbound;
   readonly socket: Socket;
@@ -72,9 +72,9 @@ export class Http2Connection implements FrameSink, StreamOwner {
   private readonly streams: OpenStreams;
   /** The highest stream id that the client has opened. */
   private lastId = 0;
-  /** The same before the current chunk. */
+  /** The value that `lastId` had before the current chunk was read. */
   private earlierId = 0;
-  /** The first frame must be SETTINGS. */
+  /** Whether the client's first SETTINGS frame has arrived. No other frame may precede it. */
   private settled = false;
   /** A header block that continues in CONTINUATION frames. */
   private readonly fragments: HeaderFragments;
@@ -84,7 +84,10 @@ export class Http2Connection implements FrameSink, StreamOwner {
   /** Streams that the server has reset recently: frames for them may still arrive. */
   private readonly recentResets: number[] = [];
   private readonly idlePolicy: IdlePolicy;
-  /** "announced": a GOAWAY without a limit was sent; "final": streams above `lastId` are ignored. */
+  /**
+   * Progress of a graceful shutdown. "announced" means that a GOAWAY without a stream limit was sent, and "final" that
+   * streams above `lastId` are ignored.
+   */
   private shutdownState: "no" | "announced" | "final" = "no";
   private paused = false;
   private lingering: NodeJS.Timeout | undefined;
@@ -254,7 +257,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
     if (stream.unacknowledged * 2 >= this.limits.streamWindow && !stream.held) stream.release();
   }
 
-  /** DATA for a stream that does not accept any (RFC 9113 §5.1). */
+  /** Handles a DATA frame for a stream that is idle or closed, and so accepts no data (RFC 9113 §5.1). */
   private refuseData(id: number, stream: Http2Stream | undefined): void {
     if (id > this.lastId) {
       if (this.shutdownState === "final") return;
@@ -302,7 +305,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
   }
 
   private onHeaderBlock(id: number, chunk: Buffer, from: number, to: number, ends: boolean): void {
-    // Always decoded: the dynamic table must stay equal to the peer's.
+    // Decode the block even if it will be refused, because our HPACK dynamic table must stay equal to the peer's.
     const headers = this.hpack.decode(chunk, from, to);
     if (id > this.lastId) return this.onRequest(id, headers, ends);
     const stream = this.streams.get(id);
@@ -366,7 +369,8 @@ export class Http2Connection implements FrameSink, StreamOwner {
     if (id === 0 || (id > this.lastId && this.shutdownState !== "final")) {
       throw protocolError("RST_STREAM on an idle stream");
     }
-    // A client may cancel any number of calls. In a rapid reset, it does so with their headers.
+    // A client may cancel any number of calls. Only a reset in the same chunk as the stream's headers counts against
+    // the limit, because that is the pattern of a rapid-reset attack.
     if (id > this.earlierId) this.floodLimits.spendReset();
     const stream = this.streams.get(id);
     if (stream === undefined) return;
@@ -451,7 +455,9 @@ export class Http2Connection implements FrameSink, StreamOwner {
     this.outbound.frame(frameType.goaway, 0, 0, payload);
   }
 
-  /** The client has received the GOAWAY: streams above the last one are ignored. */
+  /**
+   * Sends the final GOAWAY once the client has received the first one. From now on, streams above `lastId` are ignored.
+   */
   private announceLast(): void {
     this.shutdownState = "final";
     this.goaway(this.lastId, Http2Code.noError, "");

@@ -1,9 +1,9 @@
 /**
- * Collects the connections with output, and writes all of it at the end of the event-loop turn.
+ * Collects the connections that have output, and writes all of it at the end of the event-loop turn.
  *
- * A turn reads many requests from many sockets; all responses of a connection are sent with one write. Connections
- * share a pool of output buffers, since each needs one only between its first response and the completion of the
- * write.
+ * One turn reads many requests from many sockets, and all responses of a connection are then sent with one write.
+ * Connections share a pool of output buffers, since each needs a buffer only from its first response until the write
+ * completes.
  */
 
 import type { Turn } from "@quorate/net";
@@ -22,7 +22,7 @@ const maxPooledBuffers = 64;
 export class FlushQueue {
   private readonly turn: Pick<Turn, "atEnd">;
   private waiting: Flushable[] = [];
-  /** The last list of connections, reused for the next turn. */
+  /** The emptied list from the previous turn, which is reused to save an allocation. */
   private spare: Flushable[] = [];
   private readonly pool: Buffer[] = [];
   private readonly flush: () => void;
@@ -40,7 +40,8 @@ export class FlushQueue {
   /** An output buffer of at least `bytes`. */
   take(bytes: number): Buffer {
     if (bytes > outputBufferBytes) return Buffer.allocUnsafeSlow(bytes);
-    // One event for 10,000 connections would allocate 650 MB.
+    // Allocate only what is needed when many connections have output. With full-size buffers, one event sent to 10,000
+    // connections would allocate 650 MB.
     if (this.waiting.length >= maxPooledBuffers) return Buffer.allocUnsafe(bytes);
     return this.pool.pop() ?? Buffer.allocUnsafeSlow(outputBufferBytes);
   }

@@ -1,8 +1,8 @@
 /**
- * Splits chunks into frames (RFC 9113 §4.1).
+ * Splits the chunks that a socket delivers into HTTP/2 frames (RFC 9113 §4.1).
  *
- * A frame within one chunk is passed on in place. Any other is copied to a buffer of exactly its size, so at most one
- * frame is buffered. That buffer is never reused, so views of a payload stay valid.
+ * A frame that lies within one chunk is passed on without copying. A frame that spans chunks is copied to a buffer of
+ * exactly its size, so at most one frame is buffered. That buffer is never reused, so views of a payload stay valid.
  */
 
 import { ConnectionError, frameHeaderBytes, Http2Code } from "./protocol.ts";
@@ -18,7 +18,9 @@ export interface FrameSink {
 export class FrameReader {
   private readonly sink: FrameSink;
   private readonly maxFrame: number;
-  /** The incomplete frame: first its header, then all of it. */
+  /**
+   * Buffer for a frame that spans chunks. It has room for the header only, until the header reveals the frame's length.
+   */
   private frame: Buffer | undefined;
   private filled = 0;
 

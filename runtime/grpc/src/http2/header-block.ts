@@ -17,7 +17,7 @@ const fieldKind = {
   malformed: 7,
 } as const;
 
-/** A validated header field. `size` is that of RFC 7541 §4.1: both lengths and 32. */
+/** A validated header field. `size` is the length of the name plus the length of the value plus 32 (RFC 7541 §4.1). */
 export interface Field {
   readonly name: string;
   readonly value: string;
@@ -52,7 +52,7 @@ export class HeaderBlock {
   authority = "";
   path = "";
   contentType = "";
-  /** -1 if there is none. */
+  /** The value of the `content-length` header, or -1 if there is none. */
   contentLength = -1;
   /** The block violates a rule of RFC 9113 §8. */
   malformed = false;
@@ -60,9 +60,9 @@ export class HeaderBlock {
   pseudo = false;
   /** Sum of the fields' sizes. Fields beyond the limit are counted but not stored. */
   size = 0;
-  /** Larger than the announced limit. */
+  /** Whether the block exceeds the header list size that the server has announced. */
   tooLarge = false;
-  /** Cached by the layer above, together with the block. */
+  /** A slot in which the gRPC layer caches what it has derived from these headers. */
   memo: object | undefined = undefined;
 
   add(field: Field, limit: number): void {

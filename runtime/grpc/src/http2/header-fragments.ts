@@ -9,9 +9,9 @@ const maxContinuations = 64;
 
 /** Joins one block at a time. */
 export class HeaderFragments {
-  /** The stream of the incomplete block, or 0. */
+  /** Id of the stream whose header block is incomplete, or 0 if there is none. */
   id = 0;
-  /** Whether its HEADERS had END_STREAM. */
+  /** Whether the block's HEADERS frame had the END_STREAM flag. */
   ends = false;
   private readonly limit: number;
   private pieces: Buffer[] = [];
@@ -21,7 +21,7 @@ export class HeaderFragments {
     this.limit = limit;
   }
 
-  /** The fragment in a HEADERS frame. */
+  /** Starts a new block with the fragment from a HEADERS frame. */
   begin(id: number, ends: boolean, chunk: Buffer, start: number, end: number): void {
     this.id = id;
     this.ends = ends;
@@ -30,7 +30,7 @@ export class HeaderFragments {
     this.add(chunk, start, end);
   }
 
-  /** The fragment in a CONTINUATION frame. */
+  /** Appends the fragment from a CONTINUATION frame. */
   add(chunk: Buffer, start: number, end: number): void {
     this.bytes += end - start;
     if (this.bytes > this.limit || this.pieces.length > maxContinuations) {

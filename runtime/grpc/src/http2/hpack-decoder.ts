@@ -23,11 +23,11 @@ interface CachedBlock {
 
 /** Decodes header blocks. After a COMPRESSION_ERROR the connection must be closed. */
 export class HpackDecoder {
-  /** The announced SETTINGS_HEADER_TABLE_SIZE. */
+  /** The SETTINGS_HEADER_TABLE_SIZE that the server has announced. */
   private readonly capacityLimit: number;
-  /** Maximum size of a decoded list. */
+  /** Maximum size of a decoded header list. */
   private readonly listLimit: number;
-  /** The current capacity, at most the limit. */
+  /** The current capacity of the dynamic table, which is at most `capacityLimit`. */
   private capacity: number;
   /** The dynamic table as a ring; `newest` is the position of entry 62. */
   private readonly ring: (Field | undefined)[];
@@ -97,7 +97,10 @@ export class HpackDecoder {
     return block;
   }
 
-  /** RFC 7541 §5.1, limited: no integer in a valid header block exceeds 2^28. */
+  /**
+   * Reads an HPACK integer (RFC 7541 §5.1). Its size is limited, because no integer in a valid header block exceeds
+   * 2^28.
+   */
   private integer(source: Buffer, end: number, mask: number): number {
     let value = source[this.at++]! & mask;
     if (value < mask) return value;

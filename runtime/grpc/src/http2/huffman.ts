@@ -9,7 +9,7 @@
 import { ConnectionError, Http2Code } from "./protocol.ts";
 
 // prettier-ignore
-/** Length in bits of the code word of each byte, and last of EOS. */
+/** Length in bits of each byte's code word. The last entry is for the end-of-string symbol, EOS. */
 const codeLengths: readonly number[] = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 28,
   6, 10, 10, 12, 13, 6, 8, 11, 10, 10, 8, 11, 8, 6, 6, 6, 5, 5, 5, 6, 6, 6, 6, 6, 6, 6, 7, 8, 15, 6, 12, 10,
@@ -65,7 +65,7 @@ export function decodeHuffman(
   return length;
 }
 
-/** Builds the binary tree from the lengths, then its closure over four bits. */
+/** Builds the code's binary tree from the lengths, and then the tables that walk this tree four bits at a time. */
 function buildAutomaton(): void {
   const left = new Int32Array(256);
   const right = new Int32Array(256);
@@ -84,7 +84,7 @@ function buildAutomaton(): void {
   for (let depth = 0, node = 0; depth < 8; depth++, node = right[node]!) mayEnd[node] = 1;
 }
 
-/** Inner nodes are numbered from the root, 0; a leaf is stored as minus its symbol minus one. */
+/** Builds the code's binary tree. Inner nodes are numbered from 0, the root. A leaf is stored as `-symbol - 1`. */
 function growTree(left: Int32Array, right: Int32Array): void {
   let nodes = 1;
   let code = 0;

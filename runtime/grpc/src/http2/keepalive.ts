@@ -19,8 +19,8 @@ export class PingPolicy {
   }
 
   /**
-   * Counts a PING. Returns false if the client has sent too many. `answering`: HEADERS or DATA were sent since the
-   * last one.
+   * Counts a PING, and returns false if the client has sent too many. `answering` says whether the server has sent
+   * HEADERS or DATA since the previous PING.
    */
   allows(hasCalls: boolean, answering: boolean): boolean {
     const now = performance.now();
@@ -47,7 +47,7 @@ export class IdlePolicy {
     this.limits = limits;
   }
 
-  /** Input of the client has arrived. */
+  /** Records that input from the client has arrived, which shows that it is alive. */
   onInput(): void {
     this.lastInputAt = performance.now();
     this.pingedAt = 0;

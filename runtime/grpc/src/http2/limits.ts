@@ -6,42 +6,48 @@ import { ConnectionError, Http2Code } from "./protocol.ts";
 export interface Http2Limits {
   /** Streams a client may have open (MAX_CONCURRENT_STREAMS). Default 4096. */
   readonly maxConcurrentStreams: number;
-  /** Window of each stream for what the client sends. Default 1 MiB, at least 65,535. */
+  /** Each stream's flow-control window for the data that the client sends. Default 1 MiB, at least 65,535. */
   readonly streamWindow: number;
-  /** Window of the connection for what the client sends. Default 8 MiB, at least 65,535. */
+  /** The connection's flow-control window for the data that the client sends. Default 8 MiB, at least 65,535. */
   readonly connectionWindow: number;
-  /** Largest frame accepted (MAX_FRAME_SIZE). Default 16,384, which is also the least. */
+  /** Largest frame that the server accepts (MAX_FRAME_SIZE). Default 16,384, which is also the minimum. */
   readonly maxFrameBytes: number;
   /** Largest header list accepted, by RFC 9113 §10.5.1; also bounds the encoded block. Default 64 KiB. */
   readonly headerListBytes: number;
-  /** Output in the socket's buffer; beyond it the server stops reading. Default 1 MiB. */
+  /**
+   * Limit for the output that the socket has not sent yet. Beyond it, the server stops reading from the client. Default
+   * 1 MiB.
+   */
   readonly transportBytes: number;
   /**
-   * Responses that wait for the peer's windows; beyond it new streams are refused, and from a quarter on large responses
-   * wait. Default 256 MiB.
+   * Limit for the responses that wait for the peer's flow-control windows. Beyond it, new streams are refused. Beyond a
+   * quarter of it, large responses are delayed. Default 256 MiB.
    */
   readonly queuedBytes: number;
   /** Shortest interval between a client's PINGs. Default 5 s. */
   readonly minPingMs: number;
   /**
-   * Whether a client without calls may send PINGs at that rate; otherwise only once in two hours. Default false, like
-   * etcd.
+   * Whether a client without open calls may also send a PING every `minPingMs`. If not, it may send one in two hours.
+   * Default false, like etcd.
    */
   readonly pingWithoutCalls: boolean;
   /** Time without input after which the client is pinged; 0 for never. Default 2 h. */
   readonly keepaliveMs: number;
-  /** Time for the answer to a PING, after which the connection is closed. Default 20 s. */
+  /** How long the server waits for the answer to a PING before it closes the connection. Default 20 s. */
   readonly keepaliveTimeoutMs: number;
   /**
-   * Burst of streams that a client may reset as it opens them, or cause to be reset. Default 2000; a tenth of it is refilled per
-   * second.
+   * How many streams a client may reset right after opening them, or cause the server to reset, in one burst. Default
+   * 2000. A tenth of this allowance is refilled per second.
    */
   readonly resetBurst: number;
-  /** Burst of SETTINGS, PRIORITY, unknown and empty frames. Default 1000; likewise. */
+  /**
+   * How many SETTINGS, PRIORITY, unknown and empty frames a client may send in one burst. Default 1000. A tenth of this
+   * allowance is refilled per second.
+   */
   readonly controlBurst: number;
 }
 
-/** The defaults, named in {@link Http2Limits}. */
+/** The default limits, which {@link Http2Limits} documents. */
 export const defaultLimits: Http2Limits = {
   maxConcurrentStreams: 4096,
   streamWindow: 1 << 20,
@@ -58,7 +64,7 @@ export const defaultLimits: Http2Limits = {
   controlBurst: 1_000,
 };
 
-/** A token bucket: `burst` at once, a tenth of it per second. */
+/** A token bucket that holds `burst` tokens, and refills a tenth of them per second. */
 class TokenBucket {
   private readonly burst: number;
   private left: number;

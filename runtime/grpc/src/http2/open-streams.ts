@@ -1,6 +1,6 @@
 /**
- * The open streams of a connection. A few bytes of headers open one, and the process ends if its heap is exhausted. So the
- * streams of all connections share a budget.
+ * The open streams of a connection. A client can open a stream with a few bytes of headers, and the process crashes if
+ * its heap is exhausted. The streams of all connections therefore share a memory budget.
  */
 
 import { PendingMap } from "@quorate/kernel";
@@ -38,14 +38,17 @@ export class OpenStreams {
   }
 
   add(stream: Http2Stream, headers: HeaderBlock): void {
-    // A short field takes about twice the size that HPACK counts.
+    // A short header field takes about twice as much heap as the size that HPACK counts for it.
     stream.heapBytes += 2 * headers.size;
     this.heldBytes += stream.heapBytes;
     this.budget.charge(stream.heapBytes);
     this.byId.set(stream.id, stream);
   }
 
-  /** A stream that has ended at once was never added. */
+  /**
+   * Removes a stream and returns its memory to the budget. A stream that closed while it was being opened was never
+   * added, and is ignored.
+   */
   delete({ id, heapBytes }: Http2Stream): void {
     if (!this.byId.has(id)) return;
     this.byId.delete(id);

@@ -27,18 +27,18 @@ import type { Http2Limits } from "./limits.ts";
 /** The part of a stream that the sender uses. */
 export interface SendingStream {
   readonly id: number;
-  /** The peer's window for this stream. */
+  /** The peer's flow-control window for this stream, in bytes. */
   sendWindow: number;
-  /** Bytes that wait for a window, in order. */
+  /** Output that waits for a flow-control window, in sending order. */
   queue: Buffer[] | undefined;
   queuedBytes: number;
   /** Whether the stream waits for the connection's window. */
   inLine: boolean;
-  /** Sent once the queue is empty. */
+  /** The frame that ends the stream. It is sent once the queue is empty. */
   trailers: Uint8Array | undefined;
-  /** The queue has become empty, and the stream has not ended. */
+  /** Called when the queue has become empty and the stream has not ended. */
   onWritable(): void;
-  /** END_STREAM was written to the output buffer. */
+  /** Called when END_STREAM has been written to the output buffer. */
   onSent(): void;
 }
 
@@ -49,7 +49,7 @@ export interface OutboundHost {
   readonly queuedResponses: SharedBudget;
 }
 
-/** Up to this size a loop copies faster than a call. */
+/** Up to this many bytes, a loop copies faster than a call of `set`. */
 const loopBytes = 32;
 
 /** Writes frames to the output buffer and flushes it once per turn. */
@@ -60,7 +60,7 @@ export class Outbound implements Flushable {
   private readonly queuedLimit: number;
   /** Memory for the queues of all connections. */
   private readonly memory: SharedBudget;
-  /** The frames of this turn, if there are any. */
+  /** The output buffer with the frames that have not been flushed yet, if there are any. */
   private buffer: Buffer | undefined;
   private length = 0;
   /** The buffer that the socket is writing; there is one write at a time. */
@@ -76,17 +76,26 @@ export class Outbound implements Flushable {
   maxFrame: number = defaultFrameBytes;
   /** Number of bytes in the queues of all streams. */
   queuedBytes = 0;
-  /** Streams with queued bytes and an open window, first come first served; those before `head` are done. */
+  /**
+   * Streams that have queued bytes and an open window, in the order of their arrival. Entries before `head` have
+   * already been served.
+   */
   private line: SendingStream[] = [];
   /** Index of the first waiting stream in `line`. */
   private head = 0;
   private pumping = false;
-  /** The next header block must begin with a table size update (RFC 7541 §4.2). */
+  /**
+   * Whether we have told the peer that our HPACK table is empty. If this is "due", the next header block must begin
+   * with a table size update (RFC 7541 §4.2).
+   */
   private emptyTable: "unannounced" | "due" | "announced" = "unannounced";
-  /** Whether HEADERS or DATA have been sent since the flag was cleared; the ping policy asks. */
+  /**
+   * Whether HEADERS or DATA have been sent since the client's last PING. The ping policy does not count a PING that
+   * follows such output.
+   */
   sentContent = false;
   private finished = false;
-  /** Large responses that wait for room. */
+  /** Callbacks that send large responses. They are delayed until the queues are shorter. */
   private readonly delayed: (() => void)[] = [];
   private isReleasing = false;
   private readonly written: (error?: Error | null) => void;
@@ -251,14 +260,14 @@ export class Outbound implements Flushable {
   }
 
   /**
-   * Applies the peer's HEADER_TABLE_SIZE. The encoder's table stays empty, but a smaller limit must be acknowledged
-   * in a block.
+   * Applies the peer's HEADER_TABLE_SIZE. Our encoder never uses the dynamic table, but the next header block must
+   * still acknowledge a smaller limit.
    */
   limitTable(size: number): void {
     if (size < 4096 && this.emptyTable === "unannounced") this.emptyTable = "due";
   }
 
-  /** The peer has increased the window of the connection. */
+  /** Increases the connection's window after a WINDOW_UPDATE from the peer, and sends what now fits. */
   widen(bytes: number): void {
     this.window += bytes;
     if (this.window > maxWindow) {
@@ -267,7 +276,7 @@ export class Outbound implements Flushable {
     this.pump();
   }
 
-  /** This stream's window has increased: it may be sent from again. */
+  /** Resumes sending a stream's queue, if the stream has queued bytes and its window is open. */
   widened(stream: SendingStream): void {
     if (stream.queuedBytes === 0 || stream.sendWindow <= 0 || stream.inLine) return;
     stream.inLine = true;
@@ -349,7 +358,7 @@ export class Outbound implements Flushable {
     );
   }
 
-  /** Continues with the next delayed response. Each has a turn of its own. */
+  /** Resumes the next delayed response if the queues have room. Each response gets its own turn of the event loop. */
   private release(): void {
     if (this.isReleasing || this.delayed.length === 0 || this.isBackedUp) return;
     this.isReleasing = true;

@@ -12,7 +12,7 @@ import { encodeHeaders } from "./hpack-encoder.ts";
 import { flag, frameType, Http2Code } from "./protocol.ts";
 import { Http2Stream, type StreamOwner } from "./stream.ts";
 
-/** A request with its body: a part of `IncomingMessage`. */
+/** A request with its body. This is the subset of Node's `IncomingMessage` that handlers may use. */
 export interface HttpRequest extends Readable {
   readonly method?: string | undefined;
   /** The path with its query. */
@@ -21,19 +21,22 @@ export interface HttpRequest extends Readable {
   readonly socket: Socket;
 }
 
-/** A part of `ServerResponse`. It also closes if the client resets the request or disconnects. */
+/**
+ * The subset of Node's `ServerResponse` that handlers may use. The response also closes if the client resets the
+ * request or disconnects.
+ */
 export interface HttpResponse extends Writable {
   readonly headersSent: boolean;
-  /** Null while the client has not read earlier responses of the connection. */
+  /** The connection's socket. It is null while the client has not read the connection's earlier responses. */
   readonly socket: Socket | null;
-  /** Called once, before the body. Names are in lower case. */
+  /** Sends the status and the headers, whose names must be in lower case. Call it once, before the body. */
   writeHead(status: number, headers: OutgoingHttpHeaders): this;
   flushHeaders(): void;
 }
 
 const emptyData: Buffer = Buffer.from([0, 0, 0, frameType.data, flag.endStream, 0, 0, 0, 0]);
 
-/** The stream of such a request. */
+/** The HTTP/2 stream of a request that is not gRPC. */
 export class PlainRequest extends Http2Stream {
   override heapBytes = 8192;
   readonly request: HttpRequest;
@@ -51,7 +54,7 @@ export class PlainRequest extends Http2Stream {
   }
 
   onData(chunk: Buffer, start: number, end: number): void {
-    // A view would keep the whole chunk in memory.
+    // Copy the bytes, because a view would keep the whole chunk in memory.
     if (!this.request.push(Buffer.from(chunk.subarray(start, end)))) this.hold();
   }
 

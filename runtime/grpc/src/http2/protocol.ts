@@ -19,9 +19,9 @@ export const frameType = {
 } as const;
 
 export const flag = {
-  /** Of DATA and HEADERS. */
+  /** END_STREAM applies to DATA and HEADERS frames. */
   endStream: 0x1,
-  /** Of SETTINGS and PING. */
+  /** ACK applies to SETTINGS and PING frames. */
   ack: 0x1,
   endHeaders: 0x4,
   padded: 0x8,

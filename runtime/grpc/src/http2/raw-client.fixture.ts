@@ -44,7 +44,7 @@ export function uint32(value: number): Buffer {
   return bytes;
 }
 
-/** SETTINGS as pairs of identifier and value. */
+/** Builds a SETTINGS frame from pairs of identifier and value. */
 export function settings(...pairs: readonly (readonly [number, number])[]): Buffer {
   const payload = Buffer.alloc(pairs.length * 6);
   pairs.forEach(([id, value], i) => {
@@ -103,7 +103,7 @@ export class RawClient {
     this.frame(frameType.headers, flags, id, encodeHeaders(headers));
   }
 
-  /** A whole unary request. */
+  /** Sends a whole unary request. */
   call(id: number, message: Uint8Array, headers: readonly HeaderPair[] = grpcHeaders): void {
     this.headers(id, flag.endHeaders, headers);
     this.frame(frameType.data, flag.endStream, id, prefixed(message));

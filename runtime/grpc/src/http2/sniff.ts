@@ -1,9 +1,9 @@
 /**
  * Detects HTTP/2 by the first bytes of a connection (RFC 9113 §3.3, prior knowledge).
  *
- * A connection that begins with the preface is HTTP/2; any other is treated as HTTP/1.1 at the first byte that
- * differs. With TLS, ALPN has usually selected the protocol, and only the preface is checked. The port's timeout
- * includes this.
+ * A connection that begins with the preface is HTTP/2. Any other is treated as HTTP/1.1 as soon as one byte differs.
+ * With TLS, ALPN has usually selected the protocol, and only the preface is checked. The time for this detection counts
+ * towards the port's timeout.
  */
 
 import type { Incoming } from "@quorate/net";
@@ -11,9 +11,9 @@ import { preface } from "./protocol.ts";
 
 /** Handlers for connections, by protocol. */
 export interface Sniffed {
-  /** The preface was read; `chunk` continues at `offset`. */
+  /** Called when the HTTP/2 preface has been read. The first frame begins at `offset` in `chunk`. */
   onHttp2(incoming: Incoming, chunk: Buffer, offset: number): void;
-  /** It is not HTTP/2. `first` has all bytes read so far; the socket is paused. */
+  /** Called when the connection is not HTTP/2. `first` holds all bytes read so far, and the socket is paused. */
   onOther(incoming: Incoming, first: Buffer): void;
 }
 

@@ -66,7 +66,7 @@ const entries: readonly (readonly [name: string, value?: string])[] = [
   ["www-authenticate"],
 ];
 
-/** Entry n of the standard has the index n - 1. */
+/** The static table's fields. The RFC numbers them from 1, so its entry n is at index n - 1. */
 export const staticTable: readonly Field[] = entries.map(([name, value = ""]) =>
   makeField(name, value),
 );

@@ -19,7 +19,7 @@ export interface StreamOwner {
   readonly peer: string;
   /** Number of bytes in incomplete messages of this connection. */
   partialBytes: number;
-  /** Removes the stream from the open ones. */
+  /** Removes a stream that has closed from the connection's open streams. */
   onStreamClosed(stream: Http2Stream): void;
 }
 
@@ -46,7 +46,7 @@ export abstract class Http2Stream implements SendingStream {
   localClosed = false;
   /** Nothing is sent or received any more. */
   closed = false;
-  /** Approximate size in the heap, with the state of its handler. */
+  /** Approximate heap size of the stream in bytes, including its handler's state. */
   heapBytes = 1024;
 
   constructor(owner: StreamOwner, id: number, receiveWindow: number, expectedBytes: number) {
@@ -57,19 +57,25 @@ export abstract class Http2Stream implements SendingStream {
     this.expectedBytes = expectedBytes;
   }
 
-  /** A part of the body: `chunk[start, end)`, which is not overwritten later. */
+  /** Receives a part of the request body, `chunk[start, end)`. These bytes are never overwritten later. */
   abstract onData(chunk: Buffer, start: number, end: number): void;
-  /** The client has ended its half. */
+  /** Called when the client has sent END_STREAM, so the request is complete. */
   abstract onEnd(): void;
-  /** The client has reset the stream, or the connection has ended; the stream is closed. */
+  /** Called when the client has reset the stream or the connection has ended. The stream is already closed. */
   abstract onReset(code: number): void;
-  /** The queue is empty, and the stream has not ended. */
+  /** Called when the send queue has become empty and the stream has not ended. */
   abstract onWritable(): void;
 
-  /** Called periodically with the current time while messages of the connection are incomplete. */
+  /**
+   * Called periodically with the current time while the connection has incomplete messages, so that a stalled request
+   * can time out.
+   */
   checkProgress(_now: number): void {}
 
-  /** END_STREAM was written to the output buffer. */
+  /**
+   * Called when END_STREAM has been written to the output buffer. Closes the stream, and tells a client that is still
+   * sending to stop.
+   */
   onSent(): void {
     this.localClosed = true;
     if (!this.remoteClosed && !this.closed) {

@@ -1,16 +1,16 @@
 /**
  * Generates the JavaScript code of a message's codec and compiles it.
  *
- * Generic code that iterates over fields sees the objects of all messages and is slow for each; code for one message
- * sees one object shape, and V8 optimizes it as well as hand-written code. The input is descriptions in this
- * repository's source only, never data, and names are quoted.
+ * Generic code that iterates over fields sees the object shapes of all messages, which makes it slow. Code for one
+ * message sees one shape, and V8 optimizes it as well as hand-written code. The generator is safe because its input is
+ * only the descriptions in this repository's source, never received data, and because names are quoted.
  */
 
 import type { Field, ScalarKind } from "./fields.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
-/** The three functions of a message. */
+/** The three generated functions of a message's codec. */
 export interface Compiled {
   /** Creates a message with default values. */
   readonly make: () => object;
@@ -21,7 +21,10 @@ export interface Compiled {
 
 /** The values and functions that the compiled code uses. */
 interface Environment {
-  /** The codecs of nested messages, by number; functions, because messages may contain themselves. */
+  /**
+   * The codecs of nested messages, indexed by `Item.codec`. Each is wrapped in a function, because a message may
+   * contain itself.
+   */
   readonly codecs: (() => Compiled)[];
   /** The default of bytes fields. */
   readonly noBytes: unknown;
@@ -30,12 +33,12 @@ interface Environment {
 
 /** A field, or a member of a oneof, as the code generator needs it. */
 interface Item {
-  /** The expression `m["name"]`. */
+  /** The source text that accesses the field, such as `m["name"]`. */
   readonly place: string;
-  /** The member's name, quoted; undefined outside oneofs. */
+  /** The quoted name of the oneof member, or undefined for an ordinary field. */
   readonly member: string | undefined;
   readonly field: Field<unknown>;
-  /** Number of the nested message's codec. */
+  /** Index of the nested message's codec in `Environment.codecs`. */
   readonly codec: number;
 }
 
@@ -75,7 +78,7 @@ function listItems(
     const source = field.codec;
     let codec = -1;
     if (source !== undefined) {
-      // All codecs of this package are compiled ones.
+      // The cast is safe because all codecs of this package are compiled.
       const thunk = typeof source === "function" ? source : () => source;
       codec = environment.codecs.push(thunk as () => Compiled) - 1;
     }
@@ -156,7 +159,8 @@ function mergeCases({ place, member, field, codec }: Item): string {
 }
 
 function encodeSource(items: readonly Item[]): string {
-  // In reverse, like the writer, so that the fields are in the order of their numbers.
+  // The writer fills its buffer backwards, so the fields are encoded in reverse to end up in the order of their
+  // numbers.
   const steps = items.map(encodeStep).toReversed();
   return `function encode(m, w) { ${steps.join("\n")} }`;
 }

@@ -23,7 +23,7 @@ export interface Field<T> {
   readonly shape: "scalar" | "nested" | "repeated" | "repeatedNested" | "oneof";
   readonly number: number;
   readonly scalar: ScalarKind;
-  /** Value of an absent field; arrays are created anew instead. */
+  /** The value of an absent field. A repeated field gets a new empty array instead. */
   readonly fallback: T;
   /** The codec of a nested message. */
   readonly codec: CodecSource | undefined;
@@ -32,7 +32,7 @@ export interface Field<T> {
 }
 
 /** The codec of a nested message, or a function that returns it, for messages that contain themselves. */
-// The type of the message is only needed where the field is created.
+// It is typed as a plain object, because the message's type is only needed where the field is created.
 type CodecSource = object;
 
 /** The type of a field's values. */
@@ -48,7 +48,7 @@ type Present<T> = Exclude<T, undefined>;
 /** The value of an absent bytes field. */
 export const noBytes: Uint8Array = Buffer.alloc(0);
 
-/** A bytes field. Decoded values are views of the message. */
+/** A bytes field. Decoded values are not copied: they are views of the encoded message. */
 export function bytes(number: number): Field<Uint8Array> {
   return scalar(number, "bytes", noBytes);
 }
@@ -132,7 +132,7 @@ function scalar<T>(number: number, kind: ScalarKind, fallback: T): Field<T> {
   return { shape: "scalar", number, scalar: kind, fallback, codec: undefined, members: undefined };
 }
 
-/** A description: field names and fields. */
+/** The description of a message: its fields by name. */
 export type Fields = Readonly<Record<string, Field<unknown>>>;
 
 /** Encodes and decodes one type of message. */
@@ -143,7 +143,10 @@ export interface MessageCodec<T> {
   readonly create: (values?: Partial<T>) => T;
   /** Decodes `bytes[start, end)`; bytes fields are views of it. Throws {@link ProtobufError}. */
   readonly decode: (bytes: Uint8Array, start?: number, end?: number) => T;
-  /** Writes `message` in front of the writer's content: reset it first, then use `buffer` from `start` to `end`. */
+  /**
+   * Writes `message` in front of the writer's content. Reset the writer first, and afterwards read its `buffer` from
+   * `start` to `end`.
+   */
   readonly encode: (message: T, writer: Writer) => void;
   /** Encodes into a new buffer. */
   readonly toBytes: (message: T) => Buffer;

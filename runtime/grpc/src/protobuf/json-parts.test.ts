@@ -22,7 +22,7 @@ const names: JsonNames = {
 };
 
 test("a message gives the same JSON wherever its parts end between fields", () => {
-  // The text marks the places at which a field ends.
+  // The bytes "key!" are easy to find in the encoded message, and mark positions at which a field ends.
   const keyBytes = Buffer.from("key!");
   const [one, empty] = [pair.create({ keyBytes, size: 7 }), pair.create({})];
   const value = sample.create({

@@ -1,4 +1,7 @@
-/** Converts one message to JSON in parts, so that neither form is ever in memory as a whole. */
+/**
+ * Converts one protobuf message to JSON in parts, so that neither the encoded message nor the JSON is ever in memory as
+ * a whole.
+ */
 
 import { invariant } from "@quorate/kernel";
 
@@ -11,20 +14,20 @@ const DELIMITED = 2;
 /** A message of which only the beginning has been converted. */
 interface Open {
   readonly codec: MessageCodec<object>;
-  /** Its end, counted from the start of the outermost message. */
+  /** Byte offset of this message's end, counted from the start of the outermost message. */
   readonly end: number;
-  /** The member that was written last. */
+  /** The JSON property of this message that was written last. */
   last: { readonly name: string; readonly isList: boolean } | undefined;
 }
 
 export class JsonParts {
   private readonly names: JsonNames;
-  /** From the outermost to the innermost. */
+  /** The messages that have been begun but not finished, from the outermost to the innermost. */
   private readonly open: Open[];
-  /** Length of the earlier parts. */
+  /** Total length in bytes of the parts converted so far. */
   private offset = 0;
 
-  /** @param length - Of the whole message in bytes; more than 0. */
+  /** @param length - Length of the whole encoded message in bytes. It must be more than 0. */
   constructor(codec: MessageCodec<object>, length: number, names: JsonNames) {
     this.names = names;
     this.open = [{ codec, end: length, last: undefined }];
@@ -35,8 +38,8 @@ export class JsonParts {
   }
 
   /**
-   * Returns the text for the next part of the message. A part must end between two fields, of the message or of a nested
-   * one. The items of a list must follow each other, and no field may have a fixed width.
+   * Returns the JSON text for the next part of the message. A part must end between two fields, at any depth of
+   * nesting. The items of a repeated field must be adjacent, and no field may have a fixed-width wire type.
    */
   convert(part: Uint8Array): string {
     let text = this.offset === 0 ? "{" : "";
@@ -60,7 +63,7 @@ export class JsonParts {
     return text;
   }
 
-  /** Converts complete fields with the same number. */
+  /** Converts a run of complete fields that all have the same field number. */
   private members(message: Open, fields: Uint8Array): string {
     const json = toJson(message.codec, message.codec.decode(fields), this.names);
     return Object.entries(json)
@@ -84,7 +87,7 @@ export class JsonParts {
   }
 }
 
-/** The text before a value, or before further items of a list. */
+/** Returns the JSON text that precedes a value: the property's name, or only a comma if the value continues a list. */
 function beginMember(message: Open, name: string, isList: boolean): string {
   const { last } = message;
   if (last?.name === name) return ",";
@@ -93,7 +96,10 @@ function beginMember(message: Open, name: string, isList: boolean): string {
   return `${separator}"${name}":${isList ? "[" : ""}`;
 }
 
-/** The end of the fields with this tag from `start` on that are complete before `limit`. */
+/**
+ * Returns the end of the run of fields with this tag that begins at `start`. Only fields that are complete before
+ * `limit` count.
+ */
 function endOfRun(bytes: Uint8Array, start: number, limit: number, tag: number): number {
   let at = start;
   while (at < limit) {

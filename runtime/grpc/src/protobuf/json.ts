@@ -7,18 +7,21 @@
 import { ProtobufError } from "./error.ts";
 import type { Field, MessageCodec } from "./fields.ts";
 
-/** Names of the .proto files that the descriptions do not contain. */
+/** Supplies the names that the .proto files define but our message descriptions do not contain. */
 export interface JsonNames {
   /** The name of a field in the .proto file. */
   nameOf(message: string, field: string): string;
-  /** The names of an enum's values, by number; undefined if the field is no enum. */
+  /** The names of an enum's values, indexed by number, or undefined if the field is not an enum. */
   enumOf(message: string, field: string): readonly string[] | undefined;
 }
 
 type Json = Readonly<Record<string, unknown>>;
 
 const MAX_DEPTH = 100;
-/** An escape, a quotation mark or a number. A pattern for whole strings would overflow the stack with many escapes. */
+/**
+ * Matches an escape, a quotation mark or a number. We do not match whole strings, because such a pattern would overflow
+ * the stack on a string with many escapes.
+ */
 const TOKEN = /\\.|"|-?\d[\d.eE+-]*/g;
 
 export function toJson<T extends object>(codec: MessageCodec<T>, value: T, names: JsonNames): Json {
@@ -75,9 +78,9 @@ function one(
 }
 
 /**
- * Like `JSON.parse`, but integers of 16 digits or more become strings, since it may round them. Some clients write
- * 64-bit ids as numbers.
- * @throws SyntaxError
+ * Like `JSON.parse`, but integers of 16 digits or more become strings, because `JSON.parse` may round them. This is
+ * needed for clients that write 64-bit ids as numbers.
+ * @throws SyntaxError if the text is not valid JSON.
  */
 export function parseJson(text: string): unknown {
   if (!/\d{16}/.test(text)) return JSON.parse(text);
@@ -89,7 +92,10 @@ export function parseJson(text: string): unknown {
   return JSON.parse(exact);
 }
 
-/** @throws ProtobufError if a value has the wrong type. */
+/**
+ * Converts parsed JSON to a message.
+ * @throws ProtobufError if a value has the wrong type.
+ */
 export function fromJson<T>(codec: MessageCodec<T>, json: unknown, names: JsonNames): T {
   return read(codec as unknown as MessageCodec<object>, json, names, MAX_DEPTH) as T;
 }
@@ -162,7 +168,7 @@ function integer(place: string, value: unknown): number {
   return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, number));
 }
 
-/** 64 bits in hexadecimal, from a decimal number. */
+/** Converts a 64-bit id from decimal to hexadecimal, with "" for zero. */
 function identifier(place: string, value: unknown): string {
   const isText = typeof value === "string" && /^-?\d{1,20}$/.test(value);
   if (!isText && !Number.isSafeInteger(value)) throw malformed(place, "is not an integer");
@@ -170,7 +176,7 @@ function identifier(place: string, value: unknown): string {
   return bits === 0n ? "" : bits.toString(16);
 }
 
-/** The codec of a field with messages. */
+/** Returns the codec of a field that holds nested messages. */
 export function codecOf({ codec }: Field<unknown>): MessageCodec<object> {
   return (typeof codec === "function" ? (codec as () => object)() : codec) as MessageCodec<object>;
 }

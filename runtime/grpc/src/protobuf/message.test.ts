@@ -82,7 +82,7 @@ function only(values: Partial<All>): All {
   return all.create(values);
 }
 
-/** Computed by hand from the encoding specification. */
+/** Test vectors, computed by hand from the encoding specification. */
 const vectors: readonly (readonly [bytes: string, values: Partial<All>])[] = [
   ["", {}],
   ["0a 03 010203", { data: Buffer.of(1, 2, 3) }],

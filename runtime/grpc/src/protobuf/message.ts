@@ -60,11 +60,14 @@ export function message<F extends Fields>(name: string, fields: F): MessageCodec
       return shared.copy();
     },
   };
-  // The compiled functions were generated from these fields.
+  // The cast is safe because the compiled functions were generated from these fields.
   return codec as unknown as MessageCodec<MessageOf<F>>;
 }
 
-/** An invalid description is a bug in the calling code. */
+/**
+ * Checks a message's field names and numbers. It throws a TypeError, because an invalid description is a bug in the
+ * calling code.
+ */
 function checkFields(name: string, fields: Fields): void {
   const numbers = new Set<number>();
   for (const [fieldName, field] of Object.entries(fields)) {

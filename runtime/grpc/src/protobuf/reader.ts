@@ -14,7 +14,7 @@ const twoTo32 = 0x1_0000_0000;
 /** Buffer for converting identifiers to hex. */
 const idBytes: Buffer = Buffer.alloc(8);
 
-/** A position in a buffer. */
+/** A cursor that reads protobuf values from a buffer. */
 export class Reader {
   at = 0;
   /** The end of the innermost message. */
@@ -23,7 +23,7 @@ export class Reader {
   /** The high half of the last varint that {@link Reader.low} read. */
   private high = 0;
 
-  /** Starts on `bytes[start, end)`. */
+  /** Starts reading `bytes[start, end)`. */
   open(bytes: Uint8Array, start: number, end: number): void {
     this.buffer = Buffer.isBuffer(bytes)
       ? bytes
@@ -168,7 +168,7 @@ export class Reader {
     this.at += bytes;
   }
 
-  /** Reads a varint; returns its low half and sets `high` to the other. */
+  /** Reads a varint. Returns its low 32 bits, and stores its high 32 bits in `high`. */
   private low(): number {
     const { buffer, limit } = this;
     let at = this.at;

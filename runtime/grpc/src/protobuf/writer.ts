@@ -7,7 +7,7 @@
  */
 
 const firstBytes = 4_096;
-/** A larger buffer is released at the next reset. */
+/** A buffer that has grown beyond this size is released at the next reset. */
 const keptBytes = 1 << 20;
 
 /** A reusable buffer that is filled from its end. */
@@ -26,7 +26,7 @@ export class Writer {
     return this.buffer.length - this.start;
   }
 
-  /** Removes the content; returns itself. */
+  /** Empties the writer and returns it. */
   reset(): this {
     if (this.buffer.length > keptBytes) this.buffer = Buffer.allocUnsafeSlow(firstBytes);
     this.start = this.buffer.length;
@@ -74,7 +74,7 @@ export class Writer {
     buffer[at++] = (low >>> 14) | 0x80;
     buffer[at++] = (low >>> 21) | 0x80;
     let rest = high;
-    // Four bits of the low half, and three of the high one.
+    // The fifth byte holds the top four bits of the low half and the bottom three bits of the high half.
     const fifth = (low >>> 28) | ((rest & 7) << 4);
     rest >>>= 3;
     if (size === 5) {

@@ -19,7 +19,7 @@ import { codecOf, type JsonNames } from "../protobuf/json.ts";
 import { message } from "../protobuf/message.ts";
 
 export interface DescribedMethod {
-  /** `/package.Service/Method` */
+  /** The method's HTTP path, in the form `/package.Service/Method`. */
   readonly path: string;
   readonly request: MessageCodec<object>;
   readonly response: MessageCodec<object>;
@@ -38,7 +38,8 @@ export interface Descriptors {
 const oneofType = message("google.protobuf.OneofDescriptorProto", { name: string(1) });
 const enumValue = message("google.protobuf.EnumValueDescriptorProto", {
   name: string(1),
-  // Of proto2, which distinguishes 0 from an absent value. Tools in Go reject a value without a number.
+  // This is a proto2 field, which distinguishes 0 from an absent value. The oneof makes us encode 0 too, because Go
+  // tools reject an enum value without a number.
   number: oneof({ given: int32(2) }),
 });
 const enumType = message("google.protobuf.EnumDescriptorProto", {
@@ -51,7 +52,7 @@ const fieldType = message("google.protobuf.FieldDescriptorProto", {
   label: enumeration(4),
   type: enumeration(5),
   typeName: string(6),
-  // Of proto2, which distinguishes 0 from an absent value.
+  // This is a proto2 field, which distinguishes 0 from an absent value. The oneof makes us encode index 0 too.
   oneof: oneof({ index: int32(9) }),
 });
 const messageType = message("google.protobuf.DescriptorProto", {
@@ -96,18 +97,21 @@ const SCALARS: Readonly<Record<ScalarKind, number>> = {
   uint32: 13,
 };
 
-/** What one file contains. */
+/** The contents of one package, which becomes one descriptor file. */
 class Package {
   readonly dependencies = new Set<string>();
   readonly messages = new Map<string, MessageType>();
   readonly services = new Map<string, MethodType[]>();
 }
 
-/** @param names - The names of fields and enums in the .proto files. */
+/**
+ * Builds the descriptor files for these methods and their messages.
+ * @param names - The names of fields and enums in the .proto files.
+ */
 export function describe(methods: readonly DescribedMethod[], names: JsonNames): Descriptors {
   const packages = new Map<string, Package>();
   const symbols = new Map<string, string>();
-  /** The package of a service or message, which is added to the symbols. */
+  /** Registers a service or message in `symbols`, and returns its package. */
   const packageOf = (name: string): Package => {
     const [own] = divide(name);
     symbols.set(name, fileOf(own));
@@ -151,7 +155,7 @@ export function describe(methods: readonly DescribedMethod[], names: JsonNames):
   return { files, symbols };
 }
 
-/** `etcdserverpb.KV` → `etcdserverpb`, `KV`. */
+/** Splits a full name into its package and its short name: `etcdserverpb.KV` → `etcdserverpb`, `KV`. */
 function divide(name: string): readonly [string, string] {
   const dot = name.lastIndexOf(".");
   return [name.slice(0, dot), name.slice(dot + 1)];
@@ -228,7 +232,7 @@ function typeNameOf(within: string, name: string, field: Field<unknown>, names: 
   return names.enumOf(within, name) === undefined ? "" : `.${within}.${enumNameOf(name)}`;
 }
 
-/** An enum is declared in the message that uses it. */
+/** Names an enum after its field. The name only has to be unique in the message, because the enum is declared there. */
 function enumNameOf(field: string): string {
   return field.slice(0, 1).toUpperCase() + field.slice(1);
 }

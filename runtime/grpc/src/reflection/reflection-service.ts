@@ -1,6 +1,6 @@
 /**
- * Server reflection (gRPC's `doc/server-reflection.md`), in both versions of the service: tools such as grpcurl read from
- * it which services there are, and the types of their messages.
+ * Server reflection (gRPC's `doc/server-reflection.md`), in the versions v1 and v1alpha. Tools such as grpcurl use it
+ * to discover the services and the types of their messages.
  */
 
 import { bytes, int32, nested, oneof, repeated, string } from "../protobuf/fields.ts";
@@ -48,7 +48,7 @@ export function serveReflection(
   methods: readonly DescribedMethod[],
   names: JsonNames,
 ): void {
-  // Built when the first client wants it.
+  // The descriptors are built when the first client asks for them.
   let descriptors: Descriptors | undefined;
   const open = (call: ServerCall): CallHandler => ({
     onMessage: (bytesOfRequest) => {
@@ -75,7 +75,9 @@ function listOf(methods: readonly DescribedMethod[]): Answer {
   return { type: "listServicesResponse", value };
 }
 
-/** A file with all others, since it may depend on them. */
+/**
+ * Answers a request for a descriptor file. All other files are included, since the requested file may depend on them.
+ */
 function answerOf(
   { files: all, symbols }: Descriptors,
   type: string | undefined,

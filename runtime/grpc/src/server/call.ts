@@ -1,9 +1,9 @@
 /**
  * A gRPC call, which is also its HTTP/2 stream (gRPC over HTTP/2, "Requests" and "Responses").
  *
- * Most calls are unary: one message in one DATA frame, answered immediately. For these, the path from the chunk to
- * the handler and to the output buffer allocates only the call itself and the view of the message. Divided messages,
- * streams and deadlines take additional steps on the same path.
+ * Most calls are unary: one message in one DATA frame, answered immediately. For these, the path from the chunk to the
+ * handler and to the output buffer allocates only the call itself and the view of the message. Messages that span
+ * several frames, streams and deadlines take additional steps on the same path.
  */
 
 import type { Socket } from "node:net";
@@ -21,26 +21,29 @@ import { okTrailers, responseHead, Status, type StatusCode, statusFrame } from "
 const MESSAGE_MS = 60_000;
 const MANY_MESSAGES = "grpc: the request has more than one message";
 const BACKED_UP = "grpc: the client does not read its responses";
-/** Responses of a stream that may wait for the client while it sends further requests. */
+/** How many bytes of a stream's responses may be queued for a client that keeps sending requests. */
 const UNREAD_BYTES = 1 << 20;
 
-/** For streams that answer each request: ends one if its client does not read. Returns whether it did. */
+/**
+ * Ends a streaming call if its client has left too many responses unread, and returns whether it did. Streams that
+ * answer each request call this first, so that their queue stays bounded.
+ */
 export function endUnread(call: Pick<ServerCall, "writableBytes" | "finish">): boolean {
   if (call.writableBytes() <= UNREAD_BYTES) return false;
   call.finish(Status.resourceExhausted, BACKED_UP);
   return true;
 }
 
-/** A call, for its handler. */
+/** A gRPC call as its handler sees it. */
 export interface ServerCall {
   /**
    * Called once if the client cancels, the connection breaks, the deadline passes or a request is malformed; not after the
    * handler has ended the call.
    */
   onCancel: (() => void) | undefined;
-  /** Called when the queue is empty again after some output had to wait. */
+  /** Called when the send queue is empty again after some output had to wait. */
   onDrain: (() => void) | undefined;
-  /** The client's connection: a TLSSocket, which knows its certificate, where the port has TLS. */
+  /** The client's connection. On a port with TLS this is a TLSSocket, which provides the client's certificate. */
   readonly socket: Socket;
   /** Whether the call has ended: answered or cancelled. */
   readonly done: boolean;
@@ -49,9 +52,9 @@ export interface ServerCall {
    * in base64.
    */
   metadata(name: string): string | undefined;
-  /** Number of bytes that wait for the client. A stream should pause while this is large. */
+  /** Number of bytes that are queued for the client. A stream should pause while this is large. */
   writableBytes(): number;
-  /** Reads no further requests until {@link release}. */
+  /** Stops granting flow-control window to the client, so that its requests pause until {@link release}. */
   hold(): void;
   release(): void;
   /** Sends the response headers now; otherwise they are sent with the first message. */
@@ -60,11 +63,16 @@ export interface ServerCall {
   send(bytes: Uint8Array, start?: number, end?: number): void;
   /** Begins a message of `length` bytes, which follow by {@link sendPart} before any other message. */
   beginMessage(length: number): void;
-  /** Sends the next bytes of that message, which are copied. They must end between two fields, of any depth. */
+  /**
+   * Sends the next part of the message that {@link beginMessage} began. The bytes are copied. A part must end between
+   * two protobuf fields, at any depth of nesting.
+   */
   sendPart(part: Uint8Array): void;
-  /** Whether the client has many bytes of earlier responses to read on this connection. */
+  /** Whether this connection has a large backlog of responses that the client has not read. */
   readonly isBackedUp: boolean;
-  /** Calls `respond`, now or once the client is not backed up any more. For large responses. */
+  /**
+   * Calls `respond` now, or as soon as the connection's backlog has shrunk. Use it before building a large response.
+   */
   whenRoom(respond: () => void): void;
   /** Answers a unary call with `bytes[start, end)` and status OK. Ignored after the call has ended. */
   respond(bytes: Uint8Array, start?: number, end?: number): void;
@@ -74,9 +82,9 @@ export interface ServerCall {
 
 /** Receives the messages of a streaming call. */
 export interface CallHandler {
-  /** A request message. It is never overwritten, but may be a view of a larger chunk. */
+  /** Receives a request message. Its bytes are never overwritten, but may be a view of a larger chunk. */
   onMessage(message: Buffer): void;
-  /** The client will send no more. */
+  /** Called when the client has finished sending messages. */
   onEnd(): void;
 }
 
@@ -92,7 +100,7 @@ export type StreamHandler = (call: ServerCall) => CallHandler;
 
 /** A registered method. */
 export interface Route {
-  /** `/package.Service/Method`. */
+  /** The method's HTTP path, in the form `/package.Service/Method`. */
   readonly path: string;
   readonly unary: UnaryHandler | undefined;
   readonly stream: StreamHandler | undefined;
@@ -104,11 +112,11 @@ export interface CallHost {
   /** Memory for incomplete messages of all calls. */
   readonly partialMessages: SharedBudget;
   readonly deadlines: Deadlines;
-  /** Bytes of messages without framing. */
+  /** Total bytes of the messages received and sent, without their framing. */
   receivedBytes: number;
   sentBytes: number;
   onHandled(route: Route, code: StatusCode, durationMs: number): void;
-  /** A handler has thrown; returns the status of the call. */
+  /** Reports an exception from a handler, and returns the status with which the call should end. */
   onThrown(error: unknown): { readonly code: StatusCode; readonly message: string };
 }
 
@@ -127,7 +135,7 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
   private readonly headers: HeaderBlock;
   private readonly startedAt = performance.now();
   private handler: CallHandler | undefined = undefined;
-  /** The message of a unary call, until the client ends its half. */
+  /** The request message of a unary call. It is held here until the client has sent END_STREAM. */
   private request: Buffer | undefined = undefined;
   private partial: PartialMessage | undefined = undefined;
   /** When the first byte of the incomplete message arrived. */
@@ -336,7 +344,10 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
     }
   }
 
-  /** A unary call is handled at its end. Until then its message counts as incomplete, with the same limits. */
+  /**
+   * Whether a complete message can be delivered at once. A unary call is only handled after END_STREAM, and until then
+   * its message counts against the limits for incomplete messages.
+   */
   private get isHandledNow(): boolean {
     return this.route.unary === undefined || this.remoteClosed;
   }

@@ -8,11 +8,11 @@
 
 /** An object with a deadline; only the wheel changes these fields. */
 export interface Timed {
-  /** According to `performance.now()`. */
+  /** When the deadline expires, on the clock of `performance.now()`. */
   deadlineAt: number;
   earlier: Timed | undefined;
   later: Timed | undefined;
-  /** Slot in the wheel, or -1. */
+  /** The object's slot in the wheel, or -1 if it is not in the wheel. */
   slot: number;
   onDeadline(): void;
 }
@@ -20,7 +20,7 @@ export interface Timed {
 const tickMs = 10;
 const slots = 1024;
 
-/** The wheel. */
+/** The timing wheel: a ring of slots, each with a linked list of deadlines. */
 export class Deadlines {
   private readonly heads: (Timed | undefined)[] = Array.from({ length: slots });
   private count = 0;
@@ -73,7 +73,7 @@ export class Deadlines {
   private advance(): void {
     const now = performance.now();
     const due = Math.floor(now / tickMs);
-    // After a long pause of the process one round visits every slot; more rounds would repeat that.
+    // After a long pause of the process, go around the wheel only once, because one round already visits every slot.
     for (let tick = Math.max(this.tick + 1, due - slots + 1); tick <= due; tick++) {
       this.expire(tick & (slots - 1), now);
     }

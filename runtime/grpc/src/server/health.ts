@@ -1,8 +1,8 @@
 /**
  * The health checking service of gRPC, `grpc.health.v1.Health` (gRPC proposal "Health Checking Protocol").
  *
- * Check of an unknown service is NOT_FOUND; Watch of one reports SERVICE_UNKNOWN and stays open. A watcher that does
- * not read receives only the latest status once it does.
+ * For an unknown service, `Check` fails with NOT_FOUND, while `Watch` reports SERVICE_UNKNOWN and stays open. A watcher
+ * that has stopped reading receives only the latest status when it reads again.
  */
 
 import { enumeration, string, type MessageCodec } from "../protobuf/fields.ts";

@@ -235,7 +235,7 @@ test("the message of a unary call counts against the server's memory until the c
 test("deadlines fire in time, once, unless removed", async () => {
   const deadlines = new Deadlines();
   const fired: string[] = [];
-  // The wheel's timer does not keep the process running.
+  // This interval keeps the process running, which the wheel's own timer does not.
   const awake = setInterval(() => {}, 1000);
   await new Promise<void>((resolve) => {
     const timed = (name: string): Timed => ({
@@ -258,7 +258,7 @@ test("deadlines fire in time, once, unless removed", async () => {
     deadlines.remove(removed);
   });
   clearInterval(awake);
-  // After a pause of the process, several are due at once.
+  // The order is not checked, because several deadlines are due at once if the process was paused.
   assert.deepEqual(fired.toSorted(), ["a", "b", "c"]);
   deadlines.stop();
 });

@@ -17,12 +17,12 @@ export class PartialMessage {
   private body: Buffer = this.prefix;
   private filled = 0;
 
-  /** Size of the allocated memory. */
+  /** Number of bytes that are allocated for the body so far. */
   get heldBytes(): number {
     return this.body.length;
   }
 
-  /** The body, when complete. */
+  /** The message's body, or undefined while it is incomplete. */
   get message(): Buffer | undefined {
     if (this.length < 0 || this.filled < this.length) return undefined;
     return this.body.subarray(0, this.length);

@@ -14,12 +14,12 @@ import { Status, type StatusCode } from "./status.ts";
 export interface CallPlan {
   /** The method called, or undefined if there is none. */
   readonly route: Route | undefined;
-  /** If it is not OK, the call ends immediately with this code and `message`. */
+  /** Any code other than OK ends the call immediately, with this code and `message`. */
   readonly code: StatusCode;
   readonly message: string;
   /** Timeout of the call, or infinity. */
   readonly timeoutMs: number;
-  /** If it is not 0, the request is not gRPC and gets this HTTP status. */
+  /** The HTTP status with which a request that is not gRPC is rejected, or 0 for a gRPC request. */
   readonly httpStatus: number;
 }
 
@@ -47,7 +47,7 @@ export function planCall(
   return { route, code: Status.ok, message: "", timeoutMs, httpStatus: 0 };
 }
 
-/** `application/grpc`, alone or with a suffix or parameters. */
+/** Whether the content type is `application/grpc`, alone or with a suffix or parameters. */
 function isGrpc(contentType: string): boolean {
   const name = "application/grpc";
   if (!contentType.startsWith(name)) return false;

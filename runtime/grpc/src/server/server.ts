@@ -1,8 +1,9 @@
 /**
- * The gRPC server: listening sockets, the routes, and what all calls share.
+ * The gRPC server: its listening sockets, its routes, and the budgets and timers that all calls share.
  *
- * One port serves every protocol a client may begin with: HTTP/2 with or without TLS is served here; HTTP/1.1 sockets
- * are handed to `onHttp1` and HTTP/2 requests that are not gRPC to `onHttpRequest`, where the host sets these.
+ * One port accepts every protocol that a client may begin with. gRPC over HTTP/2, with or without TLS, is served here.
+ * HTTP/1.1 sockets are handed to `onHttp1`, and HTTP/2 requests that are not gRPC to `onHttpRequest`, if these options
+ * are set.
  */
 
 import {
@@ -40,16 +41,16 @@ import { type CallPlan, planCall } from "./plan.ts";
 import type { StatusCode } from "./status.ts";
 import { Status } from "./status.ts";
 
-/** Called for every call of a known method; must be fast and must not throw. */
+/** Observes the start and the end of every call of a registered method. Its methods must be fast and must not throw. */
 export interface CallObserver {
   onStarted(method: string): void;
-  /** @param durationMs - From the arrival of the headers until the status was queued. */
+  /** @param durationMs - Time from the arrival of the request's headers until its status was queued. */
   onHandled(method: string, code: StatusCode, durationMs: number): void;
 }
 
 /** Options of {@link GrpcServer}; all have defaults. */
 export interface GrpcServerOptions {
-  /** Limits of each connection; the defaults apply to the others. */
+  /** Limits of each connection. Omitted limits keep their defaults. */
   readonly limits?: Partial<Http2Limits>;
   /** Largest request message. Default 1.5 MiB + 512 KiB, like etcd. */
   readonly maxMessageBytes?: number;
@@ -57,9 +58,12 @@ export interface GrpcServerOptions {
   readonly maxPartialBytes?: number;
   /** Memory for responses that wait for slow clients, over all connections. Default 512 MiB. */
   readonly maxQueuedBytes?: number;
-  /** Limits of each port; the defaults apply to the others. */
+  /** Limits of each listening port. Omitted limits keep their defaults. */
   readonly port?: Partial<PortLimits>;
-  /** Writes the output of a turn of the event loop. Default: when its input is handled. */
+  /**
+   * Decides when the output of an event-loop turn is written. By default, it is written once the turn's input has been
+   * handled.
+   */
   readonly turn?: Pick<Turn, "atEnd">;
   /** Logs connections that were refused or failed. */
   readonly warnings?: PeerWarnings;
@@ -91,7 +95,7 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   readonly maxMessageBytes: number;
   readonly partialMessages: SharedBudget;
   readonly queuedResponses: SharedBudget;
-  /** One connection can take four fifths. */
+  /** The heap budget for the open streams of all connections. A single connection can take four fifths of it. */
   readonly streamHeap: SharedBudget = new SharedBudget(heapPart(1 / 8), 4);
   /** Bytes of request messages received, without framing. */
   receivedBytes = 0;
@@ -129,7 +133,7 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
     this.register({ path, unary: undefined, stream: handler });
   }
 
-  /** The method at a path, for gateways from other protocols. */
+  /** Looks up the method at a path, so that a gateway for another protocol, such as JSON, can call its handler. */
   routeAt(path: string): Route | undefined {
     return this.routes.get(path);
   }
@@ -139,13 +143,12 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   }
 
   /**
-   * Listens, for TLS if `tls` is given (with `requestCert` and `ca` for client certificates). May be called for several
-   * addresses.
-   *
-   * @throws ListenError
+   * Listens at an address, with TLS if `tls` is given (set `requestCert` and `ca` to ask for client certificates). May
+   * be called for several addresses.
+   * @throws ListenError if the server cannot listen at the address.
    */
   async listen(address: Address, tls?: PortTls): Promise<Address> {
-    // Clients such as curl offer both, and gRPC clients only h2.
+    // The order prefers HTTP/1.1 for clients such as curl, which offer both protocols. gRPC clients offer only h2.
     const alpnProtocols = ["http/1.1", "h2"];
     const port = new Port({
       onConnection: (incoming) => this.accept(incoming),
@@ -187,7 +190,7 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
     id: number,
     headers: HeaderBlock,
   ): Http2Stream | undefined {
-    // Only this function sets `memo`.
+    // The cast is safe because only this function sets `memo`.
     const plan = (headers.memo ??= planCall(headers, this.routes, this.services)) as CallPlan;
     if (plan.route === undefined) return this.openOther(connection, id, headers, plan);
     const window = this.limits.streamWindow;
@@ -229,7 +232,7 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
     this.routes.set(route.path, route);
   }
 
-  /** A request without a route: gRPC with an unknown method, or another protocol. */
+  /** Opens a stream for a request without a route: either a gRPC call of an unknown method, or plain HTTP. */
   private openOther(
     connection: Http2Connection,
     id: number,
@@ -249,7 +252,7 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
       connection.outbound.end(stream, headersFrame([[":status", status]], flag.endStream));
       return stream;
     }
-    // After the connection has registered the stream.
+    // Call the handler in a microtask, so that the connection has registered the stream by then.
     Promise.resolve()
       .then(() => onHttpRequest(stream.request, stream.response))
       .catch((error: unknown) => {

@@ -35,16 +35,16 @@ export const responseHead: Buffer = headersFrame([[":status", "200"], contentTyp
 /** The trailers of every call that succeeds. */
 export const okTrailers: Buffer = headersFrame([["grpc-status", "0"]], flag.endStream);
 
-/** Trailers, or with `alone` a response that consists of trailers only, with the status of a call. */
+/** Encodes a call's status as trailers. With `alone`, the frame is a complete trailers-only response. */
 export function statusFrame(code: StatusCode, message: string, alone: boolean): Buffer {
   const headers: HeaderPair[] = alone ? [[":status", "200"], contentType] : [];
   headers.push(["grpc-status", String(code)]);
-  // Limited to less than the smallest MAX_FRAME_SIZE, so that a status always fits into one frame.
+  // The message is truncated so that the status always fits into one frame, even with the smallest MAX_FRAME_SIZE.
   if (message !== "") headers.push(["grpc-message", percentEncode(message.slice(0, 1024))]);
   return headersFrame(headers, flag.endStream);
 }
 
-/** Percent-encoding of grpc-message: all characters except printable ASCII, and the percent sign. */
+/** Percent-encodes a `grpc-message`. The percent sign and all characters outside printable ASCII are escaped. */
 export function percentEncode(text: string): string {
   if (/^[ -$&-~]*$/.test(text)) return text;
   let encoded = "";

@@ -36,7 +36,7 @@ function connect(buffers: Buffers) {
     socket.emit("drain");
   };
   const client = new ClientSocket(
-    // The parts of both that are used.
+    // The casts are safe because the fakes have all the members that `ClientSocket` uses.
     connection as unknown as WebSocket,
     socket as unknown as Socket,
     buffers,

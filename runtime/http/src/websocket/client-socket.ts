@@ -1,4 +1,4 @@
-/** The WebSocket connection of a client. */
+/** The server's side of one client's WebSocket connection, with limits on the memory that the client can occupy. */
 
 import type { Socket } from "node:net";
 
@@ -12,17 +12,17 @@ import { limitPartialMessages } from "./partial-messages.ts";
 /** The close code "try again later". */
 const TOO_SLOW = 1013;
 
-/** Memory for messages of all clients. */
+/** The memory budgets for messages, which all clients share. */
 export interface Buffers {
-  /** That have arrived in part, which the WebSocket library collects. */
+  /** Budget for partly received messages, which the WebSocket library collects. */
   readonly partial: SharedBudget;
-  /** That were not sent yet. */
+  /** Budget for messages that have not been sent yet. */
   readonly unsent: SharedBudget;
-  /** The most unsent bytes of one client, besides its longest write. */
+  /** Maximum number of unsent bytes for one client, not counting its largest write. */
   readonly backlogBytes: number;
 }
 
-/** Bytes of a close frame without its code. */
+/** Maximum length in bytes of the reason in a close frame. */
 const REASON_BYTES = 123;
 
 export class ClientSocket {
@@ -34,11 +34,14 @@ export class ClientSocket {
   private readonly socket: Socket;
   private holds = 0;
   private readonly buffers: Buffers;
-  /** Unsent bytes at the last write; 0 once all are sent. */
+  /** Number of bytes that were still unsent after the last write. It is reset to 0 once all are sent. */
   private unsentBytes = 0;
-  /** Of the longest write since all were sent: a fast client needs time for a long message, too. */
+  /**
+   * Size of the largest write since the socket's buffer was last empty. It does not count towards the backlog limit, so
+   * one large message does not disconnect a client that reads quickly.
+   */
   private longestBytes = 0;
-  /** Bytes that had been received at the last ping. */
+  /** The socket's `bytesRead` at the time of the last ping. */
   private readAtPing = -1;
   private isEnding = false;
 
@@ -48,7 +51,8 @@ export class ClientSocket {
     this.buffers = buffers;
     this.from = `${socket.remoteAddress}:${socket.remotePort}`;
     limitPartialMessages(connection, socket, buffers.partial);
-    // Also while a refused connection closes: an error without a listener ends the process.
+    // This listener is needed even for a refused connection that is only closing, because an `error` event without a
+    // listener crashes the process.
     connection.on("error", () => connection.terminate());
     connection.once("close", () => this.keep(0));
     socket.on("drain", () => this.keep(0));
@@ -59,12 +63,12 @@ export class ClientSocket {
   }
 
   /**
-   * Writes complete frames. They may be written past the WebSocket library, which writes whole frames as well, because
-   * compression is off. Closes the connection instead if the client reads too slowly.
+   * Writes complete frames directly to the socket, or closes the connection if the client reads too slowly. Bypassing
+   * the WebSocket library is safe because compression is off, so the library also writes only whole frames.
    */
   write(frames: Uint8Array, onSent?: () => void): void {
     if (!this.isOpen) return;
-    // A part may have been sent since the last write.
+    // Refresh the count, because some of the backlog may have been sent since the last write.
     if (this.unsentBytes > 0) this.keep(this.socket.writableLength);
     const { unsentBytes } = this;
     const { unsent, backlogBytes } = this.buffers;
@@ -92,9 +96,12 @@ export class ClientSocket {
     this.connection.close(code, text);
   }
 
-  /** Ends the connection if the client has sent nothing since the last call. Its pong may wait behind a long message. */
+  /**
+   * Pings the client, or closes the connection if the client has sent nothing since the last call. Any bytes count as a
+   * sign of life, because the pong may be queued behind a long message.
+   */
   ping(): void {
-    // The answer of a client that is not read is not received.
+    // Skip the check while reading is paused, because we would not see the client's pong.
     if (this.holds > 0) return;
     const { bytesRead } = this.socket;
     if (bytesRead === this.readAtPing) return this.connection.terminate();
@@ -102,7 +109,7 @@ export class ClientSocket {
     this.connection.ping();
   }
 
-  /** Closes the connection after a while, for which the client is not read. */
+  /** Stops reading from the client, and closes the connection after `ms`. */
   closeLater(ms: number, code: number, reason: string): void {
     if (this.isEnding) return;
     this.isEnding = true;
@@ -120,7 +127,10 @@ export class ClientSocket {
     if (unsentBytes === 0) this.longestBytes = 0;
   }
 
-  /** Stops reading, to limit what a client has in progress. May be called repeatedly. */
+  /**
+   * Pauses reading from the client, to limit how much it has in progress. Calls nest, and each needs its own {@link
+   * release}.
+   */
   hold(): void {
     if (this.holds++ === 0) this.connection.pause();
   }

@@ -1,6 +1,6 @@
 /**
- * WebSocket frames of a server (RFC 6455, §5.2), for services that write them past the WebSocket library. They have no
- * mask, so many clients can get the same bytes.
+ * Encodes a server's WebSocket frames (RFC 6455, §5.2), for services that write to the socket directly and bypass the
+ * WebSocket library. A server's frames have no mask, so the same bytes can be sent to many clients.
  */
 
 /** The first byte of a frame with a whole message. */
@@ -8,10 +8,10 @@ const FIRST_BYTE = { text: 0x81, binary: 0x82 } as const;
 const EXTENDED_16 = 126;
 const EXTENDED_64 = 127;
 
-/** Maximum length of a frame without its content. */
+/** Maximum length of a frame's header. */
 const FRAME_HEAD_BYTES = 10;
 
-/** Writes the part of a frame before its content. Returns the position of the content. */
+/** Writes a frame's header, and returns the position of its payload. */
 function writeFrameHead(
   frames: Buffer,
   at: number,
@@ -47,7 +47,7 @@ export function framesOf(messages: readonly Uint8Array[], prefix: Uint8Array): B
   return frames.subarray(0, at);
 }
 
-/** Encodes a text as one frame. The library needs two writes for each. */
+/** Encodes a text as one frame, which takes one write. The WebSocket library would need two writes for each message. */
 export function textFrame(text: string): Buffer {
   const length = Buffer.byteLength(text);
   const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + length);

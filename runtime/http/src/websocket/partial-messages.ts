@@ -4,19 +4,22 @@ import type { EventEmitter } from "node:events";
 
 import type { SharedBudget } from "@quorate/net";
 
-/** Time for the rest of a message that holds memory. */
+/** Timeout for the rest of a partly received message that is longer than `SHORT_BYTES`. */
 const MESSAGE_MS = 60_000;
-/** A message that has grown by this much gets that time again, while half of the budget is free: its link is only slow. */
+/**
+ * If a message has grown by this much when its timeout expires, the client's link is merely slow. The timeout then
+ * starts again, provided that half of the budget is free.
+ */
 const PROGRESS_BYTES = 256 << 10;
-/** Of a ping or pong from a client, with its mask. */
+/** Header length of a client's ping or pong frame, including the mask. */
 const CONTROL_HEAD_BYTES = 6;
-/** Up to this length there is no deadline: these may be parts of control frames. */
+/** Up to this many buffered bytes there is no timeout, because they may be parts of control frames. */
 const SHORT_BYTES = 16 << 10;
 
 /**
- * Ends a connection when its incomplete message exceeds its share of `budget`, or its time.
+ * Closes a connection when its incomplete message exceeds its share of `budget` or takes too long.
  * @param connection - A `WebSocket` of `ws`.
- * @param socket - The socket that it reads.
+ * @param socket - The socket from which the connection reads.
  */
 export function limitPartialMessages(
   connection: EventEmitter & { readonly isPaused: boolean; terminate(): void },
@@ -34,7 +37,7 @@ export function limitPartialMessages(
   };
   const expire = (heldBefore: number): void => {
     const mayGoOn = held - heldBefore >= PROGRESS_BYTES && 2 * budget.used <= budget.total;
-    // The client cannot send while the server does not read.
+    // A paused connection gets more time, because the client cannot send while the server does not read.
     if (connection.isPaused || mayGoOn) expireLater();
     else connection.terminate();
   };
@@ -50,9 +53,9 @@ export function limitPartialMessages(
   for (const type of ["ping", "pong"]) {
     connection.on(type, ({ length }: Buffer) => (control += CONTROL_HEAD_BYTES + length));
   }
-  // The listener of the library is called first: messages that end in these bytes have been delivered.
+  // The library's `data` listener runs before this one, so messages that end in this chunk have already been delivered.
   socket.on("data", ({ length }: Buffer) => {
-    // What follows a complete message is short.
+    // A chunk that completed a message is not counted, because the bytes that follow the message in it are few.
     const added = hasMessage ? 0 : Math.max(-held, length - control);
     hasMessage = false;
     control = 0;

@@ -11,20 +11,23 @@ import { type Buffers, ClientSocket } from "./client-socket.ts";
 
 export interface WebSocketPortOptions {
   readonly pages: AllowedPages;
-  /** Accepts other pages and closes with this code, since browsers show scripts no other refusal. Default: status 403. */
+  /**
+   * If set, a connection from a forbidden page is accepted and then closed with this code, because browsers show
+   * scripts no other kind of refusal. By default, the upgrade is refused with status 403.
+   */
   readonly forbiddenCode?: number;
-  /** A longer message ends its connection. */
+  /** Maximum length of a client's message. A longer message closes its connection. */
   readonly messageBytes: number;
   /** Memory for the messages of all clients that have arrived in part. Default: 256 MiB. */
   readonly partialBytes?: number | undefined;
   /** Memory for the unsent messages of all clients. Default: 1 GiB. */
   readonly unsent?: SharedBudget;
-  /** Unsent bytes beyond which one client reads too slowly. Default: 16 MiB. */
+  /** A client with more unsent bytes than this is disconnected as too slow. Default: 16 MiB. */
   readonly backlogBytes?: number;
   readonly onConnection: (client: ClientSocket, request: IncomingMessage) => void;
 }
 
-/** Finds connections to machines that have failed. */
+/** Idle time after which TCP keepalive probes begin. They detect connections to machines that have failed. */
 const PROBE_MS = 30_000;
 
 export class WebSocketPort {
@@ -42,7 +45,7 @@ export class WebSocketPort {
     };
   }
 
-  /** For `onUpgrade` of an HTTP port, or for an `upgradeRouter`. */
+  /** Accepts a WebSocket upgrade. Pass it as an HTTP port's `onUpgrade`, or to an `upgradeRouter`. */
   readonly accept: AcceptUpgrade = (request, socket, head) => {
     const { pages, forbiddenCode, onConnection } = this.options;
     const refusal = pageRefusal(request, pages);

@@ -6,7 +6,7 @@ import { parse } from "yaml";
 
 import { usage } from "./usage.ts";
 
-/** The prefixes that the settings of each section have as flags. */
+/** For each section of the file, the prefix that its settings have when they are given as flags. */
 const SECTIONS: Readonly<Record<string, string>> = {
   "client-transport-security": "",
   "peer-transport-security": "peer-",
@@ -17,7 +17,7 @@ const SECTIONS: Readonly<Record<string, string>> = {
 /** Settings in which a number stands for nanoseconds. */
 const DURATION = /^grpc-keepalive-|watch-progress-notify-interval$/;
 
-/** Settings in sections that have other names as flags. */
+/** The flag names of those settings in sections whose flag is not simply the prefix plus the name. */
 const FLAGS: Readonly<Record<string, string>> = {
   "allowed-cn": "client-cert-allowed-cn",
   "allowed-hostname": "client-cert-allowed-hostname",
@@ -44,10 +44,10 @@ function mappingIn(file: string): Readonly<Record<string, unknown>> {
   const text = fs.readFileSync(file, "utf8");
   let content: unknown;
   try {
-    // As in etcd, `yes` is true, and the last of two equal keys counts.
+    // These options match etcd's parser: `yes` means true, and the last of two equal keys wins.
     content = parse(text, { version: "1.1", uniqueKeys: false }) ?? {};
   } catch (error) {
-    // Further lines of the message quote the file, which may contain secrets.
+    // Report only the start of the parser's message, because the rest quotes the file, which may contain secrets.
     const [reason] = (error as Error).message.split(":\n");
     throw usage(`${file}: ${reason}`);
   }

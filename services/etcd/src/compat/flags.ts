@@ -1,16 +1,20 @@
 /**
- * Every flag of etcd 3.4 to 3.7, without the prefix `experimental-`. A flag is followed, or refused with an alternative, or
- * it tunes a part of etcd that Quorate does not have: then the member says so at its start.
+ * Every flag of etcd 3.4 to 3.7, without the prefix `experimental-`, and how Quorate treats it. A flag is either
+ * followed, or refused with a message that names an alternative, or it tunes a part of etcd that Quorate does not have.
+ * In the last case, the member reports at startup that the flag has no effect.
  */
 
 export type Treatment =
   | { readonly type: "followed" }
-  /** Unless its value is empty, `false` or `off`. */
+  /** The flag is refused, unless its value is empty, `false` or `off`. */
   | { readonly type: "refused"; readonly remedy: string }
-  /** `actual`: the value that describes what the member does, if there is one. */
+  /**
+   * The flag has no effect. `actual` is the flag value that describes what the member does anyway, if there is such a
+   * value.
+   */
   | { readonly type: "internal"; readonly reason: string; readonly actual: string | undefined };
 
-/** Flags without an argument. As in Go, a value follows after `=` only. */
+/** The boolean flags, which take no separate argument. As in Go, a value can only be given after `=`. */
 export const SWITCHES: ReadonlySet<string> = new Set(
   words(`auto-tls client-cert-auth compact-hash-check-enabled debug discovery-insecure-skip-tls-verify
   discovery-insecure-transport enable-distributed-tracing enable-grpc-gateway enable-lease-checkpoint
@@ -31,7 +35,7 @@ const FOLLOWED = `advertise-client-urls auth-token auth-token-ttl auto-compactio
   peer-skip-client-san-verification peer-trusted-ca-file quota-backend-bytes self-signed-cert-validity
   strict-reconfig-check tls-max-version tls-min-version trusted-ca-file watch-progress-notify-interval`;
 
-/** Flags by the alternative. */
+/** The refused flags, keyed by the alternative that the error message suggests. */
 const REFUSED: Readonly<Record<string, string>> = {
   "list the members in --initial-cluster": "discovery discovery-srv discovery-endpoints",
   "give clients the addresses of the members": "proxy",
@@ -43,7 +47,9 @@ const REFUSED: Readonly<Record<string, string>> = {
     "wal-dir",
 };
 
-/** Flags by the reason why they have no effect. `flag=value` names what the member does. */
+/**
+ * The flags that have no effect, keyed by the reason. In `flag=value`, the value describes what the member does anyway.
+ */
 const INTERNAL: Readonly<Record<string, string>> = {
   "checkpoints follow the size of the log (QUORATE_CHECKPOINT_BYTES), and replace the files before them":
     "snapshot-count snapshot-catchup-entries max-snapshots max-wals",

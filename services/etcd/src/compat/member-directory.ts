@@ -1,6 +1,6 @@
 /**
- * The directory with the files of a member. As in etcd, it is `member` below `--data-dir`: scripts test it to choose
- * between a first start and a restart, and delete it to wipe a member.
+ * Locates the directory with a member's files. As in etcd, it is `member` below `--data-dir`, because scripts test for
+ * that directory to tell a first start from a restart, and delete it to wipe a member.
  */
 
 import fs from "node:fs";
@@ -13,10 +13,10 @@ import { nodeName, urlIn } from "./urls.ts";
 import { usage } from "./usage.ts";
 
 /**
- * Data that another command has written to `dataDir` itself is used there.
- *
+ * Returns the member's directory. If another command has written a node's data directly to `dataDir`, that directory is
+ * used instead of `member`.
  * @param restoreFlags - The flags of `quorate restore` that name this member and its cluster.
- * @throws ServerError if etcd has run with the data, or if there is data in both places.
+ * @throws ServerError if the directory holds etcd's own data, or if both directories hold data.
  */
 export function memberDirectory(
   dataDir: string,
@@ -41,8 +41,8 @@ export function memberDirectory(
 }
 
 /**
- * The member that `etcdutl snapshot restore` has prepared in a directory; undefined for other content. As in etcd, the
- * flags of that command count, not those of the start.
+ * Returns the member that `etcdutl snapshot restore` has prepared in a directory, or undefined if the directory holds
+ * something else. As in etcd, the name and the founders come from that command's flags, not from the flags at startup.
  */
 export function restoredMember(
   directory: string,

@@ -1,6 +1,6 @@
 /**
- * etcd's own settings, as etcd 3.4 to 3.7 read them: flags with one dash or two, variables such as ETCD_NAME, or a
- * configuration file, with which flags and variables have no effect.
+ * Reads etcd's own settings in the way that etcd 3.4 to 3.7 do: from flags with one dash or two, from variables such as
+ * ETCD_NAME, or from a configuration file. If a file is given, flags and variables have no effect.
  */
 
 import { parseDuration } from "@quorate/service/settings";
@@ -8,9 +8,12 @@ import { parseDuration } from "@quorate/service/settings";
 import { FLAGS, SWITCHES } from "./flags.ts";
 import { usage } from "./usage.ts";
 
-/** Later releases of etcd drop this prefix of a setting. */
+/** The prefix of experimental settings, which later releases of etcd drop from the name. */
 const EXPERIMENTAL = /^experimental-/;
-/** Variables that Kubernetes sets for a Service with a name that begins with etcd, and etcd's own for its platform. */
+/**
+ * `ETCD_` variables that are not settings: those that Kubernetes sets for a Service whose name begins with etcd, and
+ * etcd's own ETCD_UNSUPPORTED_ARCH.
+ */
 const FOREIGN_VARIABLE = /_(SERVICE_(HOST|PORT)|PORT($|_\d))|^ETCD_UNSUPPORTED_ARCH$/;
 
 /** The spellings of Go's `strconv.ParseBool`. */
@@ -21,9 +24,9 @@ type Given = readonly (readonly [name: string, value: string])[];
 
 /** The settings that were given, by the names of their flags without `experimental-`. */
 export class EtcdOptions {
-  /** A switch is `true` or `false`. An empty value counts as none. */
+  /** The values by flag name. A boolean flag has the value `true` or `false`. An empty value counts as not given. */
   readonly values: Map<string, string> = new Map();
-  /** The settings that have no effect, by the reason. */
+  /** The given settings that have no effect, grouped by the reason. */
   private readonly unused = new Map<string, Set<string>>();
 
   /** One line for each reason why settings have no effect. */
@@ -33,7 +36,10 @@ export class EtcdOptions {
     });
   }
 
-  /** @throws ServerError for a switch with another value, and for a flag that is refused. */
+  /**
+   * Adds settings, and notes those that have no effect.
+   * @throws ServerError if a boolean flag has an invalid value, or if a flag is refused.
+   */
   add(settings: Given): void {
     for (const [given, text] of settings) {
       const name = given.replace(EXPERIMENTAL, "");
@@ -71,14 +77,20 @@ export class EtcdOptions {
     );
   }
 
-  /** @throws ServerError */
+  /**
+   * Reads a flag as an integer.
+   * @throws ServerError if the value is not a whole number.
+   */
   number(name: string): number | undefined {
     const text = this.get(name);
     if (text === undefined || /^-?\d+$/.test(text)) return text === undefined ? text : Number(text);
     throw usage(`--${name}: "${text}" must be a whole number`);
   }
 
-  /** A duration of Go, in milliseconds. @throws ServerError */
+  /**
+   * Reads a flag as a duration in Go's syntax, and returns milliseconds.
+   * @throws ServerError if the value is not a duration.
+   */
   ms(name: string, text: string | undefined = this.get(name)): number | undefined {
     if (text === undefined) return undefined;
     const ms = text === "0" ? 0 : parseDuration(text);
@@ -86,7 +98,7 @@ export class EtcdOptions {
     throw usage(`--${name}: "${text}" must be a duration such as 1m30s`);
   }
 
-  /** Removes those of these flags that were given, which have no effect together with the others. */
+  /** Removes flags that other settings make ineffective. Those that were given are reported with `reason`. */
   drop(names: readonly string[], reason: string): void {
     for (const name of names) {
       if ((this.get(name) ?? "false") !== "false") this.note(`--${name}`, reason);
@@ -100,8 +112,9 @@ export class EtcdOptions {
 }
 
 /**
- * Returns undefined if the help is requested.
- * @throws ServerError for unknown and refused flags, switches with other values, and unusable files.
+ * Reads the settings from the flags, the environment and the configuration file. Returns undefined if `--help` was
+ * given.
+ * @throws ServerError for unknown and refused flags, invalid boolean values, and unusable files.
  */
 export async function readEtcdOptions(
   args: readonly string[],
@@ -124,7 +137,7 @@ export async function readEtcdOptions(
   if (file !== "")
     for (const name of given.keys())
       options.note(`--${name}`, `only the settings in ${file} are used`);
-  // On demand, since the parser would slow down every start.
+  // The file's reader is imported on demand, because loading the YAML parser would slow down every start.
   options.add(file === "" ? [...given] : (await import("./config-file.ts")).readConfigFile(file));
   return options;
 }

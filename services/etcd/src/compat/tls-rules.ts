@@ -17,9 +17,9 @@ import type { EtcdOptions } from "./options.ts";
 import { usage } from "./usage.ts";
 
 export interface TlsRules {
-  /** For listeners. */
+  /** The TLS options for listeners. */
   readonly accepting: RenewableOptions;
-  /** For connections to other members. */
+  /** The TLS options for outgoing connections to other members. */
   readonly dialling: SecureContextOptions & {
     readonly checkServerIdentity: typeof checkServerIdentity;
   };
@@ -32,9 +32,12 @@ const VERSIONS: Readonly<Record<string, SecureVersion>> = {
 
 const AUTHORITIES = { client: "trusted-ca-file", peer: "peer-trusted-ca-file" } as const;
 
-/** @throws ServerError */
+/**
+ * Derives the TLS rules for client or peer connections from etcd's flags.
+ * @throws ServerError if the flags are invalid or contradict each other.
+ */
 export function tlsRules(options: EtcdOptions, side: "client" | "peer"): TlsRules {
-  // As in Go, a trusted certificate need not be a root.
+  // As in Go, a trusted certificate need not be a root certificate.
   const allowPartialTrustChain = options.get(AUTHORITIES[side]) !== undefined;
   const protocol = { ...protocolOf(options), allowPartialTrustChain };
   const denialOf = allowedNames(options, side);
@@ -72,14 +75,17 @@ function protocolOf(options: EtcdOptions): SecureContextOptions {
     if (name !== undefined) return name;
     throw usage(`--cipher-suites: ${suite} is unknown, or too weak for OpenSSL: remove it`);
   });
-  // As in Go, the list does not restrict TLS 1.3.
+  // As in Go, the list of cipher suites does not restrict TLS 1.3.
   const ciphers = names.filter((name) => !name.startsWith("TLS_")).join(":");
   return ciphers === ""
     ? { minVersion: "TLSv1.3", maxVersion }
     : { minVersion, maxVersion, ciphers };
 }
 
-/** Returns the reason to refuse a certificate; undefined if all names are allowed. */
+/**
+ * Builds the check for the allowed common names or host names, which returns the reason for refusing a certificate.
+ * Returns undefined if all names are allowed.
+ */
 function allowedNames(
   options: EtcdOptions,
   side: "client" | "peer",
@@ -107,7 +113,10 @@ function allowedNames(
   };
 }
 
-/** A certificate with names must have the address from which a member connects, or a name of that address. */
+/**
+ * Checks that a peer's certificate covers the address from which the peer connects, or a host name of that address.
+ * Returns the reason for a refusal, or undefined. A certificate without alternative names always passes.
+ */
 async function addressFault(
   certificate: X509Certificate,
   remote: string,

@@ -11,23 +11,26 @@ import { usage } from "./usage.ts";
 type Flags = Readonly<Record<string, string | boolean>>;
 
 export interface Translation {
-  /** The name in the log, unless the data has another one. */
+  /**
+   * The member's node name in the replicated log. If the data directory already records a name, that name is used
+   * instead.
+   */
   readonly name: string;
   /** The value of `--data-dir`. */
   readonly root: string;
-  /** The directory with the files of the member. */
+  /** The directory that holds the member's files. */
   readonly dataDir: string;
   readonly urls: MemberUrls;
-  /** Settings of `quorate serve`, by name, without those for the cluster and for certificates. */
+  /** The settings for `quorate serve` by name, except those for the cluster and for certificates. */
   readonly flags: Flags;
   readonly member: MemberFlags;
-  /** Whether a removal needs a running majority of the other voters. */
+  /** Whether a member may only be removed while a majority of the other voters is running. */
   readonly checksRemovals: boolean;
-  /** File descriptors and paths. */
+  /** Where the log is written, as file descriptors and paths. */
   readonly logOutputs: readonly (number | string)[];
 }
 
-/** Settings with the same meaning and values, by their names here. */
+/** Maps Quorate's settings to the etcd flags that have the same meaning and values. */
 const SAME: Readonly<Record<string, string>> = {
   electionMs: "election-timeout",
   heartbeatMs: "heartbeat-interval",
@@ -42,15 +45,18 @@ const DESCRIPTORS: Readonly<Record<string, number>> = {
   default: 2,
   stderr: 2,
   stdout: 1,
-  // The journal of a unit has its standard error.
+  // systemd sends a unit's standard error to the journal.
   "systemd/journal": 2,
 };
 
-/** The largest values of the settings that have no limit in etcd. */
+/** Quorate's maximum values for two settings that have no limit in etcd. */
 const MOST_QUOTA_BYTES = 2 ** 40;
 const MOST_STREAMS = 2 ** 31 - 1;
 
-/** @throws ServerError for settings that Quorate cannot follow. */
+/**
+ * Translates etcd's settings into those of a node.
+ * @throws ServerError for settings that Quorate cannot follow.
+ */
 export function translate(
   options: EtcdOptions,
   hasNodeData: (directory: string) => boolean,
@@ -79,7 +85,8 @@ export function translate(
     const value = options.get(flag);
     if (value !== undefined) flags[setting] = value;
   }
-  // The interval was chosen for etcd's default timeout, which is longer than that of a node.
+  // A given heartbeat interval was chosen to suit etcd's default election timeout, so use that timeout instead of the
+  // node's shorter default.
   if ("heartbeatMs" in flags) flags["electionMs"] ??= "1000";
   const listed = options.list("advertise-client-urls");
   const advertised =
@@ -105,9 +112,10 @@ export function translate(
 export function presetsIn(environment: NodeJS.ProcessEnv): Flags {
   return {
     services: "etcd",
-    // As in etcd, URLs decide about encryption.
+    // As in etcd, the scheme of each URL decides whether it is encrypted.
     insecure: true,
-    // Certificates that were made for etcd name no operator.
+    // Certificates that were made for etcd name no operator, so etcd's clients count as operators unless
+    // `QUORATE_OPERATORS` is set.
     etcdClientsAreOperators: environment["QUORATE_OPERATORS"] === undefined,
   };
 }
@@ -146,7 +154,7 @@ function memberOf(options: EtcdOptions, alias: string, urls: MemberUrls): Member
   };
 }
 
-/** In etcd, 0 selects the default of each, and a negative quota is none. */
+/** Translates etcd's limits. In etcd, 0 selects a limit's default, and a negative quota means no quota. */
 function limitsOf(options: EtcdOptions): Flags {
   if ((options.number("max-request-bytes") ?? 0) > MOST_REQUEST_BYTES) {
     throw usage(
@@ -176,7 +184,7 @@ function historyOf(options: EtcdOptions): Flags {
     const seconds = Math.ceil(options.ms("auto-compaction-retention", period)! / 1000);
     if (mode === "periodic") flags["autoCompactionRetention"] = `${seconds}s`;
     else if (isNumber) flags["autoCompactionRetention"] = retention;
-    // etcd keeps a revision for each nanosecond of a duration, so it never compacts.
+    // In revision mode, etcd reads a duration as one revision per nanosecond, so in effect it never compacts.
     else options.note("--auto-compaction-retention", "revision mode needs a number of revisions");
   }
   const progressMs = options.ms("watch-progress-notify-interval") ?? 0;

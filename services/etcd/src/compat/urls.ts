@@ -11,11 +11,14 @@ import { usage } from "./usage.ts";
 
 export interface MemberUrls {
   readonly clients: readonly ServerUrl[];
-  /** If there are any, those for clients serve only gRPC. */
+  /** Separate URLs for HTTP requests. If there are any, the client URLs serve only gRPC. */
   readonly http: readonly ServerUrl[];
   readonly metrics: readonly ServerUrl[];
   readonly peers: readonly ServerUrl[];
-  /** At which the other members reach this one. Its scheme also decides whether this one uses TLS to reach them. */
+  /**
+   * The URL at which the other members reach this member. Its scheme also decides whether this member uses TLS to
+   * connect to them.
+   */
   readonly advertised: ServerUrl;
   /** `--initial-cluster`, with names as {@link nodeName} returns them. */
   readonly cluster: readonly (Member & ServerUrl)[];
@@ -23,7 +26,10 @@ export interface MemberUrls {
 
 const ONE_URL = "members connect to only one, so keep one that all of them reach";
 
-/** @throws ServerError */
+/**
+ * Reads the member's URLs from etcd's flags, with etcd's defaults.
+ * @throws ServerError if a URL is invalid, or if a member has several peer URLs.
+ */
 export function urlsOf(options: EtcdOptions, name: string): MemberUrls {
   const read = (flag: string, ...usual: readonly string[]): readonly ServerUrl[] => {
     const texts = options.get(flag) === undefined ? usual : options.list(flag);
@@ -44,7 +50,10 @@ export function urlsOf(options: EtcdOptions, name: string): MemberUrls {
   };
 }
 
-/** The name of a member in the log. etcd allows any text; clients see that one. */
+/**
+ * Converts an etcd member name to a node name for the replicated log. etcd allows any text, so a name that is not a
+ * valid node name is hashed. Clients still see the original name.
+ */
 export function nodeName(name: string): string {
   if (/^[A-Za-z0-9][\w.-]{0,62}$/.test(name)) return name;
   return `member-${createHash("sha256").update(name).digest("hex").slice(0, 12)}`;
@@ -60,7 +69,10 @@ export function isReachable({ host, port }: ServerUrl): boolean {
   return port > 0 && host !== "0.0.0.0" && host !== "::";
 }
 
-/** @throws ServerError */
+/**
+ * Parses a URL from the value of `flag`.
+ * @throws ServerError if the text is not a supported URL.
+ */
 export function urlIn(flag: string, text: string): ServerUrl {
   const url = parseUrl(text.trim());
   if (url !== undefined) return url;
@@ -75,7 +87,7 @@ function forListening(url: ServerUrl): ServerUrl {
   return addresses.some((each) => each?.family === "IPv6") ? { ...url, host: "::" } : url;
 }
 
-/** Reads `n1=http://HOST:PORT,…`. */
+/** Parses `--initial-cluster`, which has the form `n1=http://HOST:PORT,…`. */
 function clusterIn(options: EtcdOptions): MemberUrls["cluster"] {
   const members = new Map<string, ServerUrl>();
   for (const part of options.list("initial-cluster").filter((each) => each !== "")) {

@@ -19,7 +19,7 @@ export interface ServiceParts {
   readonly memberList: MemberList;
   readonly change: ChangeMembers;
   readonly maxLearners: number | undefined;
-  /** Distinguishes clusters with the same members. */
+  /** The cluster token, which distinguishes clusters that have the same members. */
   readonly token: string;
   readonly tokens: Tokens;
   readonly passwords: Passwords;
