@@ -33,6 +33,7 @@ interface Library {
   readonly Node: new (options: object) => {
     replicate(name: string, machine: object): { execute(command: Command): Promise<unknown> };
     start(): Promise<void>;
+    stop(): Promise<void>;
     address(port: string): string;
   };
 }
@@ -61,6 +62,11 @@ const { Node } = (await import(pathToFileURL(`${checkout}/package/dist/node/inde
 const members = JSON.parse(cluster) as Readonly<Record<string, string>>;
 const flags = { host: members[name]!.split(":")[0], httpPort: 0, etcdPort: 0, logLevel: "fatal" };
 
+// A node loads modules when it starts. Another one does that first, so that those turns are not measured.
+const scratch = new Node({ name, dataDir: `${dataDir}.${process.pid}`, flags: { logLevel: "fatal" } });
+await scratch.start();
+await scratch.stop();
+
 const clocks = {
   processor: () => parseInt(readFileSync(`/proc/${process.pid}/schedstat`, "utf8")) / 1e6,
   clock: () => performance.now(),
@@ -72,7 +78,7 @@ for (const by of ["processor", "clock"] as const) {
     const nowMs = clocks[by]();
     longest[by] = Math.max(longest[by], nowMs - lastMs);
     lastMs = nowMs;
-  }, 2);
+  }, 4);
 }
 
 const node = new Node({ name, dataDir, cluster: members, flags });

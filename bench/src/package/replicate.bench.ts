@@ -5,6 +5,7 @@
  * - `queue`: the time for `push` and `shift` on 10,000 items, as a multiple of the time on 10. Target: 2.
  * - `pause`: the longest turn of any instance's event loop with a state of 100 MB in a million records, while two instances write
  *   checkpoints, and the third restarts and gets a snapshot. Target: a fiftieth of that of commit cd641fb8.
+ *   `QUORATE_BENCH_MB` sets another size.
  *
  *     npm run bench -w bench -- replicate [--only callers|queue|pause] [--quick] [--beside CHECKOUT]
  */
@@ -26,7 +27,7 @@ const NAMES = ["n1", "n2", "n3"] as const;
 const IS_QUICK = process.argv.includes("--quick");
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? (IS_QUICK ? 200 : 700));
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? (IS_QUICK ? 1 : 3));
-const STATE_MB = IS_QUICK ? 5 : 100;
+const STATE_MB = Number(process.env["QUORATE_BENCH_MB"] ?? (IS_QUICK ? 5 : 100));
 const COUNT: Command = { type: "count" };
 
 class Instances {

@@ -111,7 +111,7 @@ export class JsonSink implements SnapshotSink {
       start = end + 1;
     }
     // The bytes belong to the caller.
-    if (start < piece.length) this.line.push(Uint8Array.from(piece.subarray(start)));
+    if (start < piece.length) this.line.push(new Uint8Array(piece.subarray(start)));
   }
 
   finish(): void {
@@ -150,11 +150,11 @@ export class JsonSink implements SnapshotSink {
 function sizeOf(value: unknown, limit: number): number {
   if (!isContainer(value)) return VALUE_BYTES + (typeof value === "string" ? value.length : 0);
   if (value instanceof LargeArray || value instanceof LargeObject) return Infinity;
+  if (limit < 0) return Infinity;
   let bytes = VALUE_BYTES;
-  for (const [key, item] of Object.entries(value)) {
-    bytes += key.length + sizeOf(item, limit - bytes);
-    if (bytes > limit) break;
-  }
+  if (isArray(value)) for (const item of value) bytes += sizeOf(item, limit - bytes);
+  else
+    for (const key of Object.keys(value)) bytes += key.length + sizeOf(value[key], limit - bytes);
   return bytes;
 }
 
@@ -163,12 +163,16 @@ function lineOf(row: Row): string {
 }
 
 function parseRow(parts: readonly Uint8Array[]): Row {
-  // A character may be divided between two parts.
-  const decoder = new TextDecoder();
-  const text = parts.map((part, at) => decoder.decode(part, { stream: at < parts.length - 1 }));
+  // A character may be divided between two parts, so they are joined before they are decoded.
+  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
+  let offset = 0;
+  for (const part of parts) {
+    bytes.set(part, offset);
+    offset += part.length;
+  }
   let row: unknown;
   try {
-    row = JSON.parse(text.join(""));
+    row = JSON.parse(new TextDecoder().decode(bytes));
   } catch {
     throw new MalformedInput("a snapshot that is not JSON");
   }

@@ -48,10 +48,11 @@ export function isArray(value: unknown): value is StoredArray {
 /** The stored form of a JSON value. It may share parts with `json`, which must not change afterwards. */
 export function fromJson(json: unknown): unknown {
   if (!isContainer(json)) return json;
-  if (Array.isArray(json)) return arrayOf(splice([], 0, 0, json.map(fromJson)));
-  const values = Object.values(json);
+  const values: readonly unknown[] = Array.isArray(json) ? json : Object.values(json);
   const stored = values.map(fromJson);
+  // Most values are small at every level, and are stored as they are.
   if (values.length <= WIDTH && stored.every((value, at) => value === values[at])) return json;
+  if (Array.isArray(json)) return arrayOf(splice([], 0, 0, stored));
   const entries = Object.keys(json).map((key, order): Entry => [key, order, stored[order]]);
   return objectOf(splice([], 0, 0, entries.toSorted(byKey)), entries.length);
 }
