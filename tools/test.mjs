@@ -58,6 +58,7 @@ const SUITES = {
         "node/outages.",
         "node/slow-links.",
         "node/stalled-leader.",
+        "package/process-guides.",
         "partial-partitions.",
         "transactions/remote-keyspace.",
         "values/kills.",

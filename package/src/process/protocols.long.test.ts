@@ -8,12 +8,20 @@ import { fileURLToPath } from "node:url";
 import { ownAddress } from "@quorate/testkit/addresses";
 import { atEnd, temporaryDirectory } from "@quorate/testkit/cleanup";
 import { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
 
 const FIXTURE = fileURLToPath(new URL("member.fixture.js", import.meta.url));
 
 class Member extends Program {
   ask(request: object): void {
     this.write(`${JSON.stringify(request)}\n`);
+  }
+
+  /** Repeats a request until `observer` prints a match, because gossip promises no delivery. */
+  async insists(request: object, observer: Member, pattern: RegExp): Promise<void> {
+    const repeating = setInterval(() => this.ask(request), 1000);
+    this.ask(request);
+    await observer.prints(pattern).finally(() => clearInterval(repeating));
   }
 
   /** Resolves to the outcome that this member's resource is told to apply. */
@@ -57,9 +65,14 @@ describe("across processes", { concurrency: 2 }, () => {
   for (const protocol of ["TwoPhaseCommit", "ThreePhaseCommit", "PaxosCommit"]) {
     test(`${protocol} survives a killed participant and a killed coordinator`, async (t) => {
       const { a, b, c, start } = await startAll(t, protocol);
-      const first = await prepare(a, [b, c]);
-      for (const each of [b, c]) each.ask({ type: "vote", tx: first, vote: "yes" });
-      assert.equal(await b.settles(first), "committed");
+      // On a busy machine a participant may lose patience before the other has voted, which aborts the transaction.
+      const first = await until("a transaction commits", async () => {
+        const tx = await prepare(a, [b, c]);
+        for (const each of [b, c]) each.ask({ type: "vote", tx, vote: "yes" });
+        const outcome = await b.settles(tx);
+        assert.equal(await c.settles(tx), outcome);
+        return outcome === "committed" && tx;
+      });
       await c.killed();
       const restarted = await start("c");
       assert.equal(await restarted.settles(first), "committed");
@@ -82,18 +95,20 @@ describe("across processes", { concurrency: 2 }, () => {
       const { a, b, c, start } = await startAll(t, protocol);
       const join = { type: "join", addresses: ["a"], replay: false };
       const report = (kind: string) => new RegExp(`"change":"${kind}".*"name":"c"`);
-      for (const each of [b, c]) each.ask(join);
-      for (const each of [a, b]) await each.prints(report("join"));
+      await c.insists(join, a, report("join"));
+      await b.insists(join, b, report("join"));
       await c.killed();
       for (const each of [a, b]) await each.prints(report(change));
       b.stdout = "";
       const restarted = await start("c");
-      restarted.ask(join);
-      await b.prints(report("join"));
+      await restarted.insists(join, b, report("join"));
       if (protocol === "Swim") return;
-      b.ask({ type: "userEvent", name: "deploy", payload: "", coalesce: false });
-      await a.prints(/"userEvent".*"deploy"/);
-      a.ask({
+      await b.insists(
+        { type: "userEvent", name: "deploy", payload: "", coalesce: false },
+        a,
+        /"userEvent".*"deploy"/,
+      );
+      const query = {
         type: "query",
         name: "load",
         payload: "",
@@ -101,8 +116,8 @@ describe("across processes", { concurrency: 2 }, () => {
         ack: true,
         relayFactor: 1,
         timeoutMs: 30_000,
-      });
-      await a.prints(/"queryAck".*"from":"b"/);
+      };
+      await a.insists(query, a, /"queryAck".*"from":"b"/);
     });
   }
 

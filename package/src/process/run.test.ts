@@ -75,6 +75,35 @@ test("a process recovers, and its first output may use the result of run", async
   assert.equal(await until(() => outputs[0]), "a 1");
 });
 
+test("a process that has lost its records is refused, unless it may forget them", async (t) => {
+  for (const mayForget of [false, true]) {
+    const channel = randomUUID();
+    const heard: unknown[] = [];
+    const join = (name: string) =>
+      start(t, {
+        name,
+        members: ["a", "b"],
+        transport: broadcastChannelTransport(channel),
+        process: {
+          onStart: (ctx) => ctx.setTimer("greet" as never, 0),
+          onTimer: (ctx, timer) => (ctx.send(name === "a" ? "b" : "a", 1), ctx.setTimer(timer, 10)),
+          onMessage: (_, from) => void heard.push(from),
+        },
+        codecs: { messages: json(), records: json(), mayForget },
+        onFatal: (error) => heard.push(error),
+      });
+    const [, b] = await Promise.all([join("a"), join("b")]);
+    await until(() => heard.includes("a") && heard.includes("b"));
+    await b.close();
+    heard.length = 0;
+    await join("b").catch((error: unknown) => heard.push(error));
+    await until(() =>
+      mayForget ? heard.includes("a") : /lost its votes.*its latest storage/.test(heard.join()),
+    );
+    assert.equal(heard.includes("a"), mayForget);
+  }
+});
+
 test("a request without a reply has an unknown outcome, after its timeout or at the end", async (t) => {
   const member = await start(t);
   await assert.rejects(member.request("ignore", { timeoutMs: 1 }), {

@@ -97,8 +97,8 @@ const NO_RECORDS: Codec<never> = { write: lacksRecords, read: lacksRecords };
  * connects to the other members, by default over TCP and with a write-ahead log in `dataDir`. The driver is the one that
  * Quorate's server uses, and keeps the contract in the package's `PROTOCOL.md`.
  *
- * It resolves without waiting for the other members. A process with records exchanges its first messages only after it has
- * heard from all founders once, because until then a new disk cannot be told from a wiped one.
+ * It resolves without waiting for the other members. On a new disk, a process with records exchanges its first messages only after a
+ * majority of the founders has confirmed that they know no earlier disk of this member.
  *
  * @throws Error that names a wrong option or an `async` handler; that the port or the storage is in use; that the storage is
  * damaged or belongs to another member; or that another member has refused this one.

@@ -5,7 +5,8 @@ import { type Address, PeerWarnings, Turn } from "@quorate/net";
 import { createLogger, type Logger } from "@quorate/net/logging";
 import { DataDirectory, StorageError, type Wal } from "@quorate/storage";
 
-import { Admission, isReplaced } from "./members/admission.ts";
+import { Admission } from "./members/admission.ts";
+import { isReplaced } from "./members/disk-ids.ts";
 import {
   rejectDirectory,
   rejectionOf,

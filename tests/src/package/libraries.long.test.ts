@@ -65,7 +65,10 @@ test("each class and function of the libraries has an @example that runs", async
     const examples = examplesIn(
       library === "lab" ? ["kernel", "lab"] : [`protocols/${library}`, "package"],
     );
+    // Transports and storages need a browser or a server. The conformance suites run them.
+    const hosted = library === "consensus" ? require("quorate/process") : {};
     return all
+      .filter(([name]) => !(name in hosted))
       .filter(([name, value]) => typeof value === "function" && !/Error$|^Malformed/.test(name))
       .map(([name]) => {
         const code = examples.get(name === "raftDefaults" ? "leaderDefaults" : name) ?? "";
@@ -103,6 +106,29 @@ test("the tutorial compiles and passes, and types follow from the classes", asyn
   // Within a test, this variable would turn off the report and the status of another runner.
   const report = await installed.succeeds("env -u NODE_TEST_CONTEXT node --test maximum.test.mjs");
   assert.match(report, /pass 5\n/);
+});
+
+test("a browser project compiles without the types of Node, and the package has the contract", async () => {
+  installed.write(
+    "browser.mts",
+    `import { commitCodecs, TwoPhaseCommit } from "quorate/commit";
+    import { storageConformance } from "quorate/conformance";
+    import { indexedDbStorage, messagePortTransport, open, webSocketTransport } from "quorate/consensus";
+    import { run } from "quorate/process";
+    const transport = messagePortTransport({ b: new MessageChannel().port1, c: new Worker("c.js") });
+    const host = { name: "a", members: ["a"], transport, storage: indexedDbStorage("a"), logger: console };
+    webSocketTransport({ connect: (url) => new WebSocket(url) });
+    storageConformance(indexedDbStorage);
+    const machine = { apply: (line: string) => line.length, snapshot: () => [], restore() {} };
+    export const length: number = await (await open({ ...host, machine })).execute("line");
+    const member = await run({ ...host, process: new TwoPhaseCommit(), codecs: commitCodecs });
+    // @ts-expect-error The protocol has no such request.
+    await member.request({ type: "launch" });`,
+  );
+  const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
+  const flags = "--noEmit --strict --target esnext --module preserve --moduleResolution bundler";
+  await installed.succeeds(`node ${compiler} ${flags} browser.mts`);
+  assert.match(await installed.succeeds("cat node_modules/quorate/PROTOCOL.md"), /## K21/);
 });
 
 test("a bundle for browsers has only what the program uses", async () => {

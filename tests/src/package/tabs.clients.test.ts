@@ -86,7 +86,7 @@ function showsAll(pages: Iterable<Page>, lines: readonly string[]): Promise<bool
   });
 }
 
-test("lines typed into any tab appear in all, and a second or emptied tab is told why it cannot take part", async (t) => {
+test("lines typed into any tab appear in all, a second tab of one name is refused, and an emptied one rejoins", async (t) => {
   const profile = await newProfile(t);
   const pages = await Promise.all(NAMES.map((name) => openTab(profile, name)));
   const lines: string[] = [];
@@ -111,12 +111,9 @@ test("lines typed into any tab appear in all, and a second or emptied tab is tol
   await pages[0]!.evaluate(
     `new Promise((done) => (indexedDB.deleteDatabase("tabs-c").onsuccess = () => done()))`,
   );
-  await (
-    await visit(profile, "c")
-  )
-    .getByText("the storage of c is empty or an older copy")
-    .waitFor();
-  assert.equal(await pages[0]!.evaluate("replica.execute('more', { timeoutMs: 30000 })"), 4);
+  const emptied = await openTab(profile, "c");
+  assert.equal(await emptied.evaluate("replica.execute('more', { timeoutMs: 30000 })"), 4);
+  await showsAll([pages[0]!, emptied], [...lines, "more"]);
 });
 
 /** An append with the length that it has returned, if any, or a read with all the lines that it has seen. */

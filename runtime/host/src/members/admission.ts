@@ -20,7 +20,7 @@ import { HostError } from "../errors.ts";
 import type { NodeGroup } from "../group/node-group.ts";
 import type { Refused } from "../transport/handshake.ts";
 import type { Receiver, Transport } from "../transport/transport.ts";
-import { diskIdOf, isReplacedIn, replacementIn } from "./disk-ids.ts";
+import { diskIdOf, isReplaced, replacementIn } from "./disk-ids.ts";
 import { foundedGroups, markFounded, markReplacement, rejectDirectory } from "./disk-standing.ts";
 import { isConfirmed } from "./first-start.ts";
 
@@ -282,11 +282,4 @@ export class Admission implements Receiver {
 
 function hasEntries(group: NodeGroup): boolean {
   return group.status().lastIndex > 0;
-}
-
-/** Whether a group has committed the replacement of a disk. An uncommitted one may still be reverted. */
-export function isReplaced(diskId: NodeId, groups: readonly NodeGroup[]): boolean {
-  return groups.some(({ disks, log }) => {
-    return log.configurationIndex <= log.commitIndex && isReplacedIn(disks, diskId);
-  });
 }

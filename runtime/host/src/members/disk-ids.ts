@@ -19,6 +19,7 @@ import {
 } from "@quorate/kernel";
 
 import type { SharedTransport } from "../driver.ts";
+import type { NodeGroup } from "../group/node-group.ts";
 
 /** Number of random bytes in a tag, which shows them in hexadecimal after a `#`. */
 export const TAG_BYTES = 6;
@@ -46,9 +47,19 @@ export function diskIdIn({ voters, learners }: Configuration, name: NodeId): Nod
 }
 
 /** Whether a configuration has replaced this disk by another one of the same member. */
-export function isReplacedIn(configuration: Configuration, id: NodeId): boolean {
+function isReplacedIn(configuration: Configuration, id: NodeId): boolean {
   if (!configuration.removed.includes(id)) return false;
   return members(configuration).some((other) => other !== id && nameOf(other) === nameOf(id));
+}
+
+/** Whether a group has committed the replacement of a disk. An uncommitted one may still be reverted. */
+export function isReplaced(
+  diskId: NodeId,
+  groups: readonly Pick<NodeGroup, "disks" | "log">[],
+): boolean {
+  return groups.some(({ disks, log }) => {
+    return log.configurationIndex <= log.commitIndex && isReplacedIn(disks, diskId);
+  });
 }
 
 /**

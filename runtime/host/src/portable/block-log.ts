@@ -323,6 +323,6 @@ function checksumOf(index: number, entries: Uint8Array): number {
 }
 
 function damaged(fault: string): HostError {
-  const reason = `the storage is damaged: ${fault}. Remove this member from the cluster, and add one with a new name and an empty storage`;
+  const reason = `the storage is damaged: ${fault}. Delete it, and a member of a replicated state machine rejoins with the state of the others`;
   return new HostError({ code: "configuration", reason });
 }

@@ -66,7 +66,13 @@ export async function createPortableNode(
     settings.storage ?? (settings.dataDir === undefined ? memoryStorage() : undefined);
   const transport = settings.transport ?? (await nodeDefaults()).tcpTransport(settings);
   const openLog = storage ? blockLog(storage) : (await nodeDefaults()).diskLog(settings);
-  return new PortableNode({ ...settings, transport, openLog, isPersistent });
+  return new PortableNode({
+    ...settings,
+    transport,
+    openLog,
+    isPersistent,
+    isVolatile: storage?.isVolatile === true,
+  });
 }
 
 function settingsOf(

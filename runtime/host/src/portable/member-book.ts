@@ -21,6 +21,7 @@ import {
 
 import { HostError } from "../errors.ts";
 import { decodeRecord } from "../group/records.ts";
+import { diskIdOf, TAG_BYTES } from "../members/disk-ids.ts";
 import type { MemberLog } from "./member-log.ts";
 
 /** The id of the book's records in the log. Processes have higher ones. */
@@ -33,6 +34,7 @@ interface Page extends Lineage {
   readonly name: NodeId;
   readonly cluster: string;
   readonly isEstablished: boolean;
+  readonly rejection: string;
   readonly known: readonly { readonly member: NodeId; readonly disk: DiskState }[];
 }
 
@@ -41,6 +43,7 @@ const pageCodec: Codec<Page> = struct<Page>({
   cluster: text,
   ...lineageFields,
   isEstablished: bool,
+  rejection: text,
   known: list(struct({ member: text, disk: diskStateCodec })),
 });
 
@@ -51,18 +54,26 @@ export class MemberBook {
   /** This member's storage at the present start. */
   disk: DiskState = { directory: randomId(), starts: 0, start: "", position: 0 };
   earlier: Lineage["earlier"] = [];
-  /** Whether the other founders have confirmed that this storage replaces none that they knew. */
+  /** Whether this storage may take part, either as its member's first one or as a replacement. */
   isEstablished = false;
+  /** Why another member has found this storage outdated, or "". The finding is final. */
+  rejection = "";
+  /** The storages of the other members, by their disk ids. */
   readonly known: Map<NodeId, DiskState> = new Map();
 
   private log: MemberLog | undefined;
   private records = 0;
   /** Callbacks that wait until the log is durable up to their position. */
-  private readonly waiting: { readonly position: number; readonly then: () => void }[] = [];
+  private readonly waiting: { readonly position: number; readonly onSaved: () => void }[] = [];
 
   constructor(name: NodeId, cluster: string) {
     this.name = name;
     this.cluster = cluster;
+  }
+
+  /** The id under which the groups know this storage (`members/disk-ids.ts`). */
+  get diskId(): NodeId {
+    return diskIdOf({ node: this.name, disk: this.disk });
   }
 
   /** @throws HostError if the storage belongs to another member. */
@@ -75,22 +86,30 @@ export class MemberBook {
     this.disk = page.disk;
     this.earlier = page.earlier;
     this.isEstablished = page.isEstablished;
+    this.rejection = page.rejection;
     for (const { member, disk } of page.known) this.known.set(member, disk);
   }
 
-  /** Counts a start. The member must not announce it before `then` is called. */
-  begin(log: MemberLog, then: () => void): void {
+  /** Counts a start. The member must not announce it before `onSaved` is called. */
+  begin(log: MemberLog, onSaved: () => void): void {
     this.log = log;
     const { directory, starts } = this.disk;
     this.earlier = earlierRuns(this, starts + 1, log.durablePosition);
     this.disk = { directory, starts: starts + 1, start: randomId(), position: log.durablePosition };
-    this.save(then);
+    this.save(onSaved);
   }
 
-  /** Writes the book, and calls `then` once it is durable. */
-  save(then: () => void = () => {}): void {
+  /** Makes this empty storage the replacement of a lost one. That counts as a start, so the rule of {@link begin} applies. */
+  replace(onSaved: () => void): void {
+    this.disk = { ...this.disk, directory: `${this.disk.directory}#${randomId()}` };
+    this.isEstablished = true;
+    this.begin(this.log!, onSaved);
+  }
+
+  /** Writes the book, and calls `onSaved` once it is durable. */
+  save(onSaved: () => void = () => {}): void {
     const log = this.log!;
-    this.waiting.push({ position: log.append(BOOK, this.page()), then });
+    this.waiting.push({ position: log.append(BOOK, this.page()), onSaved });
     if (++this.records >= CHECKPOINT_RECORDS) this.checkpoint();
     log.flush();
   }
@@ -102,18 +121,18 @@ export class MemberBook {
   }
 
   onDurable(position: number): void {
-    while ((this.waiting[0]?.position ?? Infinity) <= position) this.waiting.shift()!.then();
+    while ((this.waiting[0]?.position ?? Infinity) <= position) this.waiting.shift()!.onSaved();
   }
 
   private page(): Uint8Array {
-    const { name, cluster, disk, earlier, isEstablished } = this;
+    const { name, cluster, disk, earlier, isEstablished, rejection } = this;
     const known = Array.from(this.known, ([member, state]) => ({ member, disk: state }));
-    return encode(pageCodec, { name, cluster, disk, earlier, isEstablished, known });
+    return encode(pageCodec, { name, cluster, disk, earlier, isEstablished, rejection, known });
   }
 }
 
 /** 48 random bits. Every message carries two of these ids, so they are short. */
 function randomId(): string {
-  const random = crypto.getRandomValues(new Uint8Array(6));
+  const random = crypto.getRandomValues(new Uint8Array(TAG_BYTES));
   return Array.from(random, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -3,8 +3,9 @@ import type { Storage } from "./options.ts";
 /**
  * Keeps a member's log in memory, for tests and for state that need not outlive its members.
  *
- * A member that is opened again with the same object continues where it stopped. With a new one it has forgotten its
- * votes, so the other members refuse it, and it has to join under a new name.
+ * A member that is opened again with the same object continues where it stopped. With a new one, a member of `open` rejoins
+ * and fetches the state from the others, provided that a majority still has its storage. A new cluster starts only when all
+ * its founders are up.
  *
  * @example
  * const storage = memoryStorage();
@@ -13,6 +14,7 @@ export function memoryStorage(): Storage {
   const blocks = new Map<number, Uint8Array>();
   let isOpen = false;
   return {
+    isVolatile: true,
     open() {
       if (isOpen)
         throw new Error("this storage is in use: call memoryStorage() once for each member");

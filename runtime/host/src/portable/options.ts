@@ -58,6 +58,11 @@ export interface Endpoint {
  * };
  */
 export interface Storage {
+  /**
+   * Set this if the blocks do not outlive the program. Losing them is then an everyday event, so a new cluster waits for all
+   * of its founders instead of a majority. Otherwise two members that restart together could found a second cluster.
+   */
+  readonly isVolatile?: boolean;
   /** Is called first. This is the place to take a lock, because two members must never share a storage. */
   open?(): void | Promise<void>;
   /** Returns all blocks with their indexes, in ascending order. A member calls it twice when it starts. */

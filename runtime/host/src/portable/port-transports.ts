@@ -40,7 +40,7 @@ export function messagePortTransport(
     before?.detach();
     const listener = (event: object): void => {
       // The application may send messages of its own through the same port.
-      if ("data" in event && event.data instanceof Uint8Array) endpoint?.receive(peer, event.data);
+      if ("data" in event && isBytes(event.data)) endpoint?.receive(peer, event.data);
     };
     port.addEventListener("message", listener);
     port.start?.();
@@ -84,14 +84,20 @@ export function broadcastChannelTransport(name: string): Transport {
         const data: readonly unknown[] =
           "data" in event && Array.isArray(event.data) ? event.data : [];
         const [from, to, message] = data;
-        if (to !== self || typeof from !== "string" || !(message instanceof Uint8Array)) return;
+        if (to !== self || typeof from !== "string" || !isBytes(message)) return;
         endpoint.receive(from, message);
       });
     },
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- Only the method of a window takes an origin.
     send: (to, message) => channel?.postMessage([self, to, message]),
     close() {
       channel?.close();
       channel = undefined;
     },
   };
+}
+
+/** `instanceof` would reject an array from another realm, such as a frame or Jest's sandbox. */
+function isBytes(value: unknown): value is Uint8Array {
+  return Object.prototype.toString.call(value) === "[object Uint8Array]";
 }

@@ -29,7 +29,10 @@ class Tabs {
   private readonly transports = new Map<string, Transport>();
   private readonly t: TestContext;
 
-  constructor(t: TestContext) {
+  private readonly isVolatile: boolean;
+
+  constructor(t: TestContext, isVolatile = false) {
+    this.isVolatile = isVolatile;
     this.t = t;
   }
 
@@ -47,7 +50,7 @@ class Tabs {
       });
       inner.send(to, frame);
     };
-    const storage = storageIn(this.blocks.get(name)!);
+    const storage = { ...storageIn(this.blocks.get(name)!), isVolatile: this.isVolatile };
     return startMember(this.t, {
       name,
       members: NAMES,
@@ -75,13 +78,13 @@ class Tabs {
   }
 }
 
-async function isRefusedForLostData({ errors }: TestMember): Promise<void> {
+async function isRefusedForLostData({ errors }: TestMember, finding: RegExp): Promise<void> {
   const error = await until("the member stops", () => errors[0]);
   assert.ok(
     error instanceof HostError && error.data.code === "refused" && error.data.isDataLost,
     String(error),
   );
-  assert.match(error.message, /empty or an older copy.*add a member with a new name/);
+  assert.match(error.message, finding);
 }
 
 describe("a portable node", { concurrency: 3 }, () => {
@@ -95,13 +98,51 @@ describe("a portable node", { concurrency: 3 }, () => {
     assert.equal(await a!.write(), 203);
   });
 
-  test("refuses a member that comes back with an empty storage", async (t) => {
+  for (const isVolatile of [false, true]) {
+    test(`each member in turn rejoins with an empty storage (${isVolatile ? "volatile" : "durable"})`, async (t) => {
+      const tabs = new Tabs(t, isVolatile);
+      const members = await tabs.found();
+      const lost = tabs.blocks.get("a")!;
+      for (const [i, at] of [0, 1, 2, 0].entries()) {
+        const name = NAMES[at]!;
+        await members[at]!.stop();
+        tabs.blocks.delete(name);
+        members[at] = await tabs.start(name);
+        assert.equal(await members[at].write(), 3 + i);
+        await until("it votes again", () =>
+          members.every(
+            ({ group }) =>
+              group.status().voters.length === 3 &&
+              group.log.configuration.outgoing.length === 0 &&
+              group.log.configurationIndex <= group.log.commitIndex,
+          ),
+        );
+      }
+      await members[0].stop();
+      tabs.blocks.set("a", lost);
+      await isRefusedForLostData(await tabs.start("a"), /replaced by another one/);
+    });
+  }
+
+  test("an empty member does not vote for one that lacks an acknowledged command", async (t) => {
     const tabs = new Tabs(t);
-    const [a, , c] = await tabs.found();
-    await c.stop();
-    tabs.blocks.delete("c");
-    await isRefusedForLostData(await tabs.start("c"));
+    const [a, b] = await tabs.found();
+    tabs.isolated.add("c");
     assert.equal(await a.write(), 3);
+    await Promise.all([a.stop(), b.stop()]);
+    tabs.isolated.clear();
+    tabs.blocks.delete("b");
+    const empty = await tabs.start("b");
+    await assert.rejects(empty.group.read("linearizable", 2000), /no answer/);
+    await tabs.start("a");
+    assert.equal(await empty.write(), 4);
+  });
+
+  test("a majority founds a cluster on durable storage, and the last founder follows", async (t) => {
+    const tabs = new Tabs(t);
+    const [a] = await Promise.all(["a", "b"].map((name) => tabs.start(name)));
+    assert.equal(await a!.write(), 0);
+    assert.equal(await (await tabs.start("c")).write(), 1);
   });
 
   test("refuses a rolled-back storage, however often it restarts in between", async (t) => {
@@ -115,11 +156,16 @@ describe("a portable node", { concurrency: 3 }, () => {
     tabs.isolated.add("c");
     for (let i = 0; i < 8; i++) await (await tabs.start("c")).stop();
     tabs.isolated.clear();
-    await isRefusedForLostData(await tabs.start("c"));
+    const refused = await tabs.start("c");
+    await isRefusedForLostData(refused, /older copy.*Delete that storage/);
+    await refused.stop();
+    // The finding is final, even where nobody repeats it.
+    tabs.isolated.add("c");
+    await isRefusedForLostData(await tabs.start("c"), /older copy/);
   });
 
-  test("two members that have both lost their storage do not form a majority", async (t) => {
-    const tabs = new Tabs(t);
+  test("two members that have both lost their volatile storage do not form a majority", async (t) => {
+    const tabs = new Tabs(t, true);
     const [a, b] = await tabs.found();
     tabs.isolated.add("c");
     await Promise.all([a.stop(), b.stop()]);
@@ -130,11 +176,11 @@ describe("a portable node", { concurrency: 3 }, () => {
       /no answer/,
     );
     tabs.isolated.clear();
-    for (const member of empty) await isRefusedForLostData(member);
+    await assert.rejects(empty[1]!.group.read("linearizable", 2000), /no answer/);
   });
 
-  test("a founder may begin again with an empty storage until the cluster is founded", async (t) => {
-    const tabs = new Tabs(t);
+  test("a founder may begin again with an empty volatile storage until the cluster is founded", async (t) => {
+    const tabs = new Tabs(t, true);
     const [a, b] = await Promise.all(["a", "b"].map((name) => tabs.start(name)));
     await b!.stop();
     tabs.blocks.delete("b");
@@ -162,12 +208,18 @@ describe("a portable node", { concurrency: 3 }, () => {
     await c.stop();
     const d = await tabs.start("d", { members: [...NAMES, "d"], founders: NAMES });
     await a.write();
-    await until(() => a.group.reconfigure([{ type: "add", node: "d", as: "voter" }]));
-    await until(() => a.group.status().voters.includes("d"));
+    await until("d votes", async () => {
+      // A change that has failed may still have happened, and is then refused.
+      await a.group.reconfigure([{ type: "add", node: "d", as: "voter" }]).catch(() => {});
+      return a.group.status().voters.includes("d");
+    });
     await until(async () => (await a.group.transfer("d")) === "d");
     assert.equal(await (await tabs.start("c")).write(), 4);
-    await until(() => d.group.reconfigure([{ type: "remove", node: "b" }]));
-    assert.match(String(await until(() => b.errors[0])), /b was removed/);
+    const error = await until("b stops", async () => {
+      await d.group.reconfigure([{ type: "remove", node: "b" }]).catch(() => {});
+      return b.errors[0];
+    });
+    assert.match(String(error), /b was removed/);
   });
 
   test("a storage of another member is rejected at the start", async (t) => {
@@ -189,6 +241,27 @@ describe("a portable node", { concurrency: 3 }, () => {
     isFull = true;
     await assert.rejects(a.write(), /unknown/);
     assert.deepEqual(a.errors.map(String), ["Error: quota exceeded"]);
+  });
+
+  test("a transport whose send throws or rejects only loses messages", async (t) => {
+    const channel = randomUUID();
+    let calls = 0;
+    const members = await Promise.all(
+      NAMES.map((name) => {
+        const inner = broadcastChannelTransport(channel);
+        const send = (to: string, frame: Uint8Array): unknown => {
+          if (++calls === 5) throw new Error("thrown");
+          return calls === 10 ? Promise.reject(new Error("rejected")) : inner.send(to, frame);
+        };
+        return startMember(t, {
+          name,
+          members: NAMES,
+          transport: { ...inner, send },
+          storage: memoryStorage(),
+        });
+      }),
+    );
+    for (const [i, member] of members.entries()) assert.equal(await member.write(), i);
   });
 
   const secret = "a secret of the members";

@@ -15,6 +15,7 @@ import { HostError } from "../errors.ts";
 import type { Group } from "../group/group.ts";
 import { type GroupOptions, hostGroup } from "../group/hosted-group.ts";
 import { type Hosted, HostedProcess } from "../hosted-process.ts";
+import { isReplaced, nameOf, replacementIn } from "../members/disk-ids.ts";
 import { departureOf, isJoining, otherVoters } from "../members/membership.ts";
 import { Refusals } from "../members/refusals.ts";
 import type { ProcessOptions } from "../node.ts";
@@ -34,6 +35,8 @@ export interface PortableNodeOptions {
   readonly openLog: OpenLog;
   /** False if the processes stay correct when they lose their records, so that a member may come back with an empty log. */
   readonly isPersistent: boolean;
+  /** Whether the log ends with the program. */
+  readonly isVolatile: boolean;
   readonly logger: Log;
   /** The node has stopped because of this error, after its start. */
   readonly onFatal: (error: unknown) => void;
@@ -61,6 +64,10 @@ export class PortableNode {
   private readonly reported = new Map<NodeId, string>();
   /** The members that the transport knows, this node included. */
   private reachable: ReadonlyMap<NodeId, string> = new Map();
+  /** Groups that wait until the id of this node's storage is known. */
+  private readonly deferred = new Set<Hosted>();
+  /** Groups in which this node has requested a replacement that is not answered yet. */
+  private readonly replacing = new Set<Group<unknown>>();
   private log: MemberLog | undefined;
   private isTransportOpen = false;
   /** The positions of the last record that a process has appended, and of the last such record that is durable. */
@@ -85,7 +92,7 @@ export class PortableNode {
   };
 
   constructor(options: PortableNodeOptions) {
-    const { name, founders, logger, transport } = options;
+    const { name, founders, logger } = options;
     this.name = name;
     this.options = options;
     this.book = new MemberBook(name, `${options.cluster} (founded by ${founders.join(", ")})`);
@@ -94,22 +101,19 @@ export class PortableNode {
       book: this.book,
       founders,
       isPersistent: options.isPersistent,
-      send: (to, frame) => {
-        if (this.state !== "running") return;
-        try {
-          transport.send(to, frame);
-        } catch (error) {
-          // The protocols cope with a lost message (K3), whereas the error would end the process that sent it.
-          this.warnings.warn(to, `the transport cannot send: ${String(error)}`);
-        }
-      },
+      isVolatile: options.isVolatile,
+      voters: () =>
+        this.groups.flatMap(({ log }) => (log.lastIndex > 0 ? log.configuration.voters : [])),
+      isReplaced: (diskId) => isReplaced(diskId, this.groups),
+      onEstablished: () => this.startGroups(),
+      send: (to, frame) => this.send(to, frame),
       durablePosition: () => this.durable,
       members: () => (this.isJoining ? new Map() : this.members),
       refusalOf: (peer) => this.refusalOf(peer),
       onMembers: (from, reported) => this.onReported(from, reported),
       onAdmitted: (peer) => {
         this.refusals.accept(peer);
-        if (this.sessions.awaited.length === 0) this.wake?.();
+        if (this.sessions.isEstablished) this.wake?.();
       },
       onRefused: (peer, refusal) => this.onRefused(peer, refusal),
       onMessage: (from, group, reader) => this.hosted.get(group)?.accept(from, reader),
@@ -133,6 +137,7 @@ export class PortableNode {
     });
     this.add(options.id, hosted);
     this.groups.push(group);
+    this.deferred.add(hosted);
     return group;
   }
 
@@ -190,6 +195,7 @@ export class PortableNode {
     });
     this.log = log;
     if (this.isRemoved) throw new HostError({ code: "removed", node: this.name });
+    if (this.book.rejection !== "") throw this.lostData(this.book.rejection);
     await this.until((wake) => this.book.begin(log, wake));
     this.isTransportOpen = true;
     await this.options.transport.open({
@@ -199,9 +205,13 @@ export class PortableNode {
     });
     this.checkNotStopped();
     this.state = "running";
-    this.ticker = setInterval(() => this.sessions.tick(), TICK_MS);
+    this.ticker = setInterval(() => this.tick(), TICK_MS);
+    for (const each of this.hosted.values()) {
+      if (this.deferred.has(each)) each.defer();
+      else each.start();
+    }
+    if (this.sessions.isEstablished) this.startGroups();
     this.connect(this.currentMembers());
-    for (const each of this.hosted.values()) each.start();
     let timer: NodeJS.Timeout | undefined;
     const delayMs = this.reachable.size > 1 ? ANSWER_MS : 0;
     await this.until((wake) => (timer = setTimeout(wake, delayMs))).finally(() =>
@@ -222,12 +232,41 @@ export class PortableNode {
     if (this.state === "stopped") throw this.failure;
   }
 
+  private startGroups(): void {
+    for (const hosted of this.deferred) hosted.start(this.book.diskId);
+    this.deferred.clear();
+  }
+
+  private tick(): void {
+    this.sessions.tick();
+    for (const group of this.groups) if (group.isLeader) this.replaceDisks(group);
+  }
+
+  /** Gives the new storage of a member the place of its lost one. The next tick tries again if that fails. */
+  private replaceDisks(group: Group<unknown>): void {
+    const { logger } = this.options;
+    const id = this.sessions.connectedDisks.find(
+      (each) => replacementIn(group.disks, each).length > 0,
+    );
+    if (id === undefined || this.replacing.has(group)) return;
+    this.replacing.add(group);
+    const peer = nameOf(id);
+    void group
+      .replaceDisk(id)
+      .then(
+        () =>
+          logger.warn({ peer }, `${peer} has a new storage, and votes again once it has caught up`),
+        (err: unknown) => logger.debug({ peer, err }, "cannot record a new storage yet"),
+      )
+      .finally(() => this.replacing.delete(group));
+  }
+
   private explainWait(): void {
     if (this.sessions.awaited.length === 0) return;
     const explain = (): void => {
       const { awaited } = this.sessions;
       if (this.state !== "running" || awaited.length === 0) return;
-      const text = `waiting for ${awaited.join(", ")}: a member with a new storage must hear from all founders once`;
+      const text = `waiting for ${awaited.join(", ")}: the storage is empty, and ${this.options.isVolatile ? "all" : "most"} founders must confirm that the cluster is new`;
       this.options.logger.warn({ awaited }, text);
     };
     unref(setTimeout(explain, PATIENCE_MS));
@@ -246,6 +285,22 @@ export class PortableNode {
     this.durable = Math.min(position, this.appended);
     this.book.onDurable(position);
     for (const each of this.hosted.values()) each.onDurable(position);
+  }
+
+  /** The protocols cope with a lost message (K3), whereas an error would end the process that sent it, or the application. */
+  private send(to: NodeId, frame: Uint8Array): void {
+    if (this.state !== "running") return;
+    try {
+      // The interface has no result, but nothing keeps a user's method from being `async`.
+      const result: unknown = this.options.transport.send(to, frame);
+      if (result instanceof Promise) result.catch((error: unknown) => this.onSendError(to, error));
+    } catch (error) {
+      this.onSendError(to, error);
+    }
+  }
+
+  private onSendError(to: NodeId, error: unknown): void {
+    this.warnings.warn(to, `the transport cannot send: ${String(error)}`);
   }
 
   private receive(from: NodeId, message: Uint8Array): void {
@@ -330,16 +385,41 @@ export class PortableNode {
   private onRefused(peer: NodeId, { reason, text }: Refusal): void {
     if (reason === "unknownNode" && this.isJoining)
       return this.options.logger.debug({ peer }, text);
+    const isDataLost = reason === "replacedDirectory" || reason === "outdatedDirectory";
+    if (isDataLost && !this.book.isEstablished && this.groups.length > 0) {
+      this.options.logger.warn(
+        { peer },
+        `${peer} knows ${this.name} with another storage, so it rejoins with this empty one`,
+      );
+      return this.sessions.rejoin();
+    }
     this.warnings.warn(peer, text);
     // The peer's log may lag behind.
     if (reason === "unknownNode") return;
-    const isDataLost = reason === "replacedDirectory";
+    // A peer that knows another storage may have met a stray one first, so it takes a majority to stop one that has data.
+    const isProven = reason === "outdatedDirectory" || (isDataLost && !this.book.isEstablished);
     const voters = otherVoters(this.name, this.groups, this.options.members.keys());
-    // One witness proves that data is lost. For other reasons the peer may be the one that is wrong.
-    if (!isDataLost && !this.refusals.refuse(peer, reason, voters)) return;
+    if (!isProven && !this.refusals.refuse(peer, reason, voters)) return;
     if (reason === "removedNode")
       return this.fail(new HostError({ code: "removed", node: this.name }));
-    this.fail(new HostError({ code: "refused", peer, reason: text, isDataLost }));
+    if (!isDataLost)
+      return this.fail(new HostError({ code: "refused", peer, reason: text, isDataLost }));
+    this.book.rejection = text;
+    this.book.save();
+    this.fail(this.lostData(text, peer));
+  }
+
+  private lostData(finding: string, peer: string = "another member"): HostError {
+    const advice =
+      this.groups.length > 0
+        ? `Delete that storage and start ${this.name} again, which then rejoins with the state of the others`
+        : `Start ${this.name} with its latest storage, or start a new cluster`;
+    return new HostError({
+      code: "refused",
+      peer,
+      reason: `${finding}. ${advice}`,
+      isDataLost: true,
+    });
   }
 
   private fail(error: unknown): void {

@@ -6,9 +6,14 @@
  * durably, and only then _admits_ it. Every other frame names the starts of both its sender and its receiver, so a
  * delayed or repeated frame can never reach a member, or speak for one, that was not admitted.
  *
- * A refusal needs a witness who remembers, and two members that have both lost their storage would admit each other and
- * form a majority. That is an everyday event with storage in memory. So a founder with a new storage exchanges no messages
- * until _all_ other founders have admitted it. From then on it is _established_, and any quorum suffices.
+ * A new storage cannot tell a new cluster from one whose votes it has lost. So it exchanges no messages until it is
+ * _established_, which happens in one of two ways:
+ *
+ * - Enough members admit it, and so confirm that they have met no other storage of this member. As on the server's node, a
+ *   majority is enough (`members/first-start.ts`). Storage in memory needs all founders, because two members that restart
+ *   together would otherwise confirm each other.
+ * - A member refuses it. If it holds replicated groups, it then becomes a replacement with a new disk id, which their leaders
+ *   add like a new member (`members/disk-ids.ts`). Any other process has to stop.
  */
 
 import {
@@ -29,6 +34,8 @@ import {
 } from "@quorate/kernel";
 
 import type { SharedTransport } from "../driver.ts";
+import { diskIdOf } from "../members/disk-ids.ts";
+import { isConfirmed } from "../members/first-start.ts";
 import type { MemberBook } from "./member-book.ts";
 
 /** How often {@link Sessions.tick} is called. */
@@ -39,9 +46,19 @@ const HELLO_TICKS = 10;
 const SAVE_TICKS = 50;
 /** Messages wait for a handshake up to this size and number of ticks, so that the first ones after a start are not lost. */
 const WAITING_BYTES = 256 << 10;
-const WAITING_TICKS = 20;
+const WAITING_TICKS = 100;
 
-const REASONS = ["cluster", "unknownNode", "replacedDirectory", "removedNode"] as const;
+/** A majority of confirmations waits this many ticks for the other founders, any of whom might refuse. */
+const GRACE_TICKS = 10;
+
+/** The node's handshake has the same reasons, and explains them. */
+const REASONS = [
+  "cluster",
+  "unknownNode",
+  "replacedDirectory",
+  "outdatedDirectory",
+  "removedNode",
+] as const;
 
 export interface Refusal {
   readonly reason: (typeof REASONS)[number];
@@ -55,6 +72,10 @@ interface Hello extends Lineage {
   readonly admitted: string;
   /** Whether the sender still waits to hear that the receiver has admitted it. */
   readonly wantsAnswer: boolean;
+  /** Whether the sender, if its storage is new, waits for all founders. */
+  readonly isVolatile: boolean;
+  /** The voters in the sender's log. The list is empty while that log is. */
+  readonly voters: readonly NodeId[];
   /** The members in the sender's log. A receiver that was down learns from it who was added in the meantime. */
   readonly members: readonly { readonly member: NodeId; readonly address: string }[];
 }
@@ -80,6 +101,8 @@ const frameCodec: Codec<Frame> = union<Frame>({
       ...lineageFields,
       admitted: text,
       wantsAnswer: bool,
+      isVolatile: bool,
+      voters: list(text),
       members: list(struct({ member: text, address: text })),
     },
   ],
@@ -95,6 +118,8 @@ interface Session {
   admitting: string;
   /** Whether the peer has admitted this member's present start. */
   isAdmittedThere: boolean;
+  /** The peer's latest hello that was not refused. */
+  hello?: Hello;
   /** Encoded messages that wait for the handshake. */
   waiting: { readonly group: number; readonly body: Uint8Array; readonly tick: number }[];
   waitingBytes: number;
@@ -105,6 +130,13 @@ export interface SessionsOptions {
   readonly founders: readonly NodeId[];
   /** False if the processes stay correct when they lose their records, so that a new storage is no danger. */
   readonly isPersistent: boolean;
+  /** Whether the storage ends with the program. */
+  readonly isVolatile: boolean;
+  /** The voters in this member's log, or none while that is empty. */
+  readonly voters: () => readonly NodeId[];
+  /** Whether the groups have given the place of this disk to another one. */
+  readonly isReplaced: (diskId: NodeId) => boolean;
+  readonly onEstablished: () => void;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   /**
    * The position of the last durable record of a process. The book's own records must not count, because two idle members
@@ -128,6 +160,10 @@ export class Sessions implements SharedTransport {
   private readonly sessions = new Map<NodeId, Session>();
   private readonly writer = new Writer();
   private ticks = 0;
+  /** The tick at which a majority had confirmed this storage. */
+  private confirmedAt: number | undefined;
+  /** While a replacement's new id is not durable yet, nothing is sent or received. */
+  private isReplacing = false;
   private reportedPosition = 0;
   private hasUnsavedPositions = false;
 
@@ -136,12 +172,32 @@ export class Sessions implements SharedTransport {
     this.book = options.book;
   }
 
-  /** The founders for which a member with a new storage still waits. */
+  /** The founders that have not admitted this member yet, if it still needs some of them. */
   get awaited(): readonly NodeId[] {
-    const { founders, isPersistent } = this.options;
-    const { name, isEstablished } = this.book;
-    if (isEstablished || !isPersistent || !founders.includes(name)) return [];
-    return founders.filter((each) => each !== name && !this.sessions.get(each)?.isAdmittedThere);
+    if (this.isEstablished) return [];
+    return this.options.founders.filter(
+      (each) => each !== this.book.name && !this.sessions.get(each)?.isAdmittedThere,
+    );
+  }
+
+  /** The disk ids of the members with which messages are exchanged. */
+  get connectedDisks(): readonly NodeId[] {
+    return [...this.sessions].flatMap(([node, session]) => {
+      return session.hello !== undefined && this.isOpen(session)
+        ? [diskIdOf({ node, disk: session.hello.disk })]
+        : [];
+    });
+  }
+
+  /** Turns this new storage into the replacement of a lost one, and introduces it again. */
+  rejoin(): void {
+    this.isReplacing = true;
+    for (const session of this.sessions.values()) session.isAdmittedThere = false;
+    this.book.replace(() => {
+      this.isReplacing = false;
+      this.options.onEstablished();
+      for (const [peer, session] of this.sessions) this.greet(peer, session);
+    });
   }
 
   isConnectedTo(peer: NodeId): boolean {
@@ -176,6 +232,7 @@ export class Sessions implements SharedTransport {
       }
     }
     this.reportedPosition = position;
+    this.establish();
     if (this.ticks % SAVE_TICKS === 0) this.savePositions();
   }
 
@@ -207,6 +264,7 @@ export class Sessions implements SharedTransport {
 
   /** @throws MalformedInput */
   receive(from: NodeId, data: Uint8Array): void {
+    if (this.isReplacing) return;
     const reader = new Reader(data);
     const frame = frameCodec.read(reader);
     const { start } = this.book.disk;
@@ -218,13 +276,18 @@ export class Sessions implements SharedTransport {
     } else if (frame.from !== session.admitted) {
       // The frame is from an earlier start of its sender, or from one that was refused.
     } else if (frame.type === "position") {
-      this.onPosition(from, frame.from, frame.position);
+      this.onPosition(
+        diskIdOf({ node: from, disk: session.hello!.disk }),
+        frame.from,
+        frame.position,
+      );
     } else if (frame.to === start && this.isEstablished) {
       this.options.onMessage(from, frame.group, reader);
     }
   }
 
-  private get isEstablished(): boolean {
+  /** Whether this member may exchange messages. */
+  get isEstablished(): boolean {
     return this.book.isEstablished || !this.options.isPersistent;
   }
 
@@ -239,12 +302,12 @@ export class Sessions implements SharedTransport {
     const session = this.sessions.get(from);
     if (session === undefined) return;
     const { start } = hello.disk;
+    session.hello = hello;
     if (start !== session.admitting) {
       session.admitting = start;
       session.admitted = "";
       session.isAdmittedThere = false;
-      // A repeated hello must not take back the positions that were reported after it.
-      if (this.book.known.get(from)?.start !== start) this.book.known.set(from, hello.disk);
+      this.record(diskIdOf({ node: from, disk: hello.disk }), hello);
       this.book.save(() => {
         if (session.admitting !== start) return;
         session.admitted = start;
@@ -274,28 +337,64 @@ export class Sessions implements SharedTransport {
     }
     const stranger = options.refusalOf(from);
     if (stranger !== undefined) return stranger;
-    const seen = book.known.get(from);
-    // Until this member is established it has relied on nobody's vote, so a founder may still begin again.
-    if (!book.isEstablished || !options.isPersistent || seen === undefined) return undefined;
-    if (!hasLostData(hello, seen)) return undefined;
-    return {
-      reason: "replacedDirectory",
-      text: `the storage of ${from} is empty or an older copy, so ${from} has forgotten its votes and must not take part. Remove ${from} from the cluster, and add a member with a new name and an empty storage`,
-    };
+    const id = diskIdOf({ node: from, disk: hello.disk });
+    const subject = `the storage of ${from}`;
+    if (options.isReplaced(id))
+      return { reason: "outdatedDirectory", text: `${subject} was replaced by another one` };
+    const seen = book.known.get(id);
+    if (!options.isPersistent || seen === undefined || !hasLostData(hello, seen)) return undefined;
+    // This member has relied on no vote so far, and the sender will also ask every founder that may have.
+    if (!book.isEstablished && hello.isVolatile) return undefined;
+    return seen.directory === hello.disk.directory
+      ? {
+          reason: "outdatedDirectory",
+          text: `${subject} was set back to an older copy, and has lost votes`,
+        }
+      : {
+          reason: "replacedDirectory",
+          text: `${subject} was emptied or replaced, and has lost its votes`,
+        };
   }
 
-  private onPosition(from: NodeId, start: string, position: number): void {
-    const seen = this.book.known.get(from);
+  private record(diskId: NodeId, { disk }: Hello): void {
+    const { known } = this.book;
+    // The logs of the groups remember replaced disks, so the book need not grow with each restart of a member in memory.
+    for (const id of known.keys()) if (this.options.isReplaced(id)) known.delete(id);
+    // A repeated hello must not take back the positions that were reported after it.
+    if (known.get(diskId)?.start !== disk.start) known.set(diskId, disk);
+  }
+
+  private onPosition(diskId: NodeId, start: string, position: number): void {
+    const seen = this.book.known.get(diskId);
     if (seen?.start !== start || position <= seen.position) return;
-    this.book.known.set(from, { ...seen, position });
+    this.book.known.set(diskId, { ...seen, position });
     this.hasUnsavedPositions = true;
   }
 
   private establish(): void {
-    if (this.book.isEstablished || this.awaited.length > 0) return;
+    if (this.isEstablished || !this.isConfirmed()) return;
     this.book.isEstablished = true;
     // Nothing waits for this record, because any vote is appended after it and so cannot be durable without it.
     this.book.save();
+    this.options.onEstablished();
+    this.release();
+  }
+
+  private isConfirmed(): boolean {
+    const { founders, isVolatile } = this.options;
+    const self = this.book.name;
+    if (this.awaited.length === 0) return true;
+    if (isVolatile && founders.includes(self)) return false;
+    const confirmations = new Map<NodeId, readonly NodeId[]>();
+    for (const [node, { hello, isAdmittedThere }] of this.sessions) {
+      if (hello === undefined || !isAdmittedThere) continue;
+      // An empty replacement knows that the cluster is not new, and it knows nothing else.
+      const isReplacement = diskIdOf({ node, disk: hello.disk }) !== node;
+      if (hello.voters.length > 0 || !isReplacement) confirmations.set(node, hello.voters);
+    }
+    if (!isConfirmed({ self, founders, confirmations })) return false;
+    this.confirmedAt ??= this.ticks;
+    return this.ticks >= this.confirmedAt + GRACE_TICKS;
   }
 
   /** Sends the messages that have waited for sessions that are now open. */
@@ -317,10 +416,22 @@ export class Sessions implements SharedTransport {
       member,
       address,
     }));
-    this.transmit(peer, { type: "hello", cluster, disk, earlier, admitted, wantsAnswer, members });
+    const [isVolatile, voters] = [this.options.isVolatile, this.options.voters()];
+    this.transmit(peer, {
+      type: "hello",
+      isVolatile,
+      voters,
+      cluster,
+      disk,
+      earlier,
+      admitted,
+      wantsAnswer,
+      members,
+    });
   }
 
   private transmit(to: NodeId, frame: Frame): void {
+    if (this.isReplacing) return;
     this.writer.length = 0;
     frameCodec.write(this.writer, frame);
     this.options.send(to, this.writer.finish());

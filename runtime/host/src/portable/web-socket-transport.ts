@@ -227,8 +227,9 @@ function frameOf(name: string, message: Uint8Array): Uint8Array<ArrayBuffer> {
 
 /** Returns undefined if the event holds no frame of this protocol. */
 function parse(event: object): { readonly name: string; readonly message: Uint8Array } | undefined {
-  if (!("data" in event) || !(event.data instanceof ArrayBuffer)) return undefined;
-  const reader = new Reader(new Uint8Array(event.data));
+  if (!("data" in event) || typeof event.data !== "object") return undefined;
+  // The socket's `binaryType` makes it an ArrayBuffer, though in Jest one of another realm, which fails `instanceof`.
+  const reader = new Reader(new Uint8Array(event.data as ArrayBuffer));
   try {
     return { name: text.read(reader), message: reader.take(reader.left) };
   } catch (error) {

@@ -96,6 +96,7 @@ class PortableCluster implements Cluster {
         close: () => storage.close?.(),
       }),
       isPersistent: true,
+      isVolatile: storage.isVolatile === true,
       logger: { debug() {}, info() {}, warn() {}, error() {} },
       onFatal: onError,
     });
