@@ -31,7 +31,11 @@ function refuseLoss(this: Readonly<Record<string, unknown>>, key: string, value:
     ? Array.isArray(original) || Object.prototype.toString.call(original) === "[object Object]"
     : typeof original !== "function" && (typeof original !== "number" || Number.isFinite(original));
   if (isKept) return value;
-  const what = isObject ? `a ${original.constructor.name}` : String(original);
+  const what = isObject
+    ? `a ${original.constructor.name}`
+    : typeof original === "number"
+      ? String(original)
+      : "a function";
   throw new TypeError(
     `json() cannot encode ${what}${key === "" ? "" : ` in "${key}"`}: use plain data, or a codec made of struct, list and bytes`,
   );

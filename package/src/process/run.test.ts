@@ -117,6 +117,7 @@ test("a request without a reply has an unknown outcome, after its timeout or at 
 
 test("an async handler is named, also if it only returns a promise", async (t) => {
   class Eager extends Counter {
+    // oxlint-disable-next-line typescript/no-misused-promises -- This is the mistake under test.
     override async onMessage(): Promise<void> {}
   }
   await assert.rejects(start(t, { process: new Eager() }), /Eager\.onMessage is async/);

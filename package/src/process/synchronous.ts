@@ -24,7 +24,11 @@ const HANDLERS = [
  * @throws TypeError if `process` is no process, or has a handler that is declared `async`.
  */
 export function synchronous<V extends Vocabulary>(process: Process<V>): Process<V> {
-  if (typeof process?.onStart !== "function" || typeof process.onMessage !== "function") {
+  if (
+    Object(process) !== process ||
+    typeof process.onStart !== "function" ||
+    typeof process.onMessage !== "function"
+  ) {
     throw new TypeError(
       "`process` must be an object with the methods onStart and onMessage: `new MyProcess()`, not its class",
     );
@@ -47,7 +51,7 @@ export function synchronous<V extends Vocabulary>(process: Process<V>): Process<
 }
 
 function refusal(process: object, handler: string): TypeError {
-  const owner = process.constructor?.name ?? "Object";
+  const owner = "constructor" in process ? process.constructor.name : "Object";
   return new TypeError(
     `${owner === "Object" ? "" : `${owner}.`}${handler} is async, but the handlers of a process must finish before they return. Pass the work to your application with ctx.output(), and its result back with request()`,
   );

@@ -23,8 +23,8 @@ const GUIDE = "docs/guides/browser-tabs.md";
 const NAMES = ["a", "b", "c"];
 const host = ownAddress();
 const installed = new InstalledPackage();
-let browser: Browser;
-let server: Program;
+let browser: Browser | undefined;
+let server: Program | undefined;
 
 before(async () => {
   await installed.install();
@@ -59,7 +59,7 @@ after(async () => {
 
 /** The tabs of a new browser profile share its IndexedDB and its broadcast channels. */
 async function newProfile(t: TestContext): Promise<BrowserContext> {
-  const profile = await browser.newContext({ viewport: { width: 400, height: 380 } });
+  const profile = await browser!.newContext({ viewport: { width: 400, height: 380 } });
   t.after(() => profile.close());
   return profile;
 }

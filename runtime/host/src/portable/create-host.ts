@@ -82,10 +82,7 @@ function settingsOf(
 ): Settings {
   const { name, members: given, transport, storage, dataDir } = options;
   check(typeof name === "string" && name !== "", "`name` must be the name of this member");
-  check(
-    typeof given === "object" && given !== null,
-    '`members` must list the members: { a: "10.0.0.1:7001", … }',
-  );
+  check(Object(given) === given, '`members` must list the members: { a: "10.0.0.1:7001", … }');
   const entries = Array.isArray(given)
     ? given.map((each: string) => [each, ""] as const)
     : Object.entries(given);

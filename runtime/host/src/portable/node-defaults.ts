@@ -95,7 +95,13 @@ export function diskLog(settings: Settings): OpenLog {
       append: (group, record) => wal.append(group, record),
       flush: () => wal.flush(),
       checkpoint: (group, records) => wal.checkpoint(group, records),
-      close: () => wal.close().finally(() => directory.close()),
+      async close() {
+        try {
+          await wal.close();
+        } finally {
+          await directory.close();
+        }
+      },
     };
   };
 }

@@ -25,7 +25,7 @@ export type Port = {
 export function messagePortTransport(
   ports: Readonly<Record<string, Port>> | ReadonlyMap<string, Port>,
 ): Transport {
-  if (typeof ports !== "object" || ports === null || "postMessage" in ports) {
+  if (Object(ports) !== ports || "postMessage" in ports) {
     throw new TypeError("messagePortTransport needs a port for each other member: { b: port, … }");
   }
   const attached = new Map<string, { readonly port: Port; readonly detach: () => void }>();
