@@ -1,11 +1,12 @@
 /**
- * The description of a protocol for the lab.
+ * A {@link Subject} describes a protocol to the lab, so that the lab can simulate and test it.
  *
- * The lab itself depends only on the kernel's contract. A {@link Subject} adds everything else: how to create a
- * cluster, the clients' requests, the invariants, the condition for recovery after faults, the targets for a nemesis,
- * and the planted bugs that the lab must find.
+ * The lab itself depends only on the kernel's contract. The subject adds everything else: how to create a cluster, the
+ * clients' requests, the invariants, the condition for recovery after faults, the targets for injected faults, and the
+ * planted bugs that the lab must find.
  *
- * All members are methods, so that subjects with different vocabularies can be in one list (`readonly Subject[]`).
+ * Functions are declared as methods, so that TypeScript accepts subjects with different message types in one list
+ * (`readonly Subject[]`).
  */
 
 import type {
@@ -24,37 +25,40 @@ import type { Substitute } from "./simulator/disk.ts";
 
 /** A protocol to test. Immutable and shared by all runs. */
 export interface Subject<V extends Vocabulary = Vocabulary, P extends Process<V> = Process<V>> {
-  /** The name on the command line and in runs: `raft`. Letters, digits and `-`. */
+  /**
+   * The protocol's name on the command line and in encoded runs, such as `raft`. It may contain letters, digits and
+   * `-`.
+   */
   readonly name: string;
-  /** Must be increased when recorded runs may have other results, because the protocol or the workload has changed. */
+  /** Increase this version when a change to the protocol or the workload may give recorded runs another result. */
   readonly version: number;
-  /** One line, without a full stop. */
+  /** A description of the protocol in one line, without a full stop. */
   readonly summary: string;
   /** Integer parameters of a run; `nodes` should be one of them. */
   readonly parameters: Parameters;
-  /** The invariants, as on the protocol's page. Created for each run. */
+  /** Creates the protocol's invariants, as its page lists them. It is called once for each run. */
   invariants(): readonly Invariant<P>[];
-  /** States and events that some run should reach. Those that no run has reached are reported. */
+  /** Coverage points: states and events that some run should reach. The lab reports those that no run has reached. */
   readonly marks: readonly Mark[];
-  /** Bugs that can be planted. */
+  /** The known bugs that can be planted in the protocol, to test that the lab finds them. */
   readonly bugs: readonly Bug[];
   readonly format: Format<V, P>;
 
   /**
-   * The encoding on the wire. Messages of hostile members are encoded with it. Without it, there are no hostile
-   * members.
+   * The codec of the protocol's messages, through which the messages of Byzantine members must pass. Without it, no
+   * member turns Byzantine.
    */
   readonly messages?: Codec<V["Message"]>;
 
   /**
-   * Returns the placeholder that a process recovers instead of a lost record, or `undefined` if the record is
-   * required. Without this method, disks lose no records.
+   * Returns the placeholder that a process recovers in place of a corrupted record, or `undefined` if the record cannot
+   * be lost. Without this method, records are never corrupted.
    */
   placeholderOf?(record: V["Record"]): Substitute<V["Record"]> | undefined;
 
   /**
-   * Creates a cluster. `settings` has valid values for all parameters. `bug`: the name of a planted bug from {@link
-   * bugs}.
+   * Creates a cluster for one run. `settings` has valid values for all parameters. `bug` names one of {@link bugs} to
+   * plant, if any.
    */
   open(settings: Settings, bug: string | undefined): Cluster<V, P>;
 }
@@ -67,13 +71,15 @@ export interface Parameter {
   /** Minimum and maximum value. */
   readonly min: number;
   readonly max: number;
-  /** Values for random seeds, if the user has not set the parameter. */
+  /** The values from which each seed picks one, unless the user has set the parameter. */
   readonly swarm?: readonly number[];
 }
 
 export type Settings = { readonly [parameter: string]: number };
 
-/** Something that some run should reach, for example: a leader steps down with uncommitted entries. */
+/**
+ * A coverage point: a situation that some run should reach, such as a leader that steps down with uncommitted entries.
+ */
 export interface Mark {
   readonly name: string;
   readonly text: string;
@@ -81,18 +87,18 @@ export interface Mark {
 
 /** A bug that can be planted in the production class. */
 export interface Bug {
-  /** Short and stable; the id of the corresponding scenario if there is one: `campaigns-before-durable`. */
+  /** A short and stable name, such as `campaigns-before-durable`. If a scenario corresponds to the bug, use its id. */
   readonly name: string;
-  /** The sentence that it violates, with its source. */
+  /** The rule that the bug violates, in words and with its source. */
   readonly sentence: string;
   /**
-   * The invariants, one of which must be reported as violated. Besides numbered ones: `stops` (a process threw
-   * another error), `livelock`, `liveness`.
+   * The invariants that the bug is expected to break. A run must report one of them. Besides numbered invariants, you
+   * can name `stops` (a process threw some other error), `livelock` and `liveness`.
    */
   readonly breaks: readonly string[];
   /** Parameters that are necessary for the bug to have an effect. */
   readonly settings?: Settings;
-  /** Scenarios in which to search for it, the most promising first. */
+  /** The scenarios in which to search for the bug, the most promising first. */
   readonly scenarios: readonly string[];
 }
 
@@ -114,11 +120,16 @@ export interface Cluster<V extends Vocabulary = Vocabulary, P extends Process<V>
   readonly tolerates: Tolerance;
   /** Number of software releases that {@link create} supports; 1 without upgrades. */
   readonly releases: number;
-  /** Maximum time for a core to converge and serve after the faults, in milliseconds. */
+  /**
+   * How long the remaining nodes may take to converge and serve requests once the faults have ended, in milliseconds.
+   */
   readonly recoveryMs: number;
-  /** Nodes accept messages of a node on an older copy of its disk: the driver's rule is disabled (kernel K21). */
+  /**
+   * Plants a bug in the driver: nodes accept messages from a node whose disk was rolled back, although kernel rule K21
+   * forbids that.
+   */
   readonly acceptsOldCopies?: boolean;
-  /** Creates the process for a start of a node. `release` counts from 0. */
+  /** Creates a node's process at each of its starts. `release` is the software release, counted from 0. */
   create(node: NodeId, release: number): P;
   /** Creates the workload of the run. Called once, before the nodes start. */
   workload(simulation: RunView<V, P>): Workload<V, P>;
@@ -130,42 +141,48 @@ export interface RunView<V extends Vocabulary = Vocabulary, P extends Process<V>
   readonly now: number;
   /** The process on a node, or `undefined` while it is down. */
   process(node: NodeId): P | undefined;
-  /** Whether the disk of a node was replaced by an older copy. */
+  /** Returns whether a node's disk was rolled back to an older copy. */
   isRestored(node: NodeId): boolean;
   /** Sends a request to a node on behalf of the layer above its process. It does not count as a client's operation. */
   request(node: NodeId, request: V["Request"]): void;
-  /** Calls `task` after `ms`, between the steps of nodes, unless the returned function is called first. */
+  /**
+   * Calls `task` after `ms` virtual milliseconds, between the steps of nodes. Returns a function that cancels the task.
+   */
   after(ms: number, task: () => void): () => void;
   /** Reports the outcome of an operation that the workload has sent itself. */
   settle(settled: Settled): void;
   /** Whether {@link Workload.history} will be called. Recording takes time and memory. */
   readonly wantsHistory: boolean;
-  /** Counts a {@link Mark}. */
+  /** Records that the run has reached the coverage point ({@link Mark}) with this name. */
   mark(name: string): void;
 }
 
 /** The outcome of an operation. */
 export type Settled =
-  /** It succeeded, so the cluster serves. */
+  /** The operation succeeded, which shows that the cluster is available. */
   | { readonly type: "served" }
-  /** It was rejected; another node may accept it. */
+  /** The node rejected the operation. `elsewhere` names another node that may accept it. */
   | { readonly type: "refused"; readonly elsewhere: NodeId | undefined }
-  /** Its response violates an invariant. */
+  /** The operation's response violates an invariant. */
   | { readonly type: "broken"; readonly broken: Broken };
 
 /**
- * Observes one run: creates the clients' requests, checks invariants after every step, and names targets for faults.
- * Its methods are called in the order of events. All except `stepped` and those for clients are optional.
+ * The protocol-specific part of one run. It creates the clients' requests, checks invariants after every step, and
+ * names targets for faults. Its methods are called in the order of events. Only `stepped`, `ask`, `answered` and
+ * `missing` are required.
  */
 export interface Workload<V extends Vocabulary = Vocabulary, P extends Process<V> = Process<V>> {
   /**
-   * Called after every step of `node`. Returns the first violation, if there is one. Called a million times per
-   * second, so it should only check changes of this node.
+   * Called after every step of `node`. Returns the first violation, if there is one. It is called about a million times
+   * per second, so it should only check what has changed on this node.
    */
   stepped(node: NodeId, process: P): Broken | undefined;
 
   started?(node: NodeId, process: P): void;
-  /** A node crashed. The first `kept` of the unsynced records are on the disk; `lost` are not. */
+  /**
+   * Called when a node has crashed. The first `kept` of its unsynced records reached the disk, and the remaining `lost`
+   * did not.
+   */
   stopped?(node: NodeId, kept: number, lost: number): void;
   /** The disk of a stopped node was wiped. */
   wiped?(node: NodeId): void;
@@ -179,19 +196,18 @@ export interface Workload<V extends Vocabulary = Vocabulary, P extends Process<V
   output?(node: NodeId, output: V["Output"]): void;
 
   /**
-   * For processes that write no checkpoints themselves: called after a step without further pending input. Compacts
-   * the state of the process and returns the records of a checkpoint, if one is due. Without it, memory grows with
-   * the length of the run.
+   * Writes checkpoints on behalf of processes that do not write their own. It is called after a step if no more input
+   * is pending. If a checkpoint is due, it compacts the process's state and returns the checkpoint's records. Without
+   * it, memory grows with the length of the run.
    */
   checkpoint?(node: NodeId, process: P): readonly V["Record"][] | undefined;
 
   /**
-   * Creates the request of operation `op` for `node`. Must depend only on the number and on `random`, which belongs to
-   * this operation, so that the request stays the same when other operations are removed from a run. A workload with
-   * clients of its own returns `undefined`, and reports to {@link RunView.settle}.
-   *
-   * @param words - The request as the run spells it out, if it does: `["send", "n2"]` of `12.ask.n1.5.send.n2`.
-   * @throws RunError if the words are no request.
+   * Creates the request that operation number `op` sends to `node`. The request must depend only on `op` and on
+   * `random`, which belongs to this operation, so that it stays the same when other operations are removed from a run.
+   * A workload that runs its own clients returns `undefined`, and reports outcomes to {@link RunView.settle}.
+   * @param words - The request as text, if the run gives one: `["send", "n2"]` for `12.ask.n1.5.send.n2`.
+   * @throws RunError if the words are not a valid request.
    */
   ask(
     op: number,
@@ -199,21 +215,27 @@ export interface Workload<V extends Vocabulary = Vocabulary, P extends Process<V
     node: NodeId,
     words?: readonly string[],
   ): V["Request"] | undefined;
-  /** Called with the response after the step that sent it, unless the client has given up. */
+  /**
+   * Receives an operation's response, after the step that sent it. It is not called if the client has already timed
+   * out.
+   */
   answered(op: number, response: V["Response"]): Settled;
-  /** The client has given up, so the outcome is unknown. */
+  /** Called when a client has timed out, so that the outcome of its operation is unknown. */
   abandoned?(op: number): void;
 
-  /** Nodes that lead or coordinate, or assume that they do. */
+  /** Returns the nodes that lead or coordinate, or believe that they do. Injected faults prefer them as targets. */
   leaders?(): readonly NodeId[];
-  /** Nodes that depend on clocks, for example by a lease, a lock or a session. */
+  /**
+   * Returns the nodes that rely on their clocks, for example because they hold a lease, a lock or a session. Injected
+   * pauses prefer them as targets.
+   */
   leaseHolders?(): readonly NodeId[];
   /**
-   * Called after the faults within `core` have ended; the other nodes are excluded. Returns a description of what is
-   * missing for convergence, or `undefined`.
+   * Checks convergence after the faults have ended among the nodes in `core`. The other nodes are down or cut off.
+   * Returns a description of what is still missing, or `undefined` if the core has converged.
    */
   missing(core: readonly NodeId[]): string | undefined;
-  /** Called at the end of a run without a violation. May report one to {@link RunView.settle}. */
+  /** Called at the end of a run that has no violation so far. It may still report one to {@link RunView.settle}. */
   ended?(): void;
   /** The clients' history as JSON lines, in the format of `quorate judge`. */
   history?(): string;

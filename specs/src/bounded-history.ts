@@ -1,6 +1,6 @@
 /**
- * The last items of a growing sequence, numbered from 1. Checkers use it so that their memory does not grow with the
- * length of a run.
+ * Keeps the most recent items of a growing sequence, which are numbered from 1. Checkers use it so that their memory
+ * does not grow with the length of a run.
  */
 export class BoundedHistory<T> {
   private readonly kept: number;
@@ -13,7 +13,7 @@ export class BoundedHistory<T> {
     this.kept = kept;
   }
 
-  /** Returns an empty history that removes items at the same numbers. */
+  /** Returns an empty history of the same capacity, which therefore forgets items at the same numbers as this one. */
   alike<U>(): BoundedHistory<U> {
     return new BoundedHistory(this.kept);
   }
@@ -40,7 +40,7 @@ export class BoundedHistory<T> {
   /** Appends an item and returns its number. */
   push(item: T): number {
     this.items.push(item);
-    // Removes many items at once, which makes each removal cheap.
+    // Remove many items at once, so that the cost per item is small.
     if (this.items.length >= 2 * this.kept) {
       this.items = this.items.slice(-this.kept);
       this.before += this.kept;

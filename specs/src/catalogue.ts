@@ -1,4 +1,4 @@
-/** All subjects of the lab, by name. */
+/** The list of all protocols that the lab can simulate. */
 
 import type { Subject } from "@quorate/lab";
 

@@ -1,13 +1,16 @@
 /**
- * Line charts over the number of nodes, as SVG for light and dark pages. They are narrow enough for a phone, and each
- * line has a marker of its own shape. Cluster sizes that span two powers of ten get a logarithmic axis, and
- * so do their values if these span as much.
+ * Draws line charts over the number of nodes, as SVG for light and dark pages. The charts are narrow enough for a
+ * phone, and each line has a marker of its own shape. If the cluster sizes span a factor of 100, their axis is
+ * logarithmic. The values' axis is then logarithmic too, if they span as much.
  */
 
 export interface Series {
   readonly name: string;
   readonly points: readonly (readonly [nodes: number, value: number])[];
-  /** Series with the same number share their colour and marker. Default: the position in the panel. */
+  /**
+   * Selects the series' colour and marker, so that series with the same number look alike. Default: the series'
+   * position in the panel.
+   */
   readonly look?: number;
   readonly isDashed?: boolean;
 }
@@ -21,7 +24,7 @@ export interface Panel {
 interface Axis {
   readonly label: string;
   readonly ticks: readonly number[];
-  /** From 0 to 1. */
+  /** Maps a value to its position along the axis, from 0 to 1. */
   readonly share: (value: number) => number;
 }
 
@@ -34,7 +37,7 @@ const LINE = 19;
 /** Minimum distance between the labels of two cluster sizes. */
 const LABEL_GAP = 22;
 
-/** A circle, a square, a triangle and a diamond, around the current point. */
+/** SVG paths for the markers: a circle, a square, a triangle and a diamond, each centred on the current point. */
 const MARKERS = [
   "m-4 0a4 4 0 1 0 8 0a4 4 0 1 0-8 0",
   "m-4.5-4.5h9v9h-9z",
@@ -54,7 +57,10 @@ const STYLE = `
     .look0 { color: #58a6ff; } .look1 { color: #ffa657; } .look2 { color: #56d364; } .look3 { color: #d2a8ff; }
   }`;
 
-/** Draws panels below each other. @param legendLines - Minimum room for a legend, so that charts side by side align. */
+/**
+ * Draws panels below each other, as one SVG.
+ * @param legendLines - Minimum number of lines reserved for a legend, so that charts side by side align.
+ */
 export function chart(panels: readonly Panel[], legendLines: number = 0): string {
   let height = 0;
   const body = panels.flatMap((panel) => {
@@ -127,7 +133,7 @@ function powersOfTen(unit: string, values: readonly number[]): Axis {
   return logarithmic(unit, ticks);
 }
 
-/** With at most five steps of 1, 2 or 5 times a power of ten. */
+/** Builds a linear axis from 0 with at most five intervals, whose size is 1, 2 or 5 times a power of ten. */
 function fromZero(unit: string, values: readonly number[]): Axis {
   const high = Math.max(1, ...values);
   const power = 10 ** Math.floor(Math.log10(high / 5));

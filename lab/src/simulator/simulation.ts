@@ -1,9 +1,10 @@
 /**
- * Runs a cluster of processes in virtual time, from one seed: latency, bandwidth, loss, duplication, clogs, partitions; disks
- * that stall, fill up and lose unsynced records; clocks that drift; processor time, crashes, pauses and restarts.
+ * The deterministic simulator. It runs a cluster of processes in virtual time, from one seed. It simulates a network
+ * with latency, limited bandwidth, loss, duplication, blocked links and partitions, and disks that stall, fill up and
+ * lose unsynced records. It also simulates clock drift, processor time, crashes, pauses and restarts.
  *
- * One of the lab's drivers of the kernel's contract. The same seed gives the same run on every JavaScript engine:
- * times and random numbers are integers, and simultaneous events happen in the order of scheduling.
+ * The same seed gives the same run on every JavaScript engine, because times and random numbers are integers, and
+ * simultaneous events happen in the order in which they were scheduled.
  */
 
 import {
@@ -31,20 +32,26 @@ import { NO_FAULTS } from "./conditions.ts";
 
 const NO_DELAYS: readonly number[] = [];
 
-/** @example new Simulation({ seed: 1, nodes: ["a"], create: () => ({ onStart() {}, onMessage() {} }) }).runFor(1000); */
+/**
+ * A simulated cluster, with methods to send requests, inject faults and advance virtual time.
+ * @example new Simulation({ seed: 1, nodes: ["a"], create: () => ({ onStart() {}, onMessage() {} }) }).runFor(1000);
+ */
 export class Simulation<V extends Vocabulary, P extends Process<V>> {
   now = 0;
   steps = 0;
-  /** For tests that use the simulation, which itself never draws from it. */
+  /**
+   * A seeded random number generator for the test that drives the simulation. The simulation itself never draws from
+   * it.
+   */
   readonly random: Random;
   readonly options: SimulationOptions<V, P>;
   readonly observer: Observer<V, P> | undefined;
   readonly choices: Choices;
   readonly nodes: readonly NodeId[];
-  /** Of disks, to set them back. */
+  /** Saved copies of the nodes' disks, to which a disk can be rolled back. */
   readonly copies: OldCopies<V, P>;
   readonly hostile: HostileMembers;
-  /** The node with a handler that threw, if there is one. It has stopped (K18). */
+  /** The node whose handler threw, if any. That node has stopped (K18). */
   failed: NodeId | undefined;
 
   private readonly hosts: Map<NodeId, Host<V, P>> = new Map();
@@ -79,7 +86,10 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     return this.host(id).process;
   }
 
-  /** The process as a node would recover it from its disk now, or from the one before an older copy; not to be changed. */
+  /**
+   * Returns the process as a node would recover it from its disk now. For a disk that was rolled back, it uses the
+   * content before the rollback. You must not change the result.
+   */
   recovered(id: NodeId): P {
     return this.copies.replacedProcess(id) ?? this.host(id).recovery.process;
   }
@@ -106,7 +116,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     return this.host(id).disk;
   }
 
-  /** The bytes that were sent on a directed link, if links have a bandwidth. */
+  /** Returns the number of bytes sent on a directed link. Bytes are only counted if links have a limited bandwidth. */
   bytesSent(from: NodeId, to: NodeId): number {
     return this.network.bytesOn(this.host(from).index, this.host(to).index);
   }
@@ -190,7 +200,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     }
   }
 
-  /** The node runs the next software release after its next start. */
+  /** Upgrades a node, so that it runs the next software release from its next start on. */
   upgrade(id: NodeId): void {
     this.host(id).release++;
     this.host(id).recovery.forget();
@@ -236,7 +246,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     } else this.flush(host);
   }
 
-  /** A node's next write fails and stops its process, until {@link free}. */
+  /** Fills a node's disk. Until {@link free} is called, the node's next write fails and stops its process. */
   fill(id: NodeId): void {
     this.host(id).disk.full = true;
   }
@@ -275,7 +285,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     this.network.heal();
   }
 
-  /** Delays all messages from and to a node that are sent in the next `ms`, until that time. */
+  /** Holds back all messages from and to a node for the next `ms` milliseconds. They arrive when that time is over. */
   clog(id: NodeId, ms: number): void {
     this.network.clog(this.host(id).index, this.now + ms);
   }
@@ -286,7 +296,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
 
   // Time.
 
-  /** Runs all events before `time`. */
+  /** Runs all events up to and including `time`, and sets the clock to it. */
   runUntil(time: number): void {
     for (;;) {
       const next = this.queue.peek();
@@ -300,7 +310,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     this.runUntil(this.now + durationMs);
   }
 
-  /** Advances time to a moment without earlier events. */
+  /** Advances the clock without running events. No event may be due before `time`. */
   passTo(time: number): void {
     invariant(time >= this.now && time <= this.nextTime, "time does not skip events");
     this.now = time;
@@ -361,7 +371,10 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     return true;
   }
 
-  /** Calls `onIdle`. If more events are due at the same time, it is sometimes postponed, to test different batches. */
+  /**
+   * Calls `onIdle`, and returns whether it did. If more events are due at the same time, the call is sometimes
+   * postponed, so that runs test batches of different sizes.
+   */
   private idle(host: Host<V, P>, process: P): boolean {
     const busy = this.queue.peek()?.time === this.now && this.choices.busy(host.index);
     if (busy) this.schedule(0, "idle", host, host.self, undefined, 0);
@@ -369,7 +382,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     return !busy;
   }
 
-  /** Ends an incarnation of a node. */
+  /** Stops a node's process, and decides how many of its unsynced records survive. */
   private end(host: Host<V, P>): void {
     const { unsynced } = host.disk;
     const kept = this.choices.kept(host.index, unsynced);
@@ -383,7 +396,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     this.end(host);
   }
 
-  // Functions for nodes.
+  // Methods that the simulated nodes (`Host`) call.
 
   transmit(from: Host<V, P>, to: NodeId, honest: V["Message"], eager: boolean): void {
     const message = this.hostile.exist ? this.hostile.replace(from.self, honest) : honest;
@@ -485,7 +498,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
 
   private host(id: NodeId): Host<V, P> {
     const host = this.hosts.get(id);
-    // The condition is checked first, so that the template is not evaluated on every call.
+    // Test the condition outside of `invariant`, so that the message is not built on every call.
     if (host === undefined) invariant(false, `there is no node ${id}`);
     return host;
   }

@@ -9,7 +9,10 @@ interface EntriesRecord {
   readonly entries?: readonly unknown[];
 }
 
-/** Uses the engine's own placeholders. Positions are the indices of entries. */
+/**
+ * Adapts a consensus engine's `placeholderOf` function for the simulated disk. It adds the range of log indices that
+ * each record covers.
+ */
 export function substitution<R extends EntriesRecord>(
   placeholderOf: (record: R) => R | undefined,
 ): (record: R) => Substitute<R> | undefined {

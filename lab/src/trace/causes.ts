@@ -1,18 +1,19 @@
-/** The steps of a run that led to its last one, for example to a violation: usually a small part of the run. */
+/**
+ * Finds the steps of a run that led to its last step, such as a violation. They are usually a small part of the run.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 
 import type { TraceEvent } from "./trace.ts";
 
 /**
- * Follows messages, timers and writes back to the steps that caused them, and each node back to its last change of
- * state before. Returns those events in order.
- *
+ * Returns the events that caused a trace's last event, in order. It follows messages, timers and writes back to the
+ * steps that caused them, and each step back to the previous change of its node's state.
  * @param events - A trace. The last event is the one to explain.
  */
 export function causesOf(events: readonly TraceEvent[]): readonly TraceEvent[] {
   const indexOfStep = new Map<number, number>();
-  /** The last change of each node's state before each event. */
+  /** For each event, the index of the last earlier event that changed the same node's state. */
   const before: (number | undefined)[] = [];
   const latest = new Map<NodeId, number>();
   for (const [i, event] of events.entries()) {

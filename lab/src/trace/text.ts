@@ -10,7 +10,7 @@ export interface TextOptions {
   readonly brief?: boolean;
 }
 
-/** One line for each step, and one for each of its visible effects. */
+/** Formats a trace as text, with one line for each step and one for each of its visible effects. */
 export function traceText(
   events: readonly TraceEvent[],
   nodes: readonly NodeId[],
@@ -31,7 +31,10 @@ export function traceText(
   return `${lines.join("\n")}\n`;
 }
 
-/** One character per node: takes a step, running, or down. */
+/**
+ * Draws one character per node: `*` if it takes this step, `x` if it crashes, `!` if it is an action's target, `|` if
+ * it is running, and a space if it is down.
+ */
 function lanes(event: TraceEvent, nodes: readonly NodeId[], down: ReadonlySet<NodeId>): string {
   return nodes
     .map((node) => {
@@ -42,7 +45,7 @@ function lanes(event: TraceEvent, nodes: readonly NodeId[], down: ReadonlySet<No
     .join("");
 }
 
-/** What happened, in the notation of all traces. */
+/** Describes an event in the notation that all traces share. */
 export function eventText({ kind, node = "", from = "", text }: TraceEvent): string {
   switch (kind) {
     case "message":
@@ -68,7 +71,7 @@ export function eventText({ kind, node = "", from = "", text }: TraceEvent): str
   }
 }
 
-/** A message to several receivers is one line. */
+/** Formats a step's effects, one per line. The same message to several receivers takes only one line. */
 export function effectTexts(effects: readonly Effect[], brief: boolean): readonly string[] {
   const lines: string[] = [];
   for (let i = 0; i < effects.length; i++) {

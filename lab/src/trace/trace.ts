@@ -1,6 +1,6 @@
 /**
- * The events of a run with their causes, as plain JSON. The text format and other tools use it. In files, there is
- * one event per line.
+ * Records the events of a run with their causes, as plain JSON. The text format and other tools build on it. A trace
+ * file has one event per line.
  */
 
 import type { Format, NodeId, Process, Vocabulary } from "@quorate/kernel";
@@ -12,7 +12,10 @@ import type { Kind } from "../simulator/sim-event.ts";
 
 /** An effect of a step. */
 export type Effect =
-  /** `delays`: the time until each copy arrives, unless a link is blocked; empty if the message is lost. */
+  /**
+   * A sent message. `delays` has the time until each copy arrives, unless its link is blocked for longer. It is empty
+   * if the message is lost.
+   */
   | {
       readonly type: "send";
       readonly to: NodeId;
@@ -23,7 +26,7 @@ export type Effect =
   | { readonly type: "persist" | "note" | "output" | "reply"; readonly text: string };
 
 export interface TraceEvent {
-  /** Number of the step; for external actions, that of the previous step. */
+  /** The step's number. An external action has the number of the previous step. */
   readonly step: number;
   readonly atMs: number;
   /** The node that takes the step; undefined if the event concerns the network or several nodes. */
@@ -33,7 +36,7 @@ export interface TraceEvent {
   readonly cause?: number;
   /** The sender of a message, or the unreachable node. */
   readonly from?: NodeId;
-  /** The cause of the step: the message, the timer or the request. */
+  /** The message, timer or request that caused the step, as text. */
   readonly text: string;
   readonly effects: readonly Effect[];
   /** The node's state after the step, if it has changed. */
@@ -43,7 +46,10 @@ export interface TraceEvent {
 /** Maximum number of events, since a trace is kept in memory with about a kilobyte per event. */
 const TRACED = 500_000;
 
-/** Records a trace. Pass it to `play` as the spectator. To trace an earlier run, repeat it. */
+/**
+ * Records a trace. Pass it to `play` as the spectator. Runs are deterministic, so you can trace an earlier run by
+ * repeating it.
+ */
 export class Tracer implements Spectator {
   readonly events: TraceEvent[] = [];
   private readonly format: Format<Vocabulary, Process<Vocabulary>>;
@@ -135,7 +141,10 @@ export class Tracer implements Spectator {
     this.effects.push({ type: "reply", text: this.format.response(response) });
   }
 
-  /** @throws RunError if there are too many events. */
+  /**
+   * Appends an event to the trace.
+   * @throws RunError if there are too many events.
+   */
   private add(event: TraceEvent): void {
     if (this.events.length >= this.most) {
       const text = `a trace of more than ${this.most} events, at ${event.atMs} ms; end the run before, with until=${event.atMs}`;

@@ -1,4 +1,7 @@
-/** The cluster of a transcript: nodes, the messages between them, and steps that happen only on command. */
+/**
+ * The cluster on which a transcript (a scripted test) runs. It holds the nodes and the messages between them, and a
+ * step happens only when the script commands it.
+ */
 
 import {
   type Format,
@@ -20,7 +23,7 @@ export interface Pending<V extends Vocabulary> {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: V["Message"];
-  /** Whether the message is set aside. It is then delivered only by a command for late messages. */
+  /** Whether the script has set the message aside with `delay`. Only `deliver late` then delivers it. */
   readonly late: boolean;
 }
 
@@ -112,7 +115,7 @@ export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> impleme
     );
   }
 
-  /** Ends a turn that `busy` has started. */
+  /** Runs the `idle` command: ends the batch of inputs that `busy` began, so that the node's `onIdle` is called. */
   idle(id: NodeId): void {
     const node = this.running(id);
     node.busy = false;
@@ -201,8 +204,8 @@ export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> impleme
   }
 
   /**
-   * A node rejects a malformed message, and a violated invariant stops it, as in any driver. Any other
-   * error is a fault of the script.
+   * Runs a step and handles its errors as any driver does: a malformed message is rejected, and a violated invariant
+   * stops the node. Any other error is a fault of the script.
    */
   private guard(node: TranscriptNode<V, P>, act: () => void): void {
     try {

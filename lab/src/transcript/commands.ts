@@ -1,22 +1,29 @@
 /**
- * The commands of a script, one to a line:
+ * The commands of a transcript's script, one to a line:
  *
  * ```text
- * cluster a b c [name=value …] create a cluster and start its nodes start|crash|restart|wipe a
- * start, crash, restart or wipe a node fire a TIMER fire a timer, and advance a's clock to its time
- * advance a|* MS advance a clock without firing timers ask a WORDS a local request
- * deliver|drop|duplicate WHICH messages in flight delay WHICH set them aside, for `deliver late
- * WHICH` settle [a b] deliver until no message is in flight (among these nodes) cut a b / heal drop
- * later messages between two nodes hold a / release a hold disk writes; complete them all sync a
- * [N] complete the (first N) held writes busy a / idle a collect inputs in one turn; end it
- * checkpoints a lost|kept whether a's checkpoints are completed choose a N… the results of a's next
- * choices unreachable a b hint to a that b is unreachable show [a] / pending a node's state; the
- * messages in flight
+ * cluster a b c [name=value …]   create a cluster and start its nodes
+ * start|crash|restart|wipe a     start, crash, restart or wipe a node
+ * fire a TIMER                   fire a timer, and advance a's clock to its time
+ * advance a|* MS                 advance a clock without firing timers
+ * ask a WORDS                    send a local request to a node
+ * deliver|drop|duplicate WHICH   deliver, drop or duplicate messages in flight
+ * delay WHICH                    set messages aside, for `deliver late WHICH`
+ * settle [a b]                   deliver until no message is in flight (among these nodes)
+ * cut a b / heal                 drop later messages between two nodes / stop doing so
+ * hold a / release a             hold a's disk writes / complete them all
+ * sync a [N]                     complete the held writes, or only the first N
+ * busy a / idle a                collect a's inputs in one batch / end the batch
+ * checkpoints a lost|kept        set whether a's checkpoints are completed
+ * choose a N…                    set the results of a's next choices
+ * unreachable a b                hint to a that b is unreachable
+ * show [a] / pending             print a node's state / the messages in flight
  * ```
  *
- * WHICH is `all`, or `FROM>TO` (names, comma-separated, `*` for any), optionally a kind of message,
- * and optionally a number (the n-th match) or `last`. Before a command, `quietly` omits its trace,
- * and `fatally` means that it must stop a node.
+ * WHICH selects messages. It is `all` or `FROM>TO`, where each side is a comma-separated list of names, or `*` for any.
+ * A kind of message may follow, and then a number (the n-th match) or `last`.
+ *
+ * Put `quietly` before a command to omit its trace, or `fatally` to say that it must stop a node.
  */
 
 import { invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
@@ -151,7 +158,10 @@ function show<V extends Vocabulary, P extends Process<V>>(
   }
 }
 
-/** The messages that WHICH selects. There must be at least one, so that outdated scripts fail. */
+/**
+ * Returns the messages in flight that a command's WHICH argument selects. It throws if there are none, so that outdated
+ * scripts fail.
+ */
 function select<V extends Vocabulary, P extends Process<V>>(
   simulation: ScriptedCluster<V, P>,
   words: Parameters,

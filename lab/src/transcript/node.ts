@@ -1,6 +1,6 @@
 /**
- * One node of a transcript, with a disk that can be held, timers that fire only on command, and its
- * own clock. A driver of the kernel's contract in which nothing happens by itself.
+ * One node of a transcript (a scripted test). It is a driver in which nothing happens by itself: the script can hold
+ * its disk, fires its timers and advances its clock.
  */
 
 import {
@@ -38,13 +38,13 @@ export class TranscriptNode<V extends Vocabulary, P extends Process<V>> implemen
   now = 0;
   process: P | undefined;
 
-  /** Whether writes wait for `sync`. Otherwise they complete at the end of each step. */
+  /** Whether writes wait for the script's `sync` command. Otherwise they complete at the end of each step. */
   holding = false;
-  /** Whether further input follows, so that `onIdle` waits for `idle`. */
+  /** Whether more input will follow, so that `onIdle` is not called until the script's `idle` command. */
   busy = false;
   /** Whether checkpoints are never completed. */
   losing = false;
-  /** The next results of `choose`; 0 if the list is empty. */
+  /** The results that the next calls of `choose` return. If the list is empty, `choose` returns 0. */
   choices: number[] = [];
 
   private checkpointed: readonly V["Record"][] = [];
@@ -74,7 +74,7 @@ export class TranscriptNode<V extends Vocabulary, P extends Process<V>> implemen
     this.settle();
   }
 
-  /** Unsynced records and held effects are lost. */
+  /** Crashes the node, which loses its unsynced records and the effects that were waiting for them. */
   crash(): void {
     const { trace, format } = this.around;
     for (const record of this.records.slice(this.durable - this.base)) {
@@ -107,7 +107,7 @@ export class TranscriptNode<V extends Vocabulary, P extends Process<V>> implemen
     return [...this.timers.keys()];
   }
 
-  /** The end of a step: calls `onIdle`, and completes the writes. */
+  /** Finishes a step: calls `onIdle` unless the node is busy, and completes the writes unless the disk is held. */
   settle(): void {
     if (!this.busy) this.process?.onIdle?.(this);
     while (!this.holding && this.durable < this.persisted) this.sync(Infinity);
@@ -125,7 +125,7 @@ export class TranscriptNode<V extends Vocabulary, P extends Process<V>> implemen
     if (!this.busy) this.process?.onIdle?.(this);
   }
 
-  // The context of the process.
+  // The methods of `Context`, which the process calls.
 
   send(to: NodeId, message: V["Message"]): void {
     const release = () => this.around.transmit(this.self, to, freeze(message), false);
@@ -200,7 +200,10 @@ export class TranscriptNode<V extends Vocabulary, P extends Process<V>> implemen
     return this.durable < this.persisted;
   }
 
-  /** Prints `text` when the effect is released, and also now if it must wait for the disk. */
+  /**
+   * Performs an effect once the records before it are durable, and prints `text` at that time. If the script is holding
+   * the disk, it also prints now that the effect waits.
+   */
   private perform(text: string, release: () => void): void {
     const printed = () => {
       this.around.trace.effect(text);

@@ -6,11 +6,14 @@ export interface ScriptAdapter<V extends Vocabulary, P extends Process<V>> {
   readonly format: Format<V, P>;
   /** Creates a node. `settings` are the `name=value` words of the `cluster` command. */
   create(id: NodeId, nodes: readonly NodeId[], settings: ReadonlyMap<string, string>): P;
-  /** The word by which commands select such messages. Default: the first word of the message's text. */
+  /**
+   * Returns the word by which a script's commands select messages of this kind. Default: the first word of the
+   * message's text.
+   */
   kind?(message: V["Message"]): string;
   /** Parses the words after `ask <node>`. @throws Error with a list of the valid requests. */
   parseRequest(words: readonly string[]): V["Request"];
-  /** Checked after every step. Created for one script. */
+  /** The invariants to check after every step. They keep state, so create new ones for each script. */
   readonly invariants?: readonly Invariant<P>[];
   /** Called after every step with the running nodes. Returns the first violation, if there is one. */
   check?(nodes: readonly (readonly [NodeId, P])[]): string | undefined;

@@ -12,7 +12,7 @@ interface Sending {
 }
 
 export class Trace {
-  /** Violations and stopped nodes, also if the output is omitted. */
+  /** The violations and unexpectedly stopped nodes so far. They are collected even if a command's output is omitted. */
   readonly alarms: string[] = [];
   private lines: string[] = [];
   /** The last sent message, to which further receivers may be added. */
@@ -28,7 +28,10 @@ export class Trace {
     this.lines.push(`    ${text}`);
   }
 
-  /** A message to several receivers is one line. @param before - Text before the message. */
+  /**
+   * Adds a sent message to the trace. The same message to several receivers takes only one line.
+   * @param before - Text to print before the message.
+   */
   send(before: string, to: NodeId, text: string, eager: boolean): void {
     const { sending } = this;
     if (sending?.before === before && sending.eager === eager && sending.text === text) {

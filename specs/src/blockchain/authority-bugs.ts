@@ -1,4 +1,4 @@
-/** Proof of authority with one bug at a time: the production class with one method changed. */
+/** Planted bugs for proof of authority. Each is a subclass of the production class with one method changed. */
 
 import { type Block, type EngineVocabulary, ProofOfAuthority } from "@quorate/blockchain";
 import type { Context } from "@quorate/kernel";
@@ -15,7 +15,7 @@ class PublishesBeforeDurable extends ProofOfAuthority {
   }
 }
 
-/** Proposes while blocks, such as its own after a restart, are not executed yet. */
+/** Planted bug: proposes a block while earlier blocks, such as its own after a restart, have not been executed yet. */
 class ProposesBeforeExecution extends ProofOfAuthority {
   protected override get isSettled(): boolean {
     return true;

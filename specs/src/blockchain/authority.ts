@@ -1,4 +1,4 @@
-/** Proof of authority for the lab. */
+/** Describes proof of authority to the simulator. */
 
 import { authorityGenesis, authorityInvariants, ProofOfAuthority } from "@quorate/blockchain";
 import type { Subject } from "@quorate/lab";
@@ -45,6 +45,6 @@ export const proofOfAuthority: Subject<
     const planted = authorityBugs.find((each) => each.bug.name === bug);
     return { genesis, engine: planted?.make(config) ?? new ProofOfAuthority(config) };
   },
-  // A signer signs one of ⌊N/2⌋+1 consecutive blocks.
+  // A signer may sign only one of any ⌊N/2⌋+1 consecutive blocks, so that many signers must stay up.
   lost: ({ nodes = 1 }) => nodes - Math.floor(nodes / 2) - 1,
 });

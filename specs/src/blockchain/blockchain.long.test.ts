@@ -13,7 +13,7 @@ for (const subject of [proofOfAuthority, proofOfStake, proofOfWork]) {
   testPlantedBugs(subject, { "ignores-locks": 9 });
 }
 
-/** The attacker is n1, and n4 reaches no other node until the end of the faults. */
+/** An eclipse attack: n4 can reach only the attacker, n1, until the faults end. */
 const ECLIPSE = ["n2", "n3"]
   .flatMap((node) => [`500.sever.${node}.n4`, `500.sever.n4.${node}`])
   .join("~");

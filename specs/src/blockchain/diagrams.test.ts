@@ -1,6 +1,6 @@
 /**
- * The diagrams of docs/internals/protocols/blockchain.md, drawn from simulated runs. `QUORATE_DIAGRAMS=write` updates them; otherwise they
- * must match what the engines do.
+ * Draws the diagrams of docs/internals/protocols/blockchain.md from simulated runs, and checks that the stored files
+ * still match what the engines do. Set `QUORATE_DIAGRAMS=write` to update the files.
  */
 
 import assert from "node:assert/strict";
@@ -28,21 +28,21 @@ function check(name: string, title: string, draw: () => Recorder): void {
   });
 }
 
-/** Returns the names of the nodes. */
+/** Simulates the run that `text` encodes, and returns the names of its nodes. */
 function simulate(subject: Subject, text: string, spectator: Spectator): readonly NodeId[] {
   const run = decodeRun(text, subject);
   play(subject, run, { spectator });
   return subject.open(run.settings, run.bug).nodes;
 }
 
-/** Every block where it was created, with an arrow from the one before. */
+/** Draws every block on the node that created it, with an arrow from its parent. */
 function drawBlocks(
   subject: Subject,
   text: string,
   describe: (block: Block, nodes: readonly NodeId[]) => string,
 ): Recorder {
   const blocks = new Map<Hash, Block>();
-  /** Between the blocks, by the number of blocks before. */
+  /** The faults to draw between the blocks. `at` is the number of blocks that came before the fault. */
   const faults: { readonly node: NodeId; readonly title: string; readonly at: number }[] = [];
   let head: Hash | undefined;
   const nodes = simulate(subject, text, {
@@ -79,7 +79,7 @@ function drawBlocks(
   return diagram;
 }
 
-/** What validators do for one block, each with an arrow from the message that made it do so. */
+/** Draws the validators' steps for one block. Each step has an arrow from the message that caused it. */
 function drawVotes(text: string, height: number): Recorder {
   interface Step {
     readonly node: NodeId;
@@ -112,7 +112,7 @@ function drawVotes(text: string, height: number): Recorder {
   });
   const diagram = new Recorder(nodes);
   const marks = new Map<number, Sent>();
-  /** The last thing that led to a step. */
+  /** Finds the most recent drawn event among the causes of a step. */
   const before = (step: number): Sent | undefined => {
     const cause = steps.get(step)?.cause ?? step;
     return cause < step ? (marks.get(cause) ?? before(cause)) : undefined;

@@ -1,4 +1,7 @@
-/** Applies an invariant of an engine to the engine inside a ledger. Faulty nodes are not checked. */
+/**
+ * Adapts a consensus engine's invariant, so that it checks the engine inside a `Ledger` process. Byzantine nodes are
+ * not checked.
+ */
 
 import type { Engine } from "@quorate/blockchain";
 import type { Invariant, NodeId } from "@quorate/kernel";

@@ -1,6 +1,7 @@
 /**
- * A minimal execution layer: its state is the number of transactions so far. A payload begins with that number, so it is
- * valid after one state only. A payload that spends a coin for the second time is invalid.
+ * A minimal execution layer for simulated blockchains, whose state is the number of transactions so far. A block's
+ * payload begins with that number, so it is valid on top of only one state. A payload that spends a coin for the second
+ * time is invalid.
  */
 
 import type { Block, BlockId, EngineOutput, Hash } from "@quorate/blockchain";
@@ -35,7 +36,7 @@ export interface Executed {
   readonly count: number;
 }
 
-/** The effect of a change of the head on transactions. */
+/** The transactions that enter and leave the chain when its head changes. */
 export interface Change {
   readonly included: readonly string[];
   readonly removed: readonly string[];
@@ -46,7 +47,7 @@ export class Execution {
   private readonly executed: Map<Hash, Executed> = new Map();
   /** Final blocks by height. */
   readonly archive: Map<number, Executed> = new Map();
-  /** The head that the engine has reported last. */
+  /** The hash of the head that the engine reported last. */
   private tip: Hash = "";
 
   constructor(genesis: Block) {
@@ -57,7 +58,10 @@ export class Execution {
     return encode(PAYLOAD, { before: this.at(parent).count, transactions });
   }
 
-  /** Those of the transactions that spend a coin which the chain up to `parent`, or an earlier one of them, has spent. */
+  /**
+   * Returns those of `transactions` that spend a coin twice, because the chain up to `parent` or an earlier transaction
+   * in the list has already spent it.
+   */
   doubleSpends(parent: Hash, transactions: readonly string[]): readonly string[] {
     let spent: Set<string | undefined> | undefined;
     return transactions.filter((transaction) => {
@@ -80,7 +84,7 @@ export class Execution {
     return transactions;
   }
 
-  /** Whether the payload is valid on the state after the parent. */
+  /** Executes a block, and returns whether its payload is valid on top of its parent's state. */
   validate(hash: Hash, block: Block): boolean {
     const { count } = this.at(block.parent);
     const payload = readPayload(block.payload);
@@ -91,7 +95,7 @@ export class Execution {
     return true;
   }
 
-  /** The engine begins at this block. */
+  /** Sets the archived block from which the engine starts as the head. */
   begin({ hash, height }: BlockId): void {
     const archived = this.archive.get(height);
     invariant(archived !== undefined, "blockchain-H1: a run begins at an archived block");
@@ -99,7 +103,7 @@ export class Execution {
     this.tip = hash;
   }
 
-  /** The head has moved. */
+  /** Follows a change of the engine's head, and returns the transactions that it has included and removed. */
   follow(move: Extract<EngineOutput, { readonly type: "head" }>): Change {
     const removed: string[] = [];
     for (const hash of move.removed) {

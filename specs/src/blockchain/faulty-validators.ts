@@ -55,7 +55,10 @@ class DividingValidator extends ProofOfStake {
   }
 }
 
-/** Proposes another block to every second validator. It sends all of them its prevotes for both, which are evidence. */
+/**
+ * A Byzantine validator that proposes a different block to every second validator. It sends its prevotes for both
+ * blocks to everyone, which is evidence of double signing.
+ */
 export class DoubleSigner extends ProofOfStake {
   protected override broadcast(ctx: Ctx, message: Message): void {
     if (message.type !== "proposal") return super.broadcast(ctx, message);
@@ -70,20 +73,20 @@ export class DoubleSigner extends ProofOfStake {
   }
 }
 
-/** The same proposal with another block. */
+/** Returns a proposal for the same height and round, but with a different block. */
 function twinOf(proposal: Proposal): Proposal {
   const { block } = proposal;
   return { ...proposal, block: { ...block, timestamp: block.timestamp + 1 } };
 }
 
-/** Proposes nothing. */
+/** A Byzantine validator that never sends its proposals. */
 class WithholdingValidator extends ProofOfStake {
   protected override broadcast(ctx: Ctx, message: Message): void {
     if (message.type !== "proposal") super.broadcast(ctx, message);
   }
 }
 
-/** Proposes invalid payloads, and sends a different random vote to each node. */
+/** A Byzantine validator that proposes invalid payloads, and sends a different random vote to each node. */
 class LyingValidator extends ProofOfStake {
   protected override broadcast(ctx: Ctx, message: Message): void {
     for (const peer of this.peers) ctx.send(peer, this.lie(ctx, message));
@@ -104,7 +107,7 @@ class LyingValidator extends ProofOfStake {
   }
 }
 
-/** In the order of the parameter `attack`. */
+/** The kinds of Byzantine validators. The `attack` parameter is an index into this list. */
 export const ATTACKS: readonly ((config: StakeSettings, faulty: number) => ProofOfStake)[] = [
   (config, faulty) => new DividingValidator(config, faulty),
   (config) => new WithholdingValidator(config),

@@ -1,4 +1,7 @@
-/** The production class `ChainGossip` within a `Ledger`. Transactions are texts, and each one is valid. */
+/**
+ * Embeds the production class `ChainGossip` in a simulated `Ledger` node. Transactions are strings, and all of them
+ * count as valid.
+ */
 
 import {
   ChainGossip,
@@ -19,7 +22,7 @@ import {
 
 type Timer = GossipVocabulary["Timer"];
 
-/** The messages and timers of the process among those of the node. */
+/** The gossip process's messages and timers, wrapped so that the node can tell them from its others. */
 export type Wrapped = VocabularyOf<{
   Message: { readonly type: "gossip"; readonly message: GossipVocabulary["Message"] };
   Timer: `gossip:${Timer}`;
@@ -29,7 +32,10 @@ type Ctx = Context<Wrapped>;
 
 export class LedgerGossip implements Embedding<Wrapped, GossipVocabulary> {
   readonly process: ChainGossip = new ChainGossip(fakeCrypto);
-  /** Outputs that wait for the end of the step (K1). */
+  /**
+   * Transactions that the gossip process has output. They wait until its step has ended, because steps must not overlap
+   * (K1).
+   */
   private readonly received: Uint8Array[] = [];
   private readonly requests: EngineRequest[] = [];
 
@@ -42,7 +48,7 @@ export class LedgerGossip implements Embedding<Wrapped, GossipVocabulary> {
     this.ask(ctx, { type: "spread", transaction: encode(text, transaction) });
   }
 
-  /** Returns the transactions of the message, and spreads them. */
+  /** Handles a gossip message. Passes its transactions on to other nodes, and returns them. */
   receive(ctx: Ctx, from: NodeId, message: GossipVocabulary["Message"]): readonly string[] {
     this.step(ctx, (inner) => this.process.onMessage(inner, from, message));
     const received = this.received.splice(0);
@@ -51,11 +57,11 @@ export class LedgerGossip implements Embedding<Wrapped, GossipVocabulary> {
   }
 
   onTimer(ctx: Ctx, timer: Wrapped["Timer"]): void {
-    // The type has this prefix.
+    // The cast is safe because every wrapped timer is this prefix followed by a gossip timer.
     this.step(ctx, (inner) => this.process.onTimer(inner, timer.slice("gossip:".length) as Timer));
   }
 
-  /** Changes of the neighbours, for the engine. */
+  /** Removes and returns the changes of neighbours that the caller must pass to the consensus engine. */
   takeRequests(): readonly EngineRequest[] {
     return this.requests.splice(0);
   }
@@ -70,7 +76,7 @@ export class LedgerGossip implements Embedding<Wrapped, GossipVocabulary> {
     this.process.onIdle(inner);
   }
 
-  // The effects of the process.
+  // The methods of `Embedding`, which translate the gossip process's effects.
 
   output(_ctx: Ctx, output: GossipVocabulary["Output"]): void {
     if (output.type === "neighbours") this.requests.push(output);

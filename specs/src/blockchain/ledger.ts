@@ -1,4 +1,7 @@
-/** A node of any engine with a minimal execution layer and a pool of transactions. The engine is the production class. */
+/**
+ * A simulated blockchain node. It wraps any of the production consensus engines, and adds a minimal execution layer and
+ * a pool of transactions.
+ */
 
 import {
   chainFormat,
@@ -24,13 +27,18 @@ import type { Executed, Execution } from "./execution.ts";
 import { LedgerGossip, type Wrapped } from "./ledger-gossip.ts";
 
 type EngineMessage = EngineVocabulary["Message"];
-/** `mine`: the end of a batch of nonces. `execute`: the end of the execution or construction of a block. */
+/**
+ * The node's timers. `mine` fires when a batch of nonces has been tried, and `execute` when a block has been executed
+ * or built.
+ */
 type Timer = EngineVocabulary["Timer"] | "mine" | "execute" | Wrapped["Timer"];
 type Note = EngineVocabulary["Note"];
 
 export type LedgerMessage =
   | EngineMessage
-  /** Without followers: a transaction that a client has sent to the sender. */
+  /**
+   * Forwards a client's transaction to a peer. It is only used in networks without followers, which do not use gossip.
+   */
   | { readonly type: "transaction"; readonly transaction: string }
   | Wrapped["Message"];
 
@@ -40,7 +48,7 @@ export type LedgerRecord =
 
 export type LedgerRequest =
   | { readonly type: "clock"; readonly unixMs: number }
-  /** Answered once the transaction is in the chain, or in a final block. */
+  /** Submits a transaction. The response comes once the transaction is in the chain, or in a final block. */
   | { readonly type: "submit"; readonly transaction: string };
 
 export type LedgerVocabulary = VocabularyOf<{
@@ -55,9 +63,9 @@ export type LedgerVocabulary = VocabularyOf<{
 
 type Ctx = Context<LedgerVocabulary>;
 
-/** Maximum number of pending transactions. Further ones are dropped. All fit into one block. */
+/** Maximum number of pending transactions in the pool. Further ones are dropped. A full pool fits into one block. */
 const POOL_MAX = 1_000;
-/** Duration of a batch of nonces. */
+/** How long a miner takes to try one batch of nonces. */
 export const MINE_MS = 50;
 /** Number of final blocks that are archived at once. */
 const ARCHIVED_AT_ONCE = 4;
@@ -65,17 +73,20 @@ const ARCHIVED_AT_ONCE = 4;
 /** The settings of a single node. */
 export interface LedgerNodeSettings {
   readonly peers: readonly NodeId[];
-  /** In a network with followers: the nodes through which this one finds neighbours. */
+  /**
+   * The nodes through which this node finds its gossip neighbours. It is only set in a network with followers (nodes
+   * that do not produce blocks).
+   */
   readonly contacts?: readonly NodeId[];
   /** Whether the node announces blocks and transactions, but answers no request for them. */
   readonly withholds?: boolean;
-  /** See {@link Ledger.isFaulty}. */
+  /** Whether the node is Byzantine; see {@link Ledger.isFaulty}. */
   readonly isFaulty?: boolean;
-  /** Proof of work: nonces that the node tries in 50 ms. */
+  /** For proof of work, the number of nonces that the node tries in 50 ms. */
   readonly speed?: number;
   /** Time to build or execute a block. */
   readonly executionMs?: number;
-  /** Unix time at each start, if no client sets the clock. */
+  /** The Unix time to which the node sets its clock at each start, for runs in which no client sets it. */
   readonly unixMs?: number;
 }
 
@@ -86,7 +97,7 @@ export class Ledger<E extends Engine = Engine>
   readonly execution: Execution;
   /** Whether this node is Byzantine. */
   readonly isFaulty: boolean;
-  /** Defined in a network with followers. */
+  /** The node's gossip layer. It exists only in a network with followers (nodes that do not produce blocks). */
   readonly gossip: LedgerGossip | undefined;
   /** The block that is being mined. */
   private mined: Extract<EngineOutput, { readonly type: "mine" }> | undefined;
@@ -96,7 +107,7 @@ export class Ledger<E extends Engine = Engine>
   /** Whether the engine has reported its first block. */
   private begun = false;
   private archived = 0;
-  /** Requests for the engine, made after its current step (K1). */
+  /** Requests for the engine. They wait until its current step has ended, because steps must not overlap (K1). */
   private next: EngineRequest[] = [];
   /** Results of execution for the engine, which are delivered after `executionMs`. */
   private executing: EngineRequest[] = [];
@@ -161,7 +172,7 @@ export class Ledger<E extends Engine = Engine>
     this.step(ctx, () => {});
   }
 
-  /** Returns false if the pool is full. */
+  /** Adds a transaction to the pool. Returns false if the pool is full. */
   private keep(transaction: string): boolean {
     if (this.pool.size >= POOL_MAX) return false;
     this.pool.add(transaction);
@@ -169,8 +180,8 @@ export class Ledger<E extends Engine = Engine>
   }
 
   /**
-   * The probability of finding a nonce in a batch is proportional to the node's speed, and independent of earlier
-   * batches.
+   * Simulates one batch of mining. The probability of finding a nonce is proportional to the node's speed, and
+   * independent of earlier batches.
    */
   private mine(ctx: Ctx): void {
     const { mined } = this;
@@ -253,7 +264,8 @@ export class Ledger<E extends Engine = Engine>
     for (const executed of this.execution.archiveUpTo(output.finalized)) {
       ctx.persist({ type: "archive", executed });
     }
-    // The engine's record is written after the ones above, so a crash that keeps it keeps them too (K14).
+    // The engine persists its record after the archive records above. So if its record survives a crash, they do too
+    // (K14).
     this.next.push({ type: "archived", height });
   }
 

@@ -1,6 +1,6 @@
 /**
- * Selfish mining (Eyal & Sirer 2014, _Majority is not enough_, algorithm 1): a miner withholds its blocks, and publishes
- * them when another miner finds one, so that the block of the other is lost.
+ * A selfish miner (Eyal & Sirer 2014, _Majority is not enough_, algorithm 1). It withholds its blocks and publishes
+ * them only when another miner finds one, so that the other miner's block becomes stale.
  */
 
 import { type Block, type EngineVocabulary, ProofOfWork } from "@quorate/blockchain";
@@ -11,7 +11,10 @@ type Ctx = Context<EngineVocabulary>;
 export class SelfishMiner extends ProofOfWork {
   /** Blocks that no other node has, the oldest first. */
   private withheld: readonly Block[] = [];
-  /** Where its branch competes with one of the same length, so that its next block decides; -1 before the first race. */
+  /**
+   * The height at which this miner's branch is tied with another, so that its next block decides the race. It is -1
+   * before the first race.
+   */
   private raceHeight = -1;
 
   protected override publish(ctx: Ctx, block: Block): void {
@@ -25,7 +28,7 @@ export class SelfishMiner extends ProofOfWork {
     const { height } = message.block;
     const lead = this.head.height - height;
     if (lead === 0) this.raceHeight = height;
-    // With a lead of more than one block, the oldest is sufficient: it certainly stays in the chain.
+    // With a lead of more than one block, it is enough to publish the oldest, which certainly stays in the chain.
     this.release(ctx, lead <= 1 ? this.head.height : height);
   }
 
@@ -34,6 +37,6 @@ export class SelfishMiner extends ProofOfWork {
     this.withheld = this.withheld.filter((block) => block.height > height);
   }
 
-  /** Its height would reveal the withheld blocks. */
+  /** Sends no status messages, because the height in them would reveal the withheld blocks. */
   protected override sendStatus(): void {}
 }

@@ -1,4 +1,4 @@
-/** What an engine, or a faulty variant of it, is made from. */
+/** The settings from which the simulations create a consensus engine, or a faulty variant of it. */
 
 import type { StakeConfig, AuthorityConfig } from "@quorate/blockchain";
 

@@ -1,4 +1,4 @@
-/** Proof of stake with one bug at a time: the production class with one method changed. */
+/** Planted bugs for proof of stake. Each is a subclass of the production class with one method changed. */
 
 import { type EngineVocabulary, type Hash, ProofOfStake, type VoteKind } from "@quorate/blockchain";
 import type { Context } from "@quorate/kernel";
@@ -17,7 +17,7 @@ class VotesBeforeDurable extends ProofOfStake {
   }
 }
 
-/** Does not persist records of one type. */
+/** Planted bug: does not persist the records of one type. */
 class SkipsRecord extends ProofOfStake {
   private readonly skipped: Record["type"];
 
@@ -31,14 +31,14 @@ class SkipsRecord extends ProofOfStake {
   }
 }
 
-/** Votes for every valid proposal. */
+/** Planted bug: votes for every valid proposal, even if it is locked on another block. */
 class FickleValidator extends ProofOfStake {
   protected override isFree(): boolean {
     return true;
   }
 }
 
-/** Half of the validators suffice. */
+/** Planted bug: accepts a simple majority of the validators as a quorum, instead of more than two thirds. */
 class DecidesByMajority extends ProofOfStake {
   protected override hasQuorum(round: number, kind: VoteKind, hash?: Hash): boolean {
     const voters = new Set(this.votes.for(round, kind, hash).map(({ voter }) => voter));

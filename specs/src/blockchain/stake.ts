@@ -1,4 +1,7 @@
-/** Proof of stake for the lab, with faulty validators. The action `upgrade` installs software that signs twice. */
+/**
+ * Describes proof of stake to the simulator, with optional Byzantine validators. The `upgrade` action makes a node run
+ * software that signs twice.
+ */
 
 import { ProofOfStake, stakeGenesis, stakeInvariants } from "@quorate/blockchain";
 import type { Subject } from "@quorate/lab";

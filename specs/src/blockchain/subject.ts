@@ -1,4 +1,7 @@
-/** The common part of the subjects for all engines. */
+/**
+ * Builds the simulator's description (`Subject`) of a blockchain. This file has the part that all consensus engines
+ * share.
+ */
 
 import {
   CHAIN_DEFAULTS,
@@ -26,16 +29,19 @@ interface Made<E> extends Omit<LedgerNodeSettings, "peers"> {
   readonly genesis: ChainConfig["genesis"];
 }
 
-/** The parts of a subject that differ between engines. */
+/** The parts of a blockchain's description for the simulator that differ between consensus engines. */
 export interface ChainProtocol<E extends Engine> {
   readonly name: string;
   readonly summary: string;
   readonly parameters: Parameters;
   readonly marks?: readonly Mark[];
   readonly bugs: readonly Bug[];
-  /** Invariants in addition to those of all engines. */
+  /** Creates the engine's own invariants, which are checked in addition to those that all engines share. */
   readonly invariants?: () => readonly Invariant<E>[];
-  /** Creates the engine of a node. `release`: the number of its upgrades, which only a listed action performs. */
+  /**
+   * Creates a node's engine. `release` counts the node's upgrades, which only happen if a run lists an `upgrade`
+   * action.
+   */
   make(
     settings: Settings,
     common: Common,
@@ -132,7 +138,7 @@ function open<E extends Engine>(
   };
 }
 
-/** Whether an index is one of `count` that are evenly spread over `total`. */
+/** Returns whether `index` is selected when `count` of `total` indices are picked at even intervals. */
 function isAmong(index: number, count: number, total: number): boolean {
   return index >= 0 && (index * count) % total < count;
 }

@@ -1,4 +1,4 @@
-/** Proof of work with one bug at a time: the production class with one method changed. */
+/** Planted bugs for proof of work. Each is a subclass of the production class with one method changed. */
 
 import {
   type Block,

@@ -1,4 +1,4 @@
-/** Proof of work for the lab. Miners find blocks at random, in virtual time. */
+/** Describes proof of work to the simulator. Miners find blocks at random, in virtual time. */
 
 import {
   type Difficulty,
@@ -15,10 +15,10 @@ import { SelfishMiner } from "./selfish-miner.ts";
 import { workBugs } from "./work-bugs.ts";
 import { FIRST, REORGANISED } from "./workload.ts";
 
-/** Target with 65,537 expected attempts for a block. */
+/** The easiest mining target, in compact form. A block takes 65,537 attempts on average. */
 const LIMIT_BITS = 0x1f00ffff;
 
-/** Nonces that all miners together try in 50 ms, so that they find a block in 2 s. */
+/** Number of nonces that all miners together try in 50 ms, chosen so that they find a block every 2 s on average. */
 const SPEED = 1_639;
 
 const DIFFICULTY: Difficulty = { blockS: 2, periodBlocks: 10, limitBits: LIMIT_BITS };
@@ -63,6 +63,6 @@ export const proofOfWork: Subject<
     const engine = planted?.make(config) ?? new Miner(config);
     return { genesis, engine, speed: Math.ceil(SPEED / nodes.length) };
   },
-  // Fewer miners find blocks less often, until the target is adjusted.
+  // Only one miner may fail, because fewer miners find blocks less often until the target is adjusted.
   lost: ({ nodes = 1 }) => (nodes > 2 ? 1 : 0),
 });

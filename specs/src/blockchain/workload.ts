@@ -1,4 +1,7 @@
-/** Observes a chain: sends transactions, sets the clocks of nodes, and waits until all nodes have the same head. */
+/**
+ * The workload of a simulated blockchain. It submits transactions, sets the nodes' clocks, and waits until all nodes
+ * have the same head.
+ */
 
 import type { EngineVocabulary, First } from "@quorate/blockchain";
 import type { Broken, NodeId, Random } from "@quorate/kernel";
@@ -12,7 +15,7 @@ export const MARKS: readonly Mark[] = [{ name: "proposed", text: "a node propose
 
 export const FINAL: Mark = { name: "final", text: "a block becomes final" };
 
-/** Only for engines with competing chains. */
+/** The coverage point for a reorganisation. It only applies to engines whose chains can compete. */
 export const REORGANISED: Mark = { name: "reorganised", text: "the head moves to another branch" };
 
 /** Unix time at the start of each run, in seconds: the timestamp of the first block. */
@@ -25,7 +28,7 @@ const CLOCK_MS = 2_000;
 
 export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
   private readonly world: RunView<LedgerVocabulary, Ledger>;
-  /** Names of notes that are counted. */
+  /** The types of notes that count as coverage points (marks). */
   private readonly marks: ReadonlySet<string>;
   private readonly clockSet: Map<NodeId, number> = new Map();
 
@@ -57,7 +60,7 @@ export class ChainWorkload implements Workload<LedgerVocabulary, Ledger> {
     if (finalized.height > 0 && this.marks.has(FINAL.name)) this.world.mark(FINAL.name);
   }
 
-  /** The words of a payment are its coin and its payee. */
+  /** Submits a transaction. If the run gives `words`, they are the coin and the payee of a payment. */
   ask(op: number, _random: Random, _node: NodeId, words: readonly string[] = []): LedgerRequest {
     const [coin, payee] = words;
     const isPayment = coin !== undefined && payee !== undefined;

@@ -1,14 +1,15 @@
 /**
- * A server with one key, which it stores in two ways: the write with the greatest timestamp, and the siblings of a
- * dotted version vector set. A vector clock stamps each event: a write, the sending of a message, and its receipt.
+ * A server that demonstrates logical clocks. It has one key, which it stores in two ways: as the write with the
+ * greatest timestamp, and as the siblings of a dotted version vector set. A vector clock stamps each event: a write,
+ * the sending of a message, and its receipt.
  *
- * A server sends its copy only when it is asked to, so a run has no other events than those that its actions cause.
+ * A server sends its data only when it is asked to, so a run has no events other than those that its actions cause.
  */
 
 import { compareActors, DottedSet, VectorClock, type VersionVector } from "@quorate/clocks";
 import type { Context, NodeId, Process, RequestId, VocabularyOf } from "@quorate/kernel";
 
-/** Identifies an event without a clock: its node, and its place among the events there, from 1. */
+/** Identifies an event without using a clock: by its node, and by its number among that node's events, from 1. */
 export interface EventId {
   readonly node: NodeId;
   readonly number: number;
@@ -17,7 +18,7 @@ export interface EventId {
 /** A value, with the event that wrote it. */
 export interface Write extends EventId {
   readonly value: string;
-  /** The timestamp: the reading of that server's own clock. */
+  /** The write's timestamp, read from the writing server's own clock. */
   readonly wallMs: number;
 }
 
@@ -33,7 +34,10 @@ export type ServerRequest =
 
 type Step = ServerRequest | { readonly type: "receive"; readonly sent: EventId };
 
-/** An event, with the stamp and the copy of its server after it. It is the record, the note and the message. */
+/**
+ * An event, with the server's vector timestamp and data after it. The same value serves as the record, the note and the
+ * message.
+ */
 export type Event = EventId &
   Step & { readonly wallMs: number; readonly stamp: VersionVector; readonly copy: Copy };
 
@@ -50,7 +54,7 @@ type Ctx = Context<ServerVocabulary>;
 export class Server implements Process<ServerVocabulary> {
   readonly clock: VectorClock;
   copy: Copy = { latest: undefined, siblings: new DottedSet() };
-  /** Number of events. */
+  /** Number of events on this server so far. */
   events = 0;
 
   constructor(self: NodeId) {
@@ -79,7 +83,7 @@ export class Server implements Process<ServerVocabulary> {
     this.record(ctx, { type: "receive", sent: { node, number } });
   }
 
-  /** The client has read all siblings of this server, so its write replaces them. */
+  /** Writes a value. The client is assumed to have read all of this server's siblings, so the write replaces them. */
   private write({ self: node, now: wallMs }: Ctx, value: string): void {
     const write = { node, number: this.events + 1, value, wallMs };
     const { siblings } = this.copy;
@@ -114,7 +118,7 @@ export function isSame(a: EventId, b: EventId): boolean {
   return a.node === b.node && a.number === b.number;
 }
 
-/** `writes pizza`, `sends to n2`, `receives from n1`. */
+/** Describes an event in words, such as `writes pizza`, `sends to n2` or `receives from n1`. */
 export function stepText(step: Step): string {
   if (step.type === "write") return `writes ${step.value}`;
   return step.type === "send" ? `sends to ${step.to}` : `receives from ${step.sent.node}`;

@@ -1,4 +1,4 @@
-/** Vector clocks and dotted version vectors for the lab, on servers with one key. */
+/** Describes vector clocks and dotted version vectors to the simulator, using servers with one key. */
 
 import { DottedSet, VersionVector } from "@quorate/clocks";
 import type { Format, NodeId } from "@quorate/kernel";
@@ -15,14 +15,14 @@ import {
 } from "./server.ts";
 import { ClocksWorkload, INVARIANTS, MARKS } from "./workload.ts";
 
-/** Keeps its clock only in memory. */
+/** Planted bug: keeps its vector clock only in memory, so that a restart resets it. */
 class ForgetsClock extends Server {
   override recover(event: Event): void {
     super.recover({ ...event, stamp: VersionVector.empty });
   }
 }
 
-/** Drops all siblings but the one with the greatest timestamp. */
+/** Planted bug: drops all siblings except the one with the greatest timestamp. */
 class LastWriteWins extends Server {
   protected override merge(other: Copy): void {
     super.merge(other);

@@ -1,4 +1,7 @@
-/** Writes and sends at random, and compares stamps and siblings with the chains of steps and messages of the run. */
+/**
+ * The workload for vector clocks. It makes servers write and send at random, and checks their timestamps and siblings
+ * against the run's true causal order.
+ */
 
 import { VersionVector } from "@quorate/clocks";
 import type { Broken, Invariant, NodeId, Random } from "@quorate/kernel";
@@ -33,19 +36,22 @@ export const MARKS: readonly Mark[] = [
 
 export const VALUES: readonly string[] = ["pizza", "sushi", "curry", "tacos", "salad", "ramen"];
 
-/** An event is compared with so many earlier ones. A chain from one of them only passes later ones. */
+/**
+ * Each event is compared with this many of the latest events. Older ones are not needed, because a causal chain from a
+ * recent event passes only through later events.
+ */
 const RECENT = 32;
 
 interface Known {
   readonly event: Event;
-  /** The recent events that happened before it, and itself. */
+  /** The event itself, and the recent events that happened before it. */
   readonly past: ReadonlySet<Event>;
 }
 
 export class ClocksWorkload implements Workload<ServerVocabulary, Server> {
   private readonly run: RunView<ServerVocabulary, Server>;
   private readonly nodes: readonly NodeId[];
-  /** The oldest first. */
+  /** The most recent events, the oldest first. */
   private recent: readonly Known[] = [];
   private broken: Broken | undefined;
   /** The writes that all servers have to receive. Set when the faults have stopped. */
@@ -56,7 +62,7 @@ export class ClocksWorkload implements Workload<ServerVocabulary, Server> {
     this.nodes = nodes;
   }
 
-  /** Events that a crash has undone were not sent, so nothing depends on them. */
+  /** Forgets the events that a crash has undone. They were never sent, so nothing depends on them. */
   started(node: NodeId, { events }: Server): void {
     this.recent = this.recent.filter(({ event }) => event.node !== node || event.number <= events);
   }
@@ -118,7 +124,10 @@ export class ClocksWorkload implements Workload<ServerVocabulary, Server> {
     return { type: "served" };
   }
 
-  /** Waits until all servers have the writes from before the faults stopped: clients continue to write. */
+  /**
+   * Waits until all servers have the writes from before the faults stopped. Later writes do not count, because clients
+   * keep writing.
+   */
   missing(core: readonly NodeId[]): string | undefined {
     const contexts = core.map((node) => this.run.process(node)!.copy.siblings.context);
     this.target ??= contexts.reduce((all, context) => all.merge(context), VersionVector.empty);
@@ -137,7 +146,7 @@ function requestOf(words: readonly string[], others: readonly NodeId[]): ServerR
   throw new RunError(`"${words.join(".")}" is neither write.VALUE nor send.NODE to another node`);
 }
 
-/** `"n1 writes pizza" (its event 3)`. */
+/** Names an event for an error message, such as `"n1 writes pizza" (its event 3)`. */
 function nameOf(event: Event): string {
   return `"${event.node} ${stepText(event)}" (its event ${event.number})`;
 }

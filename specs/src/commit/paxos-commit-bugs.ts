@@ -1,4 +1,4 @@
-/** Paxos Commit with one bug at a time, named after the rule of docs/internals/protocols/commit.md that it breaks. */
+/** Planted bugs for Paxos Commit. Each is named after the rule in docs/internals/protocols/commit.md that it breaks. */
 
 import {
   type Accepted,

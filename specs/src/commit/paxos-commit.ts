@@ -1,4 +1,4 @@
-/** Paxos Commit for the lab: the first 2F+1 nodes are the acceptors. */
+/** Describes Paxos Commit to the simulator. The first 2F+1 nodes are the acceptors. */
 
 import { PaxosCommit, type PaxosCommitConfig } from "@quorate/commit";
 import type { Subject } from "@quorate/lab";

@@ -1,6 +1,6 @@
 /**
- * A node of any commit protocol with a minimal resource manager: it has no data, and votes at random. The protocol is
- * the production class.
+ * A simulated node (a "site") for atomic commitment. It wraps any of the production commit protocols, and adds a
+ * minimal resource manager that has no data and votes at random.
  */
 
 import {
@@ -33,10 +33,13 @@ type Note = CommitVocabulary["Note"];
 
 export type SiteRecord =
   | { readonly type: "commit"; readonly record: CommitVocabulary["Record"] }
-  /** The resource has voted no or read-only, and never votes otherwise. */
+  /**
+   * Records that the resource manager has voted no or read-only, so that it never votes differently on this
+   * transaction.
+   */
   | { readonly type: "voted"; readonly tx: TxId; readonly vote: Vote };
 
-/** How a transaction ended, for a client or for a resource. */
+/** A transaction's outcome, as it is reported to a client or a resource manager. */
 export interface Done {
   readonly tx: TxId;
   readonly outcome: Outcome;
@@ -55,17 +58,20 @@ export type SiteVocabulary = VocabularyOf<{
 
 type Ctx = Context<SiteVocabulary>;
 
-/** The possible votes, all with the same probability. */
+/** The votes from which the resource manager picks at random. Each entry has the same probability. */
 export type Votes = readonly Vote[];
 
 export class Site implements Process<SiteVocabulary>, Embedding<SiteVocabulary, CommitVocabulary> {
   readonly part: CommitNode;
   private readonly votes: Votes;
-  /** Votes that the protocol does not store for the resource. */
+  /** The resource manager's no and read-only votes. It must store these itself, because the protocol does not. */
   private readonly voted: Map<TxId, Vote> = new Map();
-  /** Participants of requested transactions that have no name yet. */
+  /** The participants of each requested transaction that is still waiting for its id, by request. */
   private readonly asked: Map<RequestId, readonly NodeId[]> = new Map();
-  /** Requests for the embedded protocol, sent after its current step (K1). */
+  /**
+   * Requests for the embedded protocol. They wait until its current step has ended, because steps must not overlap
+   * (K1).
+   */
   private next: { readonly id: RequestId; readonly request: CommitRequest }[] = [];
 
   constructor(part: CommitNode, votes: Votes) {

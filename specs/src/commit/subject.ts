@@ -1,4 +1,7 @@
-/** The common part of the subjects for all commit protocols. */
+/**
+ * Builds the simulator's description (`Subject`) of a commit protocol. This file has the part that all of these
+ * protocols share.
+ */
 
 import { type CommitConfig, commitInvariants, type CommitNode } from "@quorate/commit";
 import type { NodeId } from "@quorate/kernel";
@@ -8,7 +11,7 @@ import type { Planted } from "../log/planted.ts";
 import { Site, siteFormat, type SiteVocabulary, type Votes } from "./site.ts";
 import { CommitWorkload, MARKS } from "./workload.ts";
 
-/** The parts of a subject that differ between protocols. */
+/** The parts of a commit protocol's description for the simulator that differ between protocols. */
 export interface CommitProtocol<C> {
   readonly name: string;
   readonly summary: string;
@@ -18,7 +21,7 @@ export interface CommitProtocol<C> {
   make(config: C): CommitNode;
 }
 
-/** Nearly all transactions commit. */
+/** The votes from which resource managers pick. Nearly all are yes, so that most transactions commit. */
 const VOTES: Votes = [...Array.from({ length: 17 }, () => "yes" as const), "no", "readOnly"];
 
 export function commitSubject<C>(protocol: CommitProtocol<C>): Subject<SiteVocabulary, Site> {
@@ -62,7 +65,8 @@ function open<C>(
   const make = (): CommitNode => planted?.make(config) ?? protocol.make(config);
   return {
     nodes,
-    // A transaction needs all of its participants. Clocks are used for timeouts only.
+    // No node may be lost, because a transaction needs all of its participants. Clocks may drift and jump, because they
+    // only drive timeouts.
     tolerates: { lost: 0, driftPermille: 100, clockSteps: true, wipe: false },
     releases: 1,
     recoveryMs: 10_000,

@@ -1,4 +1,7 @@
-/** Three-phase commit with one bug at a time, named after the rule of docs/internals/protocols/commit.md that it breaks. */
+/**
+ * Planted bugs for three-phase commit. Each is named after the rule in docs/internals/protocols/commit.md that it
+ * breaks.
+ */
 
 import {
   type CommitVocabulary,

@@ -1,4 +1,4 @@
-/** Three-phase commit for the lab. */
+/** Describes three-phase commit to the simulator. */
 
 import { ThreePhaseCommit, type ThreePhaseConfig } from "@quorate/commit";
 import type { Subject } from "@quorate/lab";

@@ -1,6 +1,6 @@
 /**
- * Two-phase commit with one bug at a time: the production class with one method changed. Each is named after the rule
- * of docs/internals/protocols/commit.md that it breaks.
+ * Planted bugs for two-phase commit. Each is a subclass of the production class with one method changed, and is named
+ * after the rule in docs/internals/protocols/commit.md that it breaks.
  */
 
 import {
@@ -57,7 +57,10 @@ class NoIsReadOnly extends TwoPhaseCommit {
   }
 }
 
-/** Counts the first acknowledgement for all participants. */
+/**
+ * Planted bug: treats the first acknowledgement as if all participants had sent one, and so forgets the outcome too
+ * early.
+ */
 class ForgetsCommits extends TwoPhaseCommit {
   protected override onAck(ctx: Ctx, _from: NodeId, tx: TxId): void {
     for (const node of this.announcements.get(tx)?.waiting ?? []) super.onAck(ctx, node, tx);
@@ -76,7 +79,7 @@ class ReadOnlyVotesAreVolatile extends TwoPhaseCommit {
   }
 }
 
-/** Does not persist records of one type. */
+/** Planted bug: does not persist the records of one type. */
 class SkipsRecord extends TwoPhaseCommit {
   private readonly skipped: Record["type"];
 

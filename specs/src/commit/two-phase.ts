@@ -1,4 +1,4 @@
-/** Two-phase commit for the lab, with its variants as parameters. */
+/** Describes two-phase commit to the simulator. Parameters select its variants. */
 
 import { type Presumption, TwoPhaseCommit, type TwoPhaseConfig } from "@quorate/commit";
 import type { Subject } from "@quorate/lab";
@@ -9,7 +9,7 @@ import { twoPhaseBugs } from "./two-phase-bugs.ts";
 
 export type { Done, Site, SiteRecord } from "./site.ts";
 
-/** In the order of their numbers on the command line. */
+/** The variants of two-phase commit. The `presumption` parameter is an index into this list. */
 export const PRESUMPTIONS: readonly Presumption[] = ["abort", "commit", "nothing"];
 
 export const twoPhase: Subject<SiteVocabulary, Site> = commitSubject<Partial<TwoPhaseConfig>>({

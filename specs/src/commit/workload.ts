@@ -1,4 +1,4 @@
-/** Observes a cluster of sites: requests transactions, and waits until all participants have the outcome. */
+/** The workload for commit protocols. It requests transactions, and waits until all participants know the outcome. */
 
 import { Agreement, type CommitVocabulary, type TxId } from "@quorate/commit";
 import type { Broken, NodeId, Random } from "@quorate/kernel";
@@ -15,10 +15,10 @@ export const MARKS: readonly Mark[] = [
 
 export class CommitWorkload implements Workload<SiteVocabulary, Site> {
   private readonly simulation: RunView<SiteVocabulary, Site>;
-  /** Set when the faults have stopped. */
+  /** The transactions that were undecided when the faults stopped. It is `undefined` until then. */
   private unfinished: ReadonlySet<TxId> | undefined;
   private readonly agreement: Agreement = new Agreement();
-  /** Nodes that participate in new transactions. After the faults, only those that are connected. */
+  /** The nodes that participate in new transactions. After the faults, these are only the nodes that are connected. */
   private sites: readonly NodeId[];
 
   constructor(simulation: RunView<SiteVocabulary, Site>, sites: readonly NodeId[]) {
@@ -52,7 +52,7 @@ export class CommitWorkload implements Workload<SiteVocabulary, Site> {
     return outcome === "committed" ? { type: "served" } : { type: "refused", elsewhere: undefined };
   }
 
-  /** Coordinators of transactions that are undecided. */
+  /** Returns the coordinators of undecided transactions, as targets for faults. */
   leaders(): readonly NodeId[] {
     return this.sites.filter((node) => (this.simulation.process(node)?.part.polls.size ?? 0) > 0);
   }

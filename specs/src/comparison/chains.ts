@@ -1,4 +1,4 @@
-/** Blockchains: all nodes receive a new block. */
+/** The blockchains in the protocol comparison. The measured operation is that all nodes receive a new block. */
 
 import { type Engine, messageCodec, type ObservedChain } from "@quorate/blockchain";
 import { encode } from "@quorate/kernel";

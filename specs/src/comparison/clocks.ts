@@ -1,4 +1,7 @@
-/** Logical clocks: the length of the stamp in a message when all nodes have had events. */
+/**
+ * The logical clocks in the protocol comparison. For each, it measures the size of a message's timestamp after every
+ * node has had events.
+ */
 
 import {
   HybridClock,
@@ -44,12 +47,17 @@ export const CLOCKS: readonly Clock[] = [
   },
 ];
 
-/** Number of events of a node: not the same for all, since an interval tree combines equal numbers. */
+/**
+ * Returns how many events a node has. The number varies between nodes, because an interval tree clock would compress
+ * equal counts.
+ */
 function eventsOf(node: number): number {
   return 1 + (node % 2);
 }
 
-/** Divides a stamp among `count` nodes from `first` on, lets each have its events, and joins the stamps. */
+/**
+ * Forks a stamp among `count` nodes, starting at node `first`, applies each node's events, and joins the stamps again.
+ */
 function afterEvents(stamp: IntervalStamp, first: number, count: number): IntervalStamp {
   if (count === 1) return eventsOf(first) === 1 ? stamp.event() : stamp.event().event();
   const [left, right] = stamp.fork();

@@ -1,4 +1,7 @@
-/** Counts the costs of one transaction as the papers do: a write counts only if a message or the response waits for it. */
+/**
+ * Counts the costs of one transaction as the papers do. In particular, a write counts only if a message or the response
+ * waits for it.
+ */
 
 import type { CommitNode, CommitVocabulary, Vote } from "@quorate/commit";
 import type { Context, NodeId, Process } from "@quorate/kernel";
@@ -8,10 +11,10 @@ export const COORDINATOR = "c";
 
 export interface Costs {
   readonly messages: number;
-  /** Forced writes. A write may contain several records. */
+  /** Number of forced writes on all nodes. One write may contain several records. */
   readonly writes: number;
   readonly writesOfCoordinator: number;
-  /** Sequential messages until the client and all participants have the outcome. */
+  /** Number of message delays until the client and all participants have the outcome. */
   readonly delays: number;
 }
 
@@ -21,7 +24,7 @@ type Message = CommitVocabulary["Message"];
 class Counter {
   messages = 0;
   readonly writes: NodeId[] = [];
-  /** Nodes with records for which no effect has waited yet. */
+  /** The nodes that have persisted records for which no message or response has waited yet. */
   readonly dirty: Set<NodeId> = new Set();
 }
 
@@ -59,7 +62,7 @@ class CountingContext extends ForwardingContext<CommitVocabulary> {
   }
 }
 
-/** Passes contexts that count effects to the protocol. */
+/** Wraps a commit protocol, and gives it contexts that count its messages and writes. */
 class Counted implements Process<CommitVocabulary> {
   private readonly part: CommitNode;
   private readonly counter: Counter;
@@ -86,14 +89,19 @@ class Counted implements Process<CommitVocabulary> {
   }
 }
 
-/** A transaction: the constructor of its nodes, additional nodes, and the vote of each participant. */
+/**
+ * One transaction to measure: how to create a node, each participant's vote, and any further nodes such as acceptors.
+ */
 export interface Case {
   readonly create: () => CommitNode;
   readonly votes: readonly Vote[];
   readonly others?: readonly NodeId[];
 }
 
-/** Runs a transaction in which a message takes a millisecond, and a write no time. */
+/**
+ * Runs one transaction and returns its costs. A message takes a millisecond and a write no time, so the elapsed time
+ * counts message delays.
+ */
 export function costsOf({ create, votes, others = [] }: Case): Costs {
   const counter = new Counter();
   const participants = votes.map((_, i) => `p${i + 1}`);

@@ -20,6 +20,6 @@ test("with one acceptor, Paxos Commit is two-phase commit", () => {
   const votes = ["yes", "yes", "yes"] as const;
   const one = costsOf({ create: () => new PaxosCommit({ acceptors: [COORDINATOR] }), votes });
   const other = costsOf({ create: () => new TwoPhaseCommit(), votes });
-  // A message from the coordinator to itself is counted as one.
+  // A message from the coordinator to itself also counts as a message delay.
   assert.equal(one.delays, other.delays + 1);
 });

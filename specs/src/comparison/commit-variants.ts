@@ -1,4 +1,6 @@
-/** The variants of atomic commitment, beside the costs that their papers state. */
+/**
+ * Builds a table of the variants of atomic commitment, with their measured costs next to those that their papers state.
+ */
 
 import {
   type Presumption,
@@ -17,7 +19,7 @@ interface Variant extends Case {
   readonly published: readonly [messages: string, writes: string];
 }
 
-/** Participants beside the coordinator, and tolerated crashes of acceptors. */
+/** N is the number of participants besides the coordinator, and F the number of acceptors that may crash. */
 const [N, F] = [NODES - 1, 1];
 const ACCEPTORS = Array.from({ length: 2 * F + 1 }, (_, i) => `a${i + 1}`);
 

@@ -1,4 +1,7 @@
-/** Atomic commitment: a coordinator commits a transaction of all other nodes. */
+/**
+ * The commit protocols in the protocol comparison. In the measured operation, one node coordinates a transaction in
+ * which all other nodes participate.
+ */
 
 import {
   type CommitNode,
@@ -13,7 +16,7 @@ import { encode, type NodeId } from "@quorate/kernel";
 import { Site, type SiteVocabulary } from "../commit/site.ts";
 import { type Measured, measured } from "./measured.ts";
 
-/** With 2F+1 acceptors, F of them may crash. */
+/** Number of acceptors in Paxos Commit. Of 2F+1 acceptors, F may crash. */
 const ACCEPTORS = 3;
 
 export const COMMITS: readonly Measured[] = [

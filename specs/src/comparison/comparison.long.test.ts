@@ -1,4 +1,7 @@
-/** Pages include a section between `<!-- quorate compare NAME -->` and `<!-- end -->`. `QUORATE_TRANSCRIPTS=write` updates them. */
+/**
+ * Checks that the comparison tables in the documentation are up to date. A page includes one between `<!-- quorate
+ * compare NAME -->` and `<!-- end -->`. Set `QUORATE_TRANSCRIPTS=write` to update the pages.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -8,7 +8,7 @@ import type { Observer } from "@quorate/lab";
 
 import type { Contender } from "./trial.ts";
 
-/** Numbers of sequential messages and writes. */
+/** The length of a causal chain, as the numbers of messages and disk writes that follow one another in it. */
 export interface Delays {
   readonly messages: number;
   readonly writes: number;
@@ -20,27 +20,32 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
   messages = 0;
   bytes = 0;
   writes = 0;
-  /** On the way from the beginning to the end of the operation; undefined before its end. */
+  /**
+   * The message and disk delays on the path from the operation's beginning to its end. It is `undefined` until the
+   * operation ends.
+   */
   delays: Delays | undefined;
   private readonly contender: Contender<V, P>;
-  /** The steps that belong to the operation, by number. */
+  /** The steps that belong to the operation, by step number, each with the delays that led up to it. */
   private readonly reached: Map<number, Delays> = new Map();
   private step = 0;
   private current: Delays | undefined;
   private isAwaited = false;
-  /** The note that the operation began with. */
+  /** The note with which the protocol reported the operation's beginning, if it uses one. */
   private first: V["Note"] | undefined;
 
   constructor(contender: Contender<V, P>) {
     this.contender = contender;
   }
 
-  /** Counts the next operation. */
+  /** Starts counting at the next operation that begins. */
   awaitNext(): void {
     this.isAwaited = true;
   }
 
-  /** The response is sent in the current step. */
+  /**
+   * Records that the current step sends the operation's response. That ends the operation, unless it is a broadcast.
+   */
   succeeded(): void {
     if (this.contender.isBroadcast !== true) this.end();
   }

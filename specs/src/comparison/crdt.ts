@@ -1,4 +1,6 @@
-/** CRDTs: a replica accepts an edit and sends it to the others. */
+/**
+ * CRDTs in the protocol comparison. In the measured operation, a replica accepts an edit and sends it to the others.
+ */
 
 import {
   counter,
@@ -14,7 +16,7 @@ import { type Measured, measured } from "./measured.ts";
 
 type Counter = HandleOf<typeof counter>;
 
-/** Adds the number that is its command. */
+/** Applies a command, which is a number, by adding it to the counter. */
 const editor: Editor<Counter, number> = Object.freeze({
   apply: (handle: Counter, by: number) => handle.increment(by),
 });

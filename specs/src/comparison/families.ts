@@ -1,4 +1,7 @@
-/** Protocols for the same need: a short table of their figures, and plots of them over the number of nodes. */
+/**
+ * Groups protocols that serve the same purpose into families. Each family gets a short table of metrics, and plots of
+ * them over the number of nodes.
+ */
 
 import { chart, type Series } from "../chart.ts";
 import { markdownTable } from "../markdown.ts";
@@ -14,11 +17,13 @@ import { interruption, milliseconds } from "./tables.ts";
 export interface Family {
   readonly name: string;
   readonly protocols: readonly Measured[];
-  /** What one operation is called. */
+  /** The name of the family's operation, such as "write" or "transaction". */
   readonly operation: string;
-  /** The cluster sizes at which it is used. */
+  /** The cluster sizes at which such protocols are typically used. */
   readonly sizes: readonly number[];
-  /** Whether the plot shows the time to all nodes, instead of that to the response. */
+  /**
+   * Whether the latency plot shows the time until all nodes have the change, instead of the time until the response.
+   */
   readonly spreads: boolean;
 }
 
@@ -71,7 +76,10 @@ export function familyText({ protocols, operation }: Family): string {
   );
 }
 
-/** SVG, by file name. A family without a cluster of these sizes has none. */
+/**
+ * Returns a family's plots as SVG, by file name. The result is empty if none of its protocols can be measured at these
+ * sizes.
+ */
 export function familyPlots(family: Family, sizes: readonly number[]): ReadonlyMap<string, string> {
   const { name, protocols, operation, spreads } = family;
   const lines = (value: (protocol: Measured, nodes: number) => number, prefix = "") =>
@@ -93,7 +101,10 @@ export function familyPlots(family: Family, sizes: readonly number[]): ReadonlyM
   ]);
 }
 
-/** Protocols with the same figures share a line, which has the look of the first one. */
+/**
+ * Builds the lines of a plot. Protocols with identical values share one line, which has the first protocol's colour and
+ * marker.
+ */
 function linesOf(
   protocols: readonly Measured[],
   sizes: readonly number[],

@@ -1,4 +1,6 @@
-/** Gossip: all nodes receive the news of one of them. */
+/**
+ * The gossip protocols in the protocol comparison. The measured operation is that one node's update reaches all nodes.
+ */
 
 import {
   aliveMembers,
@@ -18,7 +20,7 @@ import { type Cost, type Measured, measured, remembered } from "./measured.ts";
 const JOIN_MS = 10;
 const SETTLE_MS = 5_000;
 export const GOSSIP_MS = 200;
-/** Longer than a member repeats the news. */
+/** How long to simulate after an update. It is longer than members keep retransmitting the update. */
 const SPREAD_MS = 3_000;
 
 const swim: Measured = measured<SwimVocabulary, Swim>({
@@ -65,8 +67,8 @@ function isUpdate(output: SwimVocabulary["Output"]): boolean {
 }
 
 /**
- * News are sent at the next interval, together with other messages, so the simulator does not report the request as
- * their cause. Counts the packets that contain them.
+ * Measures the cost of one SWIM update by counting the packets that contain it. The usual tracing of causes does not
+ * work, because updates are piggybacked on the next periodic messages.
  */
 function costOfNews(nodes: number): Cost {
   const members = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
@@ -101,7 +103,9 @@ function costOfNews(nodes: number): Cost {
   };
 }
 
-/** Length of the part of a packet with the data of `node`; 0 if there is none. */
+/**
+ * Returns the size in bytes of the part of a packet that carries `node`'s data, or 0 if the packet has no such part.
+ */
 function newsOf(message: Message, node: NodeId): number {
   if (message.type !== "packet") return 0;
   const news = message.parts.find((part) => part.type === "alive" && part.node === node);

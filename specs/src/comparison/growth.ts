@@ -1,19 +1,25 @@
-/** How the number of messages grows with the cluster: as a polynomial, if the measured numbers are one. */
+/**
+ * Describes how the number of messages grows with the cluster's size, as a polynomial if the measurements fit one
+ * exactly.
+ */
 
 export interface Growth {
-  /** `4n - 4`, or the exponent between the two largest clusters. */
+  /** The polynomial, such as `4n - 4`. If none fits, it is a power of n estimated from the two largest clusters. */
   readonly text: string;
-  /** The number of messages in another cluster; undefined if the measured ones follow no polynomial. */
+  /** Predicts the number of messages for any cluster size. It is `undefined` if the measurements fit no polynomial. */
   readonly at: ((nodes: number) => number) | undefined;
 }
 
-/** Number of nodes, and of messages. */
+/** One measurement: a cluster's size and its number of messages. */
 type Point = readonly [nodes: number, messages: number];
 
-/** Rounding errors are smaller. */
+/** Tolerance for floating-point rounding errors. */
 const TINY = 1e-6;
 
-/** @param points - In ascending order. Undefined if there are too few. */
+/**
+ * Fits a formula to the measurements. Returns `undefined` if there are fewer than two.
+ * @param points - In ascending order of cluster size.
+ */
 export function growthOf(points: readonly Point[]): Growth | undefined {
   const [first, second, third, ...others] = points;
   if (first === undefined || second === undefined) return undefined;
@@ -22,7 +28,7 @@ export function growthOf(points: readonly Point[]): Growth | undefined {
     const at = (nodes: number): number => {
       return coefficients.reduce((sum, coefficient) => sum * nodes + coefficient, 0);
     };
-    // Three points are always on such a curve. The others show whether it is the right one.
+    // Any three points lie on some quadratic, so the remaining points show whether it is the right curve.
     if (others.every(([nodes, messages]) => at(nodes) === messages)) {
       return { text: polynomialText(coefficients), at };
     }

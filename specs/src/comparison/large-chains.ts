@@ -1,4 +1,7 @@
-/** Blockchains with 20 validators or miners and many followers. A fifth of all nodes withhold blocks and transactions. */
+/**
+ * Measures how blocks spread in blockchains with 20 validators or miners and many followers, which produce no blocks. A
+ * fifth of all nodes withhold blocks and transactions.
+ */
 
 import type { Engine, Hash } from "@quorate/blockchain";
 import type { NodeId } from "@quorate/kernel";
@@ -12,27 +15,30 @@ import { EPOCH_S } from "../blockchain/workload.ts";
 import { markdownTable } from "../markdown.ts";
 
 interface Spread {
-  /** For each node and block: all messages but those of transactions, also periodic ones. */
+  /** Messages per node and block. This includes periodic messages, but not those that spread transactions. */
   readonly messages: number;
-  /** For each node and block: how often the block arrives. */
+  /** How many copies of each block a node receives on average. */
   readonly copies: number;
-  /** For each node and transaction. */
+  /** Messages that spread transactions, per node and transaction. */
   readonly transactionMessages: number;
-  /** Times from the first node that has a block to each other one, in ascending order. Infinite if it lacks it at the end. */
+  /**
+   * For each block and node, the time from the block's first appearance anywhere until that node had it, in ascending
+   * order. It is `Infinity` if the node never got the block.
+   */
   readonly delaysMs: readonly number[];
-  /** Of the transactions that followers have sent, the share that came back in a block. */
+  /** The fraction of the followers' transactions that came back to them in a block. */
   readonly included: number;
 }
 
 const VALIDATORS = 20;
 const NODES_MIN = 2 * VALIDATORS;
 const NODES_MAX = 1_000;
-/** One way. */
+/** The range of a message's one-way latency. */
 const LATENCY_MS = [10, 50] as const;
 /** Time in which followers start and find their neighbours. */
 const JOIN_MS = 10_000;
 const BLOCKS = 10;
-/** Time for the last block to spread, and for the last transaction to be in one. */
+/** Extra time at the end, for the last block to spread and the last transaction to be included. */
 const REST_MS = 8_000;
 const STEP_MS = 100;
 
@@ -82,7 +88,7 @@ function spreadOf<E extends Engine>(
   };
   const cluster = subject.open({ ...settingsOf(subject, {}), ...sizes }, undefined);
   const tally = new Tally();
-  /** Of the first node. */
+  /** The block hashes of the first node's chain. */
   const chain: Hash[] = [];
   const simulation: Simulation<LedgerVocabulary, Ledger<E>> = new Simulation({
     seed: 1,
@@ -104,7 +110,7 @@ function spreadOf<E extends Engine>(
     simulation.runFor(Math.floor(JOIN_MS / 2 / nodes));
   }
   simulation.runFor(JOIN_MS / 2);
-  // Without the time, no node has proposed a block so far.
+  // Set the clocks only now, because no node proposes a block until it knows the time.
   for (const node of cluster.nodes)
     simulation.request(node, { type: "clock", unixMs: EPOCH_S * 1000 });
   const senders = cluster.nodes
@@ -140,7 +146,7 @@ class Tally {
   messages = 0;
   copies = 0;
   transactionMessages = 0;
-  /** When each block was first in the chain of each node. */
+  /** For each block, the time at which it first appeared in each node's chain. */
   private readonly arrivals = new Map<Hash, Map<NodeId, number>>();
 
   sent(message: LedgerMessage): void {

@@ -1,4 +1,4 @@
-/** The measured latencies are those that the protocols' message patterns predict, in two geographies. */
+/** Checks in two geographies that the measured latencies are those that the protocols' message patterns predict. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,7 +23,7 @@ function measure(name: string, nodes: number, geography: Geography, read?: strin
   return everywhereMs === undefined ? [besideMs, awayMs] : [besideMs, awayMs, everywhereMs];
 }
 
-/** The time at which `count` of some events have happened. */
+/** Returns the time by which `count` of the events at `times` have happened. */
 function awaiting(count: number, times: readonly number[]): number {
   return times.toSorted((a, b) => a - b)[count - 1]!;
 }
@@ -35,12 +35,13 @@ for (const [geography, nodes] of [
 ] as const) {
   const all = Array.from({ length: nodes }, (_, node) => node);
   const others = all.slice(1);
-  /** One way. Node 0 leads. */
+  /** The one-way latency between two nodes. Node 0 is the leader. */
   const way = (a: number, b: number) => (a === b ? 0 : geography.roundTripMs[a % 3]![b % 3]! / 2);
   const trips = all.map((node) => 2 * way(0, node));
   const majority = awaiting((nodes >> 1) + 1, trips);
   const [far, write] = [way(0, AWAY), geography.writeMs];
-  // Where writes of several roles queue on one disk, the theory counts messages only.
+  // If the writes of several roles queue on one disk, the formula counts only messages, so those tests use instant
+  // writes.
   const withoutWrites = { ...geography, writeMs: 0 };
   const where = `${nodes} nodes, up to ${2 * far} ms from the leader`;
   const of = (name: string, read?: string) => measure(name, nodes, geography, read);
@@ -48,7 +49,8 @@ for (const [geography, nodes] of [
   test(`a log writes in a round trip to a majority and one write: ${where}`, () => {
     const commit = majority + write;
     assert.deepEqual(of("Zab"), [commit, far + commit + far, commit + far]);
-    // These send the commit index to a follower after its own acknowledgement, unless a heartbeat is due earlier.
+    // Raft and Multi-Paxos send a follower the commit index after that follower's own acknowledgement, unless a
+    // heartbeat is due earlier.
     const acknowledged = Math.max(commit, 2 * far + write);
     const isInTime = (sentMs: number) => sentMs >= commit && sentMs <= acknowledged;
     for (const name of ["Raft", "Multi-Paxos"]) {
@@ -86,7 +88,7 @@ for (const [geography, nodes] of [
     const decidedAt = (ms: number) => [ms, far + ms + far, ms + far];
     assert.deepEqual(of("Two-phase commit"), decidedAt(2 * far + 2 * write));
     assert.equal(of("Two-phase commit", "read-only transaction")[0], 2 * far + write);
-    // Then a majority of the participants pre-commits.
+    // Three-phase commit also waits for a majority of the participants to pre-commit.
     const preCommit = awaiting((others.length >> 1) + 1, trips.slice(1));
     assert.deepEqual(of("Three-phase commit"), decidedAt(2 * far + preCommit + 4 * write));
     // Each vote passes through the first two acceptors.

@@ -6,21 +6,32 @@ import type { Observer } from "@quorate/lab";
 import { AWAY, type Geography, HOME, Regions } from "./regions.ts";
 import { type Contender, median, Trial } from "./trial.ts";
 
-/** Medians of several operations. */
+/** The latency of an operation. Each value is the median of several operations. */
 export interface Latency {
-  /** Until the response, for a client in the region of the leader. */
+  /** Time until the response, for a client in the leader's region. */
   readonly besideMs: number;
-  /** Until the response, for a client in the farthest region. */
+  /** Time until the response, for a client in the region that is farthest from the leader. */
   readonly awayMs: number;
-  /** Until the operation of the first client has reached all members; undefined if they do not report that. */
+  /**
+   * Time until the nearby client's operation has reached all members, or `undefined` if the members do not report that.
+   */
   readonly everywhereMs: number | undefined;
 }
 
-/** An even number, so that a client releases its lock before the other one begins. */
+/**
+ * Number of timed operations per client. It is even, so that a client has released its lock before the other client
+ * begins.
+ */
 const SAMPLES = 6;
-/** Between two operations. Not a multiple of a protocol's interval, so that they begin at different points of it. */
+/**
+ * The pause between two operations. It is not a multiple of any protocol's interval, so that operations begin at
+ * different points of the interval.
+ */
 const PAUSE_MS = 430;
-/** A block that has not arrived by then has lost against another one. */
+/**
+ * How long to wait for an operation to reach a node. A block that has not arrived by then has lost against another
+ * block.
+ */
 const ARRIVAL_MS = 3_000;
 
 export function latencyOf<V extends Vocabulary, P extends Process<V>>(
@@ -46,17 +57,20 @@ export function latencyOf<V extends Vocabulary, P extends Process<V>>(
 interface Run {
   readonly responseMs: number;
   readonly everywhereMs: number;
-  /** A block includes the transactions of both clients. */
+  /**
+   * The distant client's latency. It is only set for blockchains, where one block includes the transactions of both
+   * clients.
+   */
   readonly awayMs?: number;
 }
 
 class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<V, P> {
-  /** The nodes of the two clients: beside the leader, and away from it. */
+  /** The nodes of the two clients: the first is next to the leader, and the second is far from it. */
   readonly places: readonly [NodeId, NodeId];
   private readonly contender: Contender<V, P>;
   private readonly regions: Regions;
   private readonly trial: Trial<V, P>;
-  /** The operation that is timed, with the note that it began with and the time that it took to each node. */
+  /** The operation that is being timed, with the note that began it and the time that it took to reach each node. */
   private current:
     | { origin: NodeId; at: number; note?: V["Note"]; arrivalMs: Map<NodeId, number> }
     | undefined;
@@ -115,7 +129,9 @@ class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<
     current.arrivalMs.set(node, this.trial.simulation.now - current.at);
   }
 
-  /** Runs until the current operation has reached some nodes. Returns the time to the last one. */
+  /**
+   * Runs until the current operation has reached all of `nodes`. Returns how long it took to reach the last of them.
+   */
   private arrivalMs(nodes: readonly NodeId[]): number {
     if (this.contender.arrives === undefined) return Infinity;
     const { arrivalMs } = this.current!;

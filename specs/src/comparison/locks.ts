@@ -1,4 +1,7 @@
-/** Chubby: a client acquires or releases a lock of a cell on Multi-Paxos. */
+/**
+ * Chubby in the protocol comparison. In the measured operation, a client acquires or releases a lock in a cell that
+ * runs on Multi-Paxos.
+ */
 
 import { settingsOf } from "@quorate/lab";
 

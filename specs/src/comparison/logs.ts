@@ -1,4 +1,7 @@
-/** Raft, Multi-Paxos and Zab below the replica that every service uses: a leader commits a command. */
+/**
+ * Raft, Multi-Paxos and Zab in the protocol comparison. Each runs below the `Replica` that every service uses, and the
+ * measured operation is that a leader commits a command.
+ */
 
 import {
   type EngineName,
@@ -21,7 +24,7 @@ const ELECTION_MS_PER_NODE = 50;
 export const LOGS: readonly Measured[] = [
   ordered("Raft", "Ongaro 2014", "raft", 1_000),
   ordered("Multi-Paxos", "Lamport 2001", "paxos", 1_000),
-  // All nodes vote for themselves first, and send that to all others.
+  // Zab is measured with fewer nodes, because every node first votes for itself and sends that vote to all others.
   ordered("Zab", "Junqueira et al. 2011", "zab", 100),
 ];
 

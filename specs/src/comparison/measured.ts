@@ -1,4 +1,7 @@
-/** What is measured of each protocol: costs, latency, tolerated crashes and interruptions. */
+/**
+ * Measures each protocol of the comparison: its costs, its latency, the crashes that it tolerates, and how long a
+ * failover takes.
+ */
 
 import type { Process, Vocabulary } from "@quorate/kernel";
 
@@ -7,11 +10,11 @@ import { type Latency, latencyOf } from "./latency.ts";
 import { type Geography, GEOGRAPHY } from "./regions.ts";
 import { type Contender, LocalNetwork, median, REST_MS, Trial } from "./trial.ts";
 
-/** A protocol and an operation of it. */
+/** Describes a protocol and the operation that is measured. */
 interface About {
   readonly name: string;
   readonly operation: string;
-  /** What it tolerates according to the literature, with the source. */
+  /** The faults that the protocol tolerates according to the literature, with the source. */
   readonly published: string;
   /** The largest cluster that is measured. */
   readonly nodesMax: number;
@@ -19,36 +22,47 @@ interface About {
 
 export interface Cost {
   readonly messages: number;
-  /** Mean length of a message. */
+  /** Mean length of a message in bytes. */
   readonly messageBytes: number | undefined;
   readonly writes: number;
   readonly delays: Delays;
-  /** Gossip: number of intervals until the last node has the news, instead of delays. */
+  /**
+   * For gossip, the number of gossip intervals until the last node has the update. It is shown in place of `delays`.
+   */
   readonly rounds?: number;
 }
 
-/** An operation across three regions. */
+/** An operation whose latency is measured in a cluster that spans three regions. */
 interface Timed {
   readonly operation: string;
   readonly latency: (nodes: number, geography?: Geography) => Latency;
 }
 
-/** A contender with its measurements, independent of its vocabulary. */
+/**
+ * A protocol of the comparison with functions that measure it. It hides the protocol's own types, so that all protocols
+ * fit in one list.
+ */
 export interface Measured extends About, Timed {
   readonly cost: (nodes: number) => Cost;
   readonly reads: readonly Timed[];
   /** Number of members that may crash for good, the leader first, while the others still serve. */
   readonly toleratedCrashes: (nodes: number) => number;
-  /** Median time from a crash of the leader during an operation until the others serve again; infinite if they never do. */
+  /**
+   * The failover time: the median time from a leader's crash during an operation until the other nodes serve again. It
+   * is `Infinity` if they never do.
+   */
   readonly interruptionMs: (nodes: number) => number;
 }
 
-/** Number of nodes, where a figure states no other. */
+/** The cluster size for all metrics that do not state another. */
 export const NODES = 5;
-/** Number of runs for an interruption, which depends on random timeouts. */
+/** Number of runs over which the failover time is measured, because it depends on random timeouts. */
 export const SEEDS = 21;
 
-/** @param reads - By name: how each differs from the contender's operation. */
+/**
+ * Wraps a protocol in the functions that measure it.
+ * @param reads - Additional read operations by name, each given by how it differs from the main operation.
+ */
 export function measured<V extends Vocabulary, P extends Process<V>>(
   contender: About & Contender<V, P>,
   reads: Readonly<Record<string, Partial<Contender<V, P>>>> = {},
@@ -69,7 +83,7 @@ export function measured<V extends Vocabulary, P extends Process<V>>(
   };
 }
 
-/** Several tables and plots show the same figure, which is measured once. */
+/** Memoises a measurement by cluster size, because several tables and plots show the same metric. */
 export function remembered<T>(measure: (nodes: number) => T): (nodes: number) => T {
   const known = new Map<number, T>();
   return (nodes) => {
@@ -89,7 +103,7 @@ function timed<V extends Vocabulary, P extends Process<V>>(
   };
 }
 
-/** Returns the cluster too, which is at rest again. */
+/** Measures the cost of one operation. It also returns the cluster, which is idle again. */
 function costOf<V extends Vocabulary, P extends Process<V>>(
   contender: Contender<V, P>,
   nodes: number,
@@ -115,7 +129,8 @@ function toleratedCrashes<V extends Vocabulary, P extends Process<V>>(
     const { leader, members } = trial;
     const others = members.filter((member) => member !== leader);
     for (const member of [leader!, ...others].slice(0, crashes)) trial.simulation.crash(member);
-    // A signer of a chain can add one block without the others, but not as many.
+    // Require as many successful operations as there are members, because a blockchain's signer can add one block
+    // without the others, but not that many.
     if (!members.every(() => trial.serve())) return crashes - 1;
   }
   return nodes - 1;
@@ -128,8 +143,8 @@ function interruptionMs<V extends Vocabulary, P extends Process<V>>(
 ): number {
   const { cost, trial } = costOf(contender, nodes, seed);
   const { simulation, members, leader } = trial;
-  // The leader crashes before it receives the last message that it needs. Clients on other nodes have the response one
-  // message later.
+  // Crash the leader just before it receives the last message that it needs. If the clients are on other nodes, the
+  // operation has one more message, the response.
   const left = contender.clients === undefined ? 1 : 2;
   trial.request({});
   simulation.runFor(Math.max(0, cost.delays.messages + cost.delays.writes - left));

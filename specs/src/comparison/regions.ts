@@ -1,20 +1,26 @@
-/** A network of three regions. The members are dealt to them in turn, beginning with the leader in the first. */
+/**
+ * A simulated network of three regions. The members are assigned to the regions round-robin, beginning with the leader
+ * in the first.
+ */
 
 import { LocalNetwork } from "./trial.ts";
 
 export interface Geography {
-  /** Between each two regions, and within each. Even numbers, since a message takes half of it. */
+  /**
+   * The round-trip time between each pair of regions, and within each. The values are even, because a message takes
+   * half of one.
+   */
   readonly roundTripMs: readonly (readonly number[])[];
   readonly writeMs: number;
 }
 
 export const REGIONS = ["US East", "US West", "Europe"] as const;
-/** The region of the leader. */
+/** Index of the leader's region. */
 export const HOME = 0;
-/** The region that is farthest from it. */
+/** Index of the region that is farthest from the leader's. */
 export const AWAY = 2;
 
-/** Round figures for such distances. */
+/** Typical latencies between the three `REGIONS`, rounded. */
 export const GEOGRAPHY: Geography = {
   roundTripMs: [
     [2, 70, 90],
@@ -24,9 +30,12 @@ export const GEOGRAPHY: Geography = {
   writeMs: 1,
 };
 
-/** Nodes are numbered as in the simulator: the members, then a client at home and one away. */
+/**
+ * Gives each message the latency between its nodes' regions. Nodes are numbered as in the simulator: first the members,
+ * then a client in the leader's region, then a distant client.
+ */
 export class Regions extends LocalNetwork {
-  /** The member that is first in the first region. */
+  /** Index of the leader. The round-robin assignment of regions starts with it. */
   leader = 0;
   private readonly geography: Geography;
   private readonly members: number;

@@ -15,11 +15,11 @@ import {
   regionsText,
 } from "./tables.ts";
 
-/** Its figures are measured when they are first needed. */
+/** One section of the comparison. Its metrics are only measured when they are first needed. */
 export interface Section {
-  /** Markdown. */
+  /** Returns the section as Markdown. */
   readonly text: () => string;
-  /** SVG, by file name. */
+  /** Returns the section's plots as SVG, by file name. */
   readonly plots?: () => ReadonlyMap<string, string>;
 }
 
@@ -29,7 +29,11 @@ const DETECTORS = { nodes: 50, seeds: 3 };
 
 export const PROTOCOLS: readonly Measured[] = FAMILIES.flatMap((family) => family.protocols);
 
-/** @param sizes - In ascending order, from 3 on: they replace the sizes of the plots, and of the tables that have several. */
+/**
+ * Returns all sections of the protocol comparison, by name.
+ * @param sizes - Cluster sizes in ascending order, each at least 3. They replace the default sizes of the plots, and of
+ *   the tables that show several sizes.
+ */
 export function comparison(sizes?: readonly number[]): ReadonlyMap<string, Section> {
   const grown = sizes ?? SIZES;
   return new Map<string, Section>([

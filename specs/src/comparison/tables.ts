@@ -1,4 +1,7 @@
-/** The tables with all protocols, each below a sentence that states its conditions. */
+/**
+ * Builds the tables that compare all protocols. Each comes below a sentence that states the conditions of the
+ * measurement.
+ */
 
 import { markdownTable } from "../markdown.ts";
 import { CLOCKS } from "./clocks.ts";
@@ -29,7 +32,7 @@ export function crashesText(protocols: readonly Measured[]): string {
   return `${caption}\n\n${markdownTable(heading, rows)}`;
 }
 
-/** Protocols with the same figures for an operation share a row. */
+/** Builds the table of latencies across regions. Protocols with identical values for an operation share a row. */
 export function regionsText(protocols: readonly Measured[]): string {
   const names = new Map<string, readonly string[]>();
   for (const protocol of protocols) {

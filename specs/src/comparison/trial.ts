@@ -1,28 +1,40 @@
-/** A simulated cluster of a protocol's production class, which serves one operation again and again. */
+/**
+ * Runs a protocol's production class in a simulated cluster that serves one kind of operation repeatedly, so that the
+ * operation can be measured.
+ */
 
 import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
 import { NO_FAULTS, type Observer, SeededChoices, Simulation } from "@quorate/lab";
 
-/** How to run a protocol and an operation of it. */
+/** Tells the comparison how to run a protocol and one of its operations. */
 export interface Contender<V extends Vocabulary, P extends Process<V>> {
-  /** Returns the constructor of the nodes. */
+  /** Returns a function that creates the process of each node in a cluster of `members`. */
   open(members: readonly NodeId[]): (node: NodeId) => P;
-  /** Two further nodes that make the requests. They are not counted and do not crash. */
+  /** Two extra nodes that make the requests. They do not count as members and never crash. */
   readonly clients?: readonly [NodeId, NodeId];
-  /** Runs once, for example to let the nodes join. */
+  /** Runs once before the first operation, for example to let the nodes join. */
   prepare?(simulation: Simulation<V, P>, members: readonly NodeId[]): void;
-  /** The member that leads or coordinates; undefined while there is none. Default: the first one. */
+  /** Returns the member that leads or coordinates, or `undefined` while there is none. Default: the first member. */
   leader?(simulation: Simulation<V, P>, members: readonly NodeId[]): NodeId | undefined;
-  /** A client sends its request to the leader itself, instead of a node of its own. */
+  /** Whether a client sends its request straight to the leader, instead of to a node near itself. */
   readonly asksLeader?: boolean;
-  /** @param number - How many operations have succeeded before. */
+  /**
+   * Creates the request of the next operation.
+   * @param number - How many operations have succeeded before.
+   */
   request(number: number, to: NodeId, members: readonly NodeId[]): V["Request"];
   succeeded(response: V["Response"]): boolean;
-  /** For an operation that begins with a note instead of a request. */
+  /**
+   * Returns whether a note marks the beginning of the operation. Define it if the operation does not begin with a
+   * request.
+   */
   begins?(note: V["Note"]): boolean;
-  /** Whether an output shows that the operation has reached its node. `first`: the note that it began with. */
+  /**
+   * Returns whether an output shows that the operation has reached the node that produced it. `first` is the note with
+   * which the operation began.
+   */
   arrives?(this: void, output: V["Output"], first: V["Note"] | undefined): boolean;
-  /** The operation ends when it has reached the last node, instead of with its response. */
+  /** Whether the operation ends when it has reached the last node, instead of with its response. */
   readonly isBroadcast?: boolean;
   /** Whether a node still waits for the outcome of an operation. */
   isBlocked?(process: P): boolean;
@@ -30,14 +42,20 @@ export interface Contender<V extends Vocabulary, P extends Process<V>> {
   sizeOf?(message: V["Message"]): number;
 }
 
-/** Operations before those that are measured. */
+/** Number of operations that run before the measured ones. */
 const WARM_UPS = 2;
-/** Longer than any operation takes to reach all nodes of a local network. */
+/**
+ * How long to wait for the cluster to become idle. It is longer than any operation takes to reach all nodes of a local
+ * network.
+ */
 export const REST_MS = 200;
 const RETRY_MS = 20;
 const GIVE_UP_MS = 60_000;
 
-/** A message takes a millisecond. As in production, a node handles all input of one moment before it sends. */
+/**
+ * A network in which every message takes a millisecond. As in production, a node handles all input of one moment before
+ * it sends.
+ */
 export class LocalNetwork extends SeededChoices {
   constructor(seed: number, writeMs: number = 1) {
     super(seed, { ...NO_FAULTS, syncMs: [writeMs, writeMs] });
@@ -75,7 +93,7 @@ export class Trial<V extends Vocabulary, P extends Process<V>> {
     this.simulation.runFor(REST_MS);
   }
 
-  /** Among the members that are up. */
+  /** The leader among the members that are running, if there is one. */
   get leader(): NodeId | undefined {
     const { contender, simulation } = this;
     const up = this.members.filter((member) => simulation.isUp(member));
@@ -94,7 +112,10 @@ export class Trial<V extends Vocabulary, P extends Process<V>> {
     return true;
   }
 
-  /** Requests an operation. By default the first client does so, or one at the leader. */
+  /**
+   * Requests one operation. By default the request goes to the first client node, or to the leader if there are no
+   * client nodes.
+   */
   request({
     members = this.members,
     to = this.contender.clients?.[0] ?? this.leader,
@@ -124,7 +145,7 @@ export class Trial<V extends Vocabulary, P extends Process<V>> {
   }
 }
 
-/** Of an even number of values, the lower one. */
+/** Returns the median. For an even number of values, it is the lower of the two middle ones. */
 export function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[(values.length - 1) >> 1]!;
 }

@@ -1,9 +1,9 @@
 /**
- * A replica of a shared text: the production document, which a process connects to its peers as a Yjs provider does.
- * It persists each update and sends its own to all others. From time to time it sends them its state vector, and they
- * reply with what it lacks.
+ * A simulated replica of a shared text. It connects the production document class to its peers, as a Yjs provider does.
+ * It persists each update, and sends its own updates to all other replicas. It also periodically sends them its state
+ * vector, and they reply with what it lacks.
  *
- * A document is no plain data (K2), so this process is for the simulator, and not for the model checker.
+ * A document is not plain data (K2), so this process works in the simulator but not in the model checker.
  */
 
 import { Doc, resolveCursor, SharedText, snapshotOf } from "@quorate/crdt/document";
@@ -15,9 +15,12 @@ export interface CharacterId {
   readonly clock: number;
 }
 
-/** Deletes so many characters, and inserts others in their place. */
+/** An edit that deletes `remove` characters and inserts the text `insert` in their place. */
 export interface Edit {
-  /** The character before the place. An id, since an update may arrive before the edit. If unknown: the start. */
+  /**
+   * The character after which the edit applies. It is an id rather than an index, because a remote update may arrive
+   * before the edit. An unknown id means the start of the text.
+   */
   readonly after: CharacterId;
   readonly remove: number;
   readonly insert: string;
@@ -29,7 +32,7 @@ export type TextVocabulary = VocabularyOf<{
   Record: Uint8Array;
   Request: Edit;
   Response: "done";
-  /** The reply to a state vector has changed the document. */
+  /** Reports that a peer's reply to our state vector has changed the document. */
   Note: { readonly from: NodeId; readonly text: string };
 }>;
 
@@ -41,7 +44,7 @@ export interface Item extends CharacterId {
   readonly isDeleted: boolean;
 }
 
-/** Interval between state vectors, plus as much jitter. */
+/** Interval at which a replica sends its state vector. Up to the same amount of jitter is added. */
 const SYNC_MS = 100;
 
 export class TextReplica implements Process<TextVocabulary> {
@@ -72,7 +75,10 @@ export class TextReplica implements Process<TextVocabulary> {
     ctx.setTimer("sync", SYNC_MS, SYNC_MS);
   }
 
-  /** The update is durable before it is sent (K4), so no id is used twice after a crash (document-D1). */
+  /**
+   * Applies a local edit and sends it to all peers. The update is durable before it is sent (K4), so that no character
+   * id is used twice after a crash (document-D1).
+   */
   onRequest(ctx: Ctx, id: RequestId, { after, remove, insert }: Edit): void {
     const { doc, text } = this;
     const index = resolveCursor(doc, { type: "unit", id: after, side: "left" })?.index ?? 0;

@@ -1,4 +1,4 @@
-/** The text CRDT for the lab: replicas of one shared text. */
+/** Describes the text CRDT to the simulator, as replicas of one shared text. */
 
 import { type Context, type Format, type NodeId, plainText, type RequestId } from "@quorate/kernel";
 import { EagerSends, type Subject } from "@quorate/lab";
@@ -7,7 +7,10 @@ import { type Planted, planted } from "../log/planted.ts";
 import { type Edit, TextReplica, type TextVocabulary } from "./replica.ts";
 import { INVARIANTS, MARKS, TextWorkload } from "./workload.ts";
 
-/** Sends updates that a crash may lose, and then gives their ids to other characters. */
+/**
+ * Planted bug: sends updates before they are durable. After a crash has lost them, it reuses their ids for other
+ * characters.
+ */
 class SendsBeforeDurable extends TextReplica {
   override onRequest(ctx: Context<TextVocabulary>, id: RequestId, edit: Edit): void {
     super.onRequest(new EagerSends(ctx), id, edit);
@@ -18,7 +21,8 @@ const BUGS: readonly Planted<readonly [NodeId, readonly NodeId[]], TextReplica>[
   planted(
     "sends-before-durable",
     "no replica uses its client id after a crash that lost changes which it had sent (document-D1)",
-    // A document throws if it receives ids of its own that it has not used yet.
+    // The bug may also show as `stops`, because a document throws if it receives ids of its own that it has not used
+    // yet.
     ["document-I1", "stops"],
     ["crash-unsynced"],
     (place) => new SendsBeforeDurable(...place),

@@ -1,4 +1,7 @@
-/** Edits replicas at random, compares those with the same updates, and waits until all have all of them. */
+/**
+ * The workload for the text CRDT. It edits replicas at random, checks that replicas with the same updates have the same
+ * text, and waits until every replica has every update.
+ */
 
 import { encodeSnapshot, includes, snapshotOf } from "@quorate/crdt/document";
 import type { Broken, Invariant, NodeId, Random } from "@quorate/kernel";
@@ -19,14 +22,14 @@ export const MARKS: readonly Mark[] = [
 ];
 
 const WORDS = ["red ", "fox ", "sky ", "old ", "tea ", "map "];
-/** Random edits begin after one of so many first characters of an author, so that they often meet. */
+/** A random edit begins after one of an author's first few characters, this many, so that edits often conflict. */
 const PLACES = 12;
 
 export class TextWorkload implements Workload<TextVocabulary, TextReplica> {
   private readonly run: RunView<TextVocabulary, TextReplica>;
   private readonly nodes: readonly NodeId[];
   private isChanged = false;
-  /** What all replicas have to include. Set when the faults have stopped. */
+  /** The updates that all replicas must eventually include. It is set when the faults have stopped. */
   private target: readonly Uint8Array[] | undefined;
 
   constructor(run: RunView<TextVocabulary, TextReplica>, nodes: readonly NodeId[]) {
@@ -70,7 +73,10 @@ export class TextWorkload implements Workload<TextVocabulary, TextReplica> {
     return { type: "served" };
   }
 
-  /** Waits until all replicas have what existed when the faults stopped: clients continue to edit. */
+  /**
+   * Waits until all replicas have the updates that existed when the faults stopped. Later ones do not count, because
+   * clients keep editing.
+   */
   missing(core: readonly NodeId[]): string | undefined {
     const docs = core.map((node) => this.run.process(node)!.doc);
     this.target ??= docs.map((doc) => doc.encode());
@@ -79,7 +85,10 @@ export class TextWorkload implements Workload<TextVocabulary, TextReplica> {
   }
 }
 
-/** The words of an edit in a run: `1.4.2.ab` replaces the two characters after 1:4 by `ab`. */
+/**
+ * Encodes an edit as the words of a run's `ask` action. For example, `1.4.2.ab` replaces the two characters after
+ * character 1:4 by `ab`.
+ */
 export function wordsOf({ after, remove, insert }: Edit): readonly string[] {
   const numbers = [after.client, after.clock, remove].map(String);
   return insert === "" ? numbers : [...numbers, insert];

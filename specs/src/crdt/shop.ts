@@ -42,7 +42,7 @@ export function commandText(command: ShopCommand): string {
   return command.type === "visit" ? "visit" : `${command.type} ${command.item}`;
 }
 
-/** `2 visits, [bread, milk]`. */
+/** Formats a shop's state, such as `2 visits, [bread, milk]`. */
 export function shopText({ cart, visits }: Shop): string {
   return `${visits} visits, [${[...cart].toSorted().join(", ")}]`;
 }

@@ -1,4 +1,4 @@
-/** Replicated data types for the lab: a shopping cart and a counter, with the production anti-entropy. */
+/** Describes CRDTs to the simulator, using a shopping cart and a counter with the production anti-entropy protocol. */
 
 import { DeltaSync, SYNC_DEFAULTS } from "@quorate/crdt";
 import { type Context, type Format, type NodeId, plainText, type RequestId } from "@quorate/kernel";
@@ -28,7 +28,7 @@ function replicaAt({ self, nodes, gossipMs }: ReplicaSettings): ShopReplica {
   return new DeltaSync(shop, editor, self, nodes, { ...SYNC_DEFAULTS, gossipMs });
 }
 
-/** Answers clients before their edits are on the disk. */
+/** A context for a planted bug: it answers clients before their edits are on disk. */
 class EagerReplies extends ForwardingContext<ShopVocabulary> {
   override reply(request: RequestId, response: ShopVocabulary["Response"]): void {
     this.ctx.replyEagerly(request, response);
@@ -90,7 +90,8 @@ export const crdt: Subject<ShopVocabulary, ShopReplica> = {
     const make = BUGS.find((each) => each.bug.name === bug)?.make ?? replicaAt;
     return {
       nodes,
-      // A replica serves alone, once another one has sent it a state. Clocks are used for timeouts only.
+      // All but two replicas may be lost, because a replica serves on its own once another has sent it a state. Clocks
+      // only drive timeouts, so they may drift and jump.
       tolerates: {
         lost: Math.max(0, count - 2),
         driftPermille: 100,

@@ -1,4 +1,7 @@
-/** Edits replicas at random, compares those with equal versions, and waits until all have all changes. */
+/**
+ * The workload for CRDTs. It edits replicas at random, checks that replicas with equal versions have equal values, and
+ * waits until every replica has every change.
+ */
 
 import { VersionVector } from "@quorate/clocks";
 import {
@@ -32,10 +35,10 @@ export const MARKS: readonly Mark[] = [
 ];
 
 const ITEMS = ["bread", "milk", "tea"];
-/** More versions than replicas have at the same time. */
+/** Number of versions whose values are remembered. It is more than the replicas have at any one time. */
 const VERSIONS = 1_000;
 
-/** A record that is not durable, and the version of its replica after it. */
+/** A record that is not durable yet, with the version that its replica had after it. */
 interface Unsynced {
   readonly position: Position;
   readonly version: VersionVector;
@@ -43,13 +46,13 @@ interface Unsynced {
 
 export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
   private readonly run: RunView<ShopVocabulary, ShopReplica>;
-  /** Values by version. */
+  /** The value that was first seen with each version vector. Both are stored as text. */
   private values: BoundedMap<string, string> = new BoundedMap(VERSIONS);
-  /** The nodes of the operations in progress. */
+  /** The node to which each pending operation was sent. */
   private readonly asked: Map<number, NodeId> = new Map();
-  /** What all replicas have to reach. Set when the faults have stopped. */
+  /** The version that all replicas must eventually reach. It is set when the faults have stopped. */
   private target: VersionVector | undefined;
-  /** The last change of a replica in its current step, by its position in the log. */
+  /** For each replica, the log position of the last change that it has persisted in its current step. */
   private readonly changed: Map<NodeId, Position> = new Map();
   private readonly unsynced: Map<NodeId, readonly Unsynced[]> = new Map();
 
@@ -66,13 +69,19 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
     this.unsynced.set(node, rest);
   }
 
-  /** Lost changes were not sent, so the node may use their versions again. */
+  /**
+   * Forgets the known values if a crash has lost changes. Those changes were never sent, so the node may use their
+   * versions again.
+   */
   stopped(node: NodeId, _kept: number, lost: number): void {
     this.unsynced.delete(node);
     if (lost > 0) this.values = new BoundedMap(VERSIONS);
   }
 
-  /** Edits of one turn are one change, so a value belongs to a version only at the end of the turn. */
+  /**
+   * Checks that equal versions have equal values. A replica combines a batch of edits into one change, so its value
+   * only matches its version once it has persisted that change.
+   */
   stepped(node: NodeId, replica: ShopReplica): Broken | undefined {
     const position = this.changed.get(node);
     if (position === undefined) return undefined;
@@ -120,7 +129,10 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
     return { type: "broken", broken: { invariant: DURABLE.name, text } };
   }
 
-  /** Waits until all replicas have what existed when the faults stopped: clients continue to edit. */
+  /**
+   * Waits until all replicas have the changes that existed when the faults stopped. Later ones do not count, because
+   * clients keep editing.
+   */
   missing(core: readonly NodeId[]): string | undefined {
     const versions = core.map((node) => this.run.process(node)!.version);
     this.target ??= versions.reduce((all, version) => all.merge(version), VersionVector.empty);

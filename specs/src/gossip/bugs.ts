@@ -1,6 +1,6 @@
 /**
- * Serf with one bug at a time: the production classes with one method changed.
- * Each bug is named after the sentence of the paper that it breaks.
+ * Planted bugs for Serf. Each is a subclass of a production class with one method changed, and is named after the
+ * sentence of the paper that it breaks.
  */
 
 import {
@@ -33,7 +33,7 @@ class NoRefutation extends MemberStates {
   }
 }
 
-/** Suspects with an incarnation that the member has not announced. */
+/** Planted bug: suspects a member with an incarnation number that the member has never announced. */
 class ForeignIncarnations extends Swim {
   protected override onProbeEnd(ctx: Context<SwimVocabulary>): void {
     const { probe } = this.probing;
@@ -59,7 +59,7 @@ class EarlierIncarnations extends MemberStates {
   }
 }
 
-/** Delivers the events in a push/pull again. */
+/** Planted bug: delivers the user events in a push/pull exchange even if it has delivered them before. */
 class RepeatedEvents extends Serf {
   override output(ctx: Context<SerfVocabulary>, output: SwimVocabulary["Output"]): void {
     super.output(ctx, output);
@@ -73,7 +73,7 @@ class RepeatedEvents extends Serf {
   }
 }
 
-/** Serf with a variant of its member states. */
+/** Creates a Serf node that uses the given subclass of `MemberStates`. */
 function withStates(config: SerfConfig, States: typeof MemberStates): Serf {
   const swim = swimConfig(config);
   return new Serf(config, new Swim(swim, new States(swim)));

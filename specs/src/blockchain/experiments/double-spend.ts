@@ -1,6 +1,6 @@
 /**
- * The probability that an attacker reverts a payment with z confirmations (Nakamoto 2008, section 11): the attacker has
- * the share q of the computing power, and mines a secret branch from the time of the payment.
+ * Computes the probability that an attacker reverts a payment with z confirmations (Nakamoto 2008, section 11). The
+ * attacker has a share q of the computing power, and mines a secret branch from the time of the payment.
  *
  * The paper models the number of blocks that the attacker finds meanwhile as a Poisson variable, as if the honest
  * miners needed exactly the expected time for their z blocks. In fact that number has a negative binomial distribution,
@@ -9,7 +9,7 @@
 
 import { Random } from "@quorate/kernel";
 
-/** The probability by the paper's Poisson approximation. */
+/** Returns the probability of a successful double spend, by the paper's Poisson approximation. */
 export function poissonSuccess(share: number, confirmations: number): number {
   const ratio = share / (1 - share);
   const expected = confirmations * ratio;
@@ -22,7 +22,7 @@ export function poissonSuccess(share: number, confirmations: number): number {
   return success;
 }
 
-/** The exact probability, by the negative binomial distribution. */
+/** Returns the exact probability of a successful double spend, from the negative binomial distribution. */
 export function raceSuccess(share: number, confirmations: number): number {
   const honest = 1 - share;
   let ways = 1;
@@ -40,7 +40,7 @@ export function raceSuccess(share: number, confirmations: number): number {
  */
 const MAX_BEHIND = 50;
 
-/** The share of successful attacks among `trials`. */
+/** Simulates `trials` attacks, and returns the fraction that succeeded. */
 export function measuredSuccess(
   share: number,
   confirmations: number,

@@ -1,4 +1,4 @@
-/** The formulas give the published values, and the measurements agree with them. */
+/** Checks that our formulas give the published values, and that the measurements agree with the formulas. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,7 @@
-/** Proof of stake with faulty validators: with less than a third of the power, they cannot make correct nodes disagree. */
+/**
+ * An experiment with Byzantine validators in proof of stake. With less than a third of the voting power, they cannot
+ * make correct nodes disagree.
+ */
 
 import { play, runOfSeed } from "@quorate/lab";
 
@@ -14,7 +17,10 @@ export interface FaultyRuns {
   readonly halts: number;
 }
 
-/** @param attack - See the parameter of the subject. */
+/**
+ * Simulates `runs` runs in which `faulty` of the validators are Byzantine, and counts the forks and halts.
+ * @param attack - What the faulty validators do. It is the value of the `attack` parameter of `proofOfStake`.
+ */
 export function runsWithFaulty(
   nodes: number,
   faulty: number,

@@ -1,6 +1,7 @@
 /**
- * Stale blocks with honest miners only: two miners find a block before either receives the other's. Ten nodes run the
- * production class; a message takes a fixed part of the mean time between blocks.
+ * Measures stale blocks among honest miners. A block becomes stale when two miners each find one before either receives
+ * the other's. Ten nodes run the production class, and a message takes a fixed fraction of the mean time between
+ * blocks.
  */
 
 import { fakeCrypto, fakeSigner, ProofOfWork, workGenesis } from "@quorate/blockchain";
@@ -14,7 +15,7 @@ export interface Reorganisations {
   readonly blocks: number;
   /** Share of blocks that are not in the final chain. */
   readonly stale: number;
-  /** Number of reorganisations of at least this depth on one node, from depth 1 on. */
+  /** For each depth, starting at 1, the number of reorganisations of at least that depth on one node. */
   readonly byDepth: readonly number[];
 }
 
@@ -22,11 +23,14 @@ const NODES = Array.from({ length: 10 }, (_, i) => `n${i + 1}`);
 /** Mean time between two blocks. */
 const BLOCK_MS = 50 * MINE_MS;
 const BITS = 0x1f00ffff;
-/** Expected number of attempts with this target. */
+/** Expected number of hash attempts per block with the target `BITS`. */
 const ATTEMPTS = 65_537;
 const DEPTHS = 6;
 
-/** @param delay - Message delay as a fraction of the mean time between blocks. */
+/**
+ * Mines `blocks` blocks, and measures the stale blocks and reorganisations.
+ * @param delay - Message delay as a fraction of the mean time between blocks.
+ */
 export function measureReorganisations(
   delay: number,
   blocks: number,
@@ -72,7 +76,7 @@ export function measureReorganisations(
  * the rate λ/(1+λD) (Sompolinsky & Zohar 2015, _Secure high-rate transaction processing in Bitcoin_).
  */
 export function mostStale(delay: number): number {
-  // A miner receives its own blocks without delay.
+  // Only the other miners' blocks count, because a miner receives its own without delay.
   const found = (1 - 1 / NODES.length) * delay;
   return found / (1 + found);
 }

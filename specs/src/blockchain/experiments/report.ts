@@ -8,7 +8,10 @@ import { measuredRevenue, selfishRevenue, selfishThreshold } from "./selfish-min
 
 const TRIALS = 300_000;
 
-/** Nakamoto 2008, section 11, for q = 0.1 and q = 0.3. */
+/**
+ * The published probabilities of a successful double spend, for attackers with q = 0.1 and q = 0.3 (Nakamoto 2008,
+ * section 11).
+ */
 const PAPER: readonly (readonly [share: number, confirmations: number, success: string])[] = [
   [0.1, 1, "0.2045873"],
   [0.1, 2, "0.0509779"],

@@ -16,7 +16,7 @@ export function selfishRevenue(share: number, followers: number): number {
   );
 }
 
-/** The share above which selfish mining pays: equation 9. */
+/** Returns the share of the computing power above which selfish mining pays (equation 9 of the paper). */
 export function selfishThreshold(followers: number): number {
   return (1 - followers) / (3 - 2 * followers);
 }
@@ -35,13 +35,13 @@ export function measuredRevenue(
   let others = 0;
   /** Number of withheld blocks. */
   let lead = 0;
-  /** Two branches of one block compete. */
+  /** Whether two branches of one block each are competing. */
   let isRace = false;
   while (pool + others < blocks) {
     const isPools = chance(share);
     if (isRace) {
       isRace = false;
-      // The next block decides which branch wins, with both of its blocks.
+      // The next block decides the race, and both blocks of the winning branch count.
       if (isPools) pool += 2;
       else if (chance(followers)) {
         pool++;

@@ -26,12 +26,12 @@ export interface DeliveryRun {
 
 export interface DeliveryResult {
   readonly deliveries: number;
-  /** Deliveries that gossip alone did not achieve within 5 s. */
+  /** Number of deliveries that gossip alone had not made within 5 s. */
   readonly missed: number;
-  /** Deliveries that push/pulls did not achieve either, within four intervals. */
+  /** Number of deliveries that were still missing after four intervals of push/pull exchanges. */
   readonly missedForGood: number;
   readonly twice: number;
-  /** Time until the last delivery of an event: median and maximum, without missed ones. */
+  /** The median time until an event's last delivery, and in `worstMs` the maximum. Missed deliveries do not count. */
   readonly medianMs: number;
   readonly worstMs: number;
 }
@@ -99,11 +99,17 @@ function join(simulation: Simulation<SerfVocabulary, Serf>, name: string, contac
 
 export interface StormResult {
   readonly nodes: number;
-  /** By number of seconds: the pairs in which one node did not have the other in its member list. */
+  /**
+   * After each number of seconds, how many pairs of nodes there were in which one did not have the other in its member
+   * list.
+   */
   readonly unknownAfter: readonly (readonly [seconds: number, pairs: number])[];
 }
 
-/** All nodes join within a second, each through one that joined before. */
+/**
+ * Measures how fast the member lists become complete when all nodes join within a second, each through a node that
+ * joined earlier.
+ */
 export function measureStorm({
   nodes,
   seed,

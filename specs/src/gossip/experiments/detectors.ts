@@ -1,4 +1,7 @@
-/** SWIM and the phi accrual detector under the same faults: detection time, false positives and load. */
+/**
+ * Compares SWIM and the phi accrual failure detector under the same faults, by detection time, false positives and
+ * network load.
+ */
 
 import {
   aliveMembers,
@@ -34,9 +37,9 @@ export interface DetectorResult {
   readonly detector: string;
   readonly detectFirstMs: number;
   readonly detectLastMs: number;
-  /** Failures of live nodes that are not slow, per run. */
+  /** How often per run a node that is alive and not slow was declared failed. */
   readonly falsePositives: number;
-  /** Per node and second. */
+  /** Packets sent per node and second. `bytes` is their size per node and second. */
   readonly packets: number;
   readonly bytes: number;
 }
@@ -52,7 +55,7 @@ interface Candidate<V extends Vocabulary, P extends Process<V>> {
     names: readonly string[],
     phases: SlowPhases | undefined,
   ): InstrumentedNode<V, P>;
-  /** The node that has failed according to `output`. */
+  /** Returns the node that `output` declares failed, if any. */
   gone(output: V["Output"]): string | undefined;
 }
 
@@ -68,7 +71,7 @@ const SWIM: Candidate<SwimVocabulary, Swim> = {
     output.type === "member" && output.change === "leave" ? output.member.name : undefined,
 };
 
-/** Length of a heartbeat: two numbers and a name of about eight letters. */
+/** Length of a heartbeat in bytes: two numbers and a name of about eight letters. */
 const BEAT_BYTES = 17;
 
 const PHI: Candidate<PhiVocabulary, PhiAccrual> = {

@@ -1,8 +1,7 @@
 /**
- * A node that counts the messages it sends, and that can be slow as in the
- * Lifeguard paper (§5): in a slow phase sends block, and received messages wait
- * until its end. A loop of the node that a send has blocked does not continue
- * either. Timers outside of these loops, such as those of suspicions, still fire.
+ * Wraps a node to count the messages that it sends, and to make it slow as in the Lifeguard paper (§5). In a slow
+ * phase, sends block and received messages wait until the phase ends. A periodic loop of the node that is blocked in a
+ * send does not continue either. Timers outside of these loops, such as suspicion timers, still fire.
  */
 
 import {
@@ -15,7 +14,7 @@ import {
   type Vocabulary,
 } from "@quorate/kernel";
 
-/** The vocabulary of the node, and timers for the ends of the phases. */
+/** The wrapped node's types, plus the timers that begin and end a slow phase. */
 export interface InstrumentedVocabulary<V extends Vocabulary> extends Vocabulary {
   Message: V["Message"];
   Timer: V["Timer"] | "slow" | "fast";
@@ -26,7 +25,7 @@ export interface InstrumentedVocabulary<V extends Vocabulary> extends Vocabulary
   Note: V["Note"];
 }
 
-/** Length of a packet in bytes. */
+/** Returns a packet's length in bytes, or "stream" for a message that is not sent as a packet and is not counted. */
 export type SizeOf<V extends Vocabulary> = (message: V["Message"]) => number | "stream";
 
 /** Slow and fast phases alternate from `fromMs` until `untilMs`. */
@@ -37,7 +36,10 @@ export interface SlowPhases {
   readonly fastMs: number;
 }
 
-/** Loops of a node that a blocked send stops: the timer that begins an iteration, and those within it. */
+/**
+ * The node's periodic loops, which a blocked send stops. It maps the timer that begins an iteration to the timers
+ * within that iteration.
+ */
 export type Loops = { readonly [timer: string]: readonly string[] };
 
 export class InstrumentedNode<V extends Vocabulary, P extends Process<V>>
@@ -53,10 +55,10 @@ export class InstrumentedNode<V extends Vocabulary, P extends Process<V>>
   private slow = false;
   private outbox: (readonly [to: NodeId, message: V["Message"]])[] = [];
   private inbox: (readonly [from: NodeId, message: V["Message"]])[] = [];
-  /** Timers that fired in blocked loops. */
+  /** The timers that fired while their loop was blocked. They are handled when the slow phase ends. */
   private stopped: V["Timer"][] = [];
   private readonly blocked: Set<string> = new Set();
-  /** The loop of the timer that is being handled. */
+  /** The loop to which the currently running timer belongs, or `""`. */
   private loop = "";
 
   constructor(node: P, sizeOf: SizeOf<V>, loops: Loops = {}, phases?: SlowPhases) {
@@ -119,7 +121,7 @@ export class InstrumentedNode<V extends Vocabulary, P extends Process<V>>
     this.inbox = [];
     for (const [to, message] of outbox) this.sendFrom(ctx, to, message);
     const inner = new InstrumentedContext(ctx, this);
-    // Loops and the receiver continue concurrently.
+    // Interleave the postponed timers and messages at random, because the loops and the receiver continue concurrently.
     let [timers, messages] = [0, 0];
     while (timers < stopped.length || messages < inbox.length) {
       const left = stopped.length - timers + (inbox.length - messages);
@@ -148,7 +150,7 @@ export class InstrumentedNode<V extends Vocabulary, P extends Process<V>>
     ctx.sendEagerly(to, message);
   }
 
-  // The node's context (K8).
+  // The methods of `Embedding`, which pass on the wrapped node's effects (K8).
 
   message(message: V["Message"]): V["Message"] {
     return message;

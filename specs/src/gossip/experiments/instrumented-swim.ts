@@ -1,4 +1,4 @@
-/** SWIM as an instrumented node. */
+/** Wraps SWIM in an `InstrumentedNode`, which counts its packets and can make it slow. */
 
 import {
   type SwimVocabulary,
@@ -17,14 +17,17 @@ import {
 export type InstrumentedSwimVocabulary = InstrumentedVocabulary<SwimVocabulary>;
 export type InstrumentedSwim = InstrumentedNode<SwimVocabulary, Swim>;
 
-/** Memberlist's loops. Timers of suspicions and exchanges belong to none of them. */
+/**
+ * The periodic loops that HashiCorp's memberlist has. The timers of suspicions and state exchanges belong to none of
+ * them.
+ */
 const LOOPS: Loops = { probe: ["probeTimeout", "probeEnd"], gossip: [], pushPull: [] };
 
 export function instrumentedSwim(config: SwimConfig, phases?: SlowPhases): InstrumentedSwim {
   return new InstrumentedNode<SwimVocabulary, Swim>(new Swim(config), packetSize, LOOPS, phases);
 }
 
-/** Length of the datagram's payload with the compound header. */
+/** Returns the length of a packet's UDP payload, including the header of a compound message. */
 function packetSize(message: Message): number | "stream" {
   if (message.type !== "packet") return "stream";
   let bytes = 2;

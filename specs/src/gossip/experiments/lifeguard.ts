@@ -25,10 +25,13 @@ const WITHOUT = {
   buddySystem: false,
 } as const;
 
-/** Without our additions to memberlist. */
+/** Settings that turn off our own additions to HashiCorp's memberlist. */
 const MEMBERLIST = { repairByPing: false, noticesStalls: false } as const;
 
-/** SWIM, each part of Lifeguard, and all of it with several values of alpha (the suspicion multiplier). */
+/**
+ * The variants to compare: plain SWIM, each part of Lifeguard on its own, and all of Lifeguard with several values of
+ * alpha (the suspicion multiplier).
+ */
 export const VARIANTS: readonly Variant[] = [
   { name: "SWIM", settings: { ...WITHOUT, suspicionMult: 5 } },
   { name: "LHA-Probe", settings: { ...WITHOUT, awarenessMax: 8, suspicionMult: 5 } },
@@ -38,7 +41,7 @@ export const VARIANTS: readonly Variant[] = [
   { name: "Lifeguard, alpha 4", settings: { suspicionMult: 4 } },
   { name: "Lifeguard, alpha 3", settings: { suspicionMult: 3 } },
   { name: "Lifeguard, alpha 2", settings: { suspicionMult: 2 } },
-  // Our addition: the detection of stalls.
+  // These variants also use our own addition, the detection of stalls.
   {
     name: "SWIM, stalls detected",
     settings: { ...WITHOUT, suspicionMult: 5, noticesStalls: true },
@@ -58,10 +61,13 @@ export interface LifeguardRun {
 }
 
 export interface LifeguardResult {
-  /** Reported failures of healthy members, at all members and at healthy ones. */
+  /**
+   * How often any member declared a healthy member failed. `falsePositivesAtHealthy` counts only the declarations by
+   * healthy members.
+   */
   readonly falsePositives: number;
   readonly falsePositivesAtHealthy: number;
-  /** Reported failures of slow members. */
+  /** How often a slow member was declared failed. */
   readonly slowFailed: number;
   readonly packets: number;
 }
@@ -69,10 +75,11 @@ export interface LifeguardResult {
 const SETTLE_MS = 15_000;
 const RUN_MS = 120_000;
 
-/** One run of one variant. */
+/** Simulates one variant once, and counts its false positives and packets. */
 export function measureLifeguard(variant: Variant, run: LifeguardRun): LifeguardResult {
   const names = Array.from({ length: run.nodes }, (_, i) => `n${i}`);
-  // Each seed selects other members. The stride divides no usual cluster size.
+  // Each seed makes different members slow. The stride of 13 divides no usual cluster size, so the loop finds enough of
+  // them.
   const slow = new Set<string>();
   for (let i = 0; slow.size < run.slow; i++) slow.add(names[(run.seed * 31 + i * 13) % run.nodes]!);
   let falsePositives = 0;
@@ -120,7 +127,7 @@ export interface LifeguardPlan {
   readonly seeds: number;
 }
 
-/** Some of the paper's combinations, which run for a few minutes. */
+/** A subset of the paper's parameter combinations, which runs in a few minutes. */
 export const LIFEGUARD_PLAN: LifeguardPlan = {
   nodes: 128,
   slow: [1, 4, 16, 32],
@@ -133,7 +140,7 @@ export interface LifeguardRow {
   readonly variant: string;
   readonly falsePositives: number;
   readonly falsePositivesAtHealthy: number;
-  /** Percentage of SWIM's false positives. */
+  /** The variant's false positives as a percentage of plain SWIM's. */
   readonly share: number;
   readonly shareAtHealthy: number;
   readonly slowFailed: number;
@@ -142,7 +149,10 @@ export interface LifeguardRow {
   readonly detectLastMs: number;
 }
 
-/** Sums over all combinations of the plan, and the detection time of a crash. */
+/**
+ * Returns one row per variant, with its totals over all of the plan's combinations and the time that it takes to detect
+ * a crash.
+ */
 export function lifeguardTable(plan: LifeguardPlan): readonly LifeguardRow[] {
   const rows: LifeguardRow[] = [];
   for (const variant of VARIANTS) {

@@ -1,4 +1,7 @@
-/** Reports of the experiments for `quorate simulate gossip`: tables in Markdown, and a chart of the scale. */
+/**
+ * Formats the results of the experiments for `quorate simulate gossip`, as Markdown tables and a chart of how gossip
+ * scales.
+ */
 
 import { chart, type Panel } from "../../chart.ts";
 import { markdownTable } from "../../markdown.ts";
@@ -18,7 +21,10 @@ export interface ScalePlan {
   readonly lossPermille: number;
 }
 
-/** Dissemination, detection and load at several sizes. @param onResult - Called after each size. */
+/**
+ * Reports dissemination speed, failure detection and network load at several cluster sizes.
+ * @param onResult - Called after each size has been measured.
+ */
 export function scaleReport(
   { nodes, seed, lossPermille }: ScalePlan,
   onResult: (result: ScaleResult) => void = () => {},
@@ -99,7 +105,7 @@ function scaleChart(results: readonly ScaleResult[]): string {
   return chart(panels);
 }
 
-/** The Lifeguard paper's comparison. */
+/** Reports the false positives of SWIM with and without Lifeguard, as the Lifeguard paper compares them. */
 export function lifeguardReport(plan: LifeguardPlan): Report {
   const rows = lifeguardTable(plan).map((row) => [
     row.variant,
@@ -122,7 +128,7 @@ export function lifeguardReport(plan: LifeguardPlan): Report {
   return { table: markdownTable(heading, rows) };
 }
 
-/** Detection times at the sizes at which real agents were measured. */
+/** Reports how long it takes to detect a crash, at the cluster sizes at which real agents were measured. */
 export function detectionReport(nodes: readonly number[], crashes: number): Report {
   const rows = nodes.map((count) => {
     const { first, last } = measureDetection({}, count, crashes);
@@ -136,7 +142,7 @@ export interface DetectorsPlan {
   readonly seeds: number;
 }
 
-/** SWIM and the phi accrual detector under several faults. */
+/** Compares SWIM and the phi accrual detector under several faults. */
 export function detectorsReport({ nodes, seeds }: DetectorsPlan): Report {
   const faults = [
     ["none", 0, 0],
@@ -173,7 +179,7 @@ export interface DeliveryPlan {
   readonly seed: number;
 }
 
-/** Missed deliveries of events, with and without packet loss. */
+/** Reports how many deliveries of events gossip misses, with and without packet loss. */
 export function deliveryReport({ nodes, events, seed }: DeliveryPlan): Report {
   const rows = nodes.flatMap((count) =>
     [0, 100].map((lossPermille) => {
@@ -204,7 +210,7 @@ export function deliveryReport({ nodes, events, seed }: DeliveryPlan): Report {
   return { table: markdownTable(heading, rows) };
 }
 
-/** Time until all nodes know each other when they join within a second. */
+/** Reports how long it takes until all nodes know each other, when they all join within a second. */
 export function stormReport(nodes: readonly number[], seed: number): Report {
   const rows = nodes.flatMap((count) =>
     [false, true].map((repairByPing) => {
