@@ -1,12 +1,18 @@
 /**
- * Two-phase commit (Gray 1978). Phase 1 is in {@link CommitNode}; here the coordinator decides alone: to commit if all
- * participants have voted yes. Its record of the commit is the decision (commit-C2). A participant that has voted yes
- * and does not receive the outcome is blocked until its coordinator has restarted. With cooperative termination
- * (Bernstein, Hadzilacos & Goodman 1987, §7.4) it asks the other participants as well, and is blocked only if all of
- * them have voted yes.
+ * Textbook two-phase commit (Gray, "Notes on Data Base Operating Systems", 1978). Phase 1 is in {@link CommitNode}. In
+ * phase 2 the coordinator decides alone: it commits if all participants have voted yes, and its commit record is the
+ * decision (commit-C2).
  *
- * The variants differ in the coordinator's answer about a transaction without a record (Mohan, Lindsay & Obermarck
- * 1986). The presumed outcome is neither acknowledged nor stored.
+ * A participant that has voted yes and does not receive the outcome is blocked until the coordinator restarts. With
+ * cooperative termination (Bernstein, Hadzilacos & Goodman 1987, §7.4) it asks the other participants as well, and is
+ * blocked only if all of them are in doubt too.
+ *
+ * The variants (presumed abort, presumed commit, presumed nothing) differ in what the coordinator answers about a
+ * transaction that it has no record of (Mohan, Lindsay & Obermarck 1986). The presumed outcome is neither acknowledged
+ * nor stored.
+ *
+ * `ledger/` has a second, separate implementation of two-phase commit: the transaction manager for real databases. It
+ * uses presumed abort, and replicates the coordinator's decisions so that one crash blocks nothing.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -19,15 +25,17 @@ import type { Poll } from "./poll.ts";
 import { parseTxId } from "./tx-id.ts";
 
 /**
+ * Which outcome the coordinator presumes for a transaction that it has no record of.
+ *
  * - `abort`: cheapest if some transactions abort or are read-only.
- * - `commit`: cheapest if nearly all commit; every transaction needs a write before the first message.
+ * - `commit`: cheapest if nearly all commit, but every transaction needs a write before the first message.
  * - `nothing`: both outcomes are acknowledged, as in the basic protocol.
  */
 export type Presumption = "abort" | "commit" | "nothing";
 
 export interface TwoPhaseConfig extends CommitConfig {
   readonly presumption: Presumption;
-  /** A participant in doubt asks the other participants, too. */
+  /** Whether a participant in doubt asks the other participants for the outcome too (cooperative termination). */
   readonly cooperative: boolean;
 }
 
@@ -56,7 +64,10 @@ export class TwoPhaseCommit extends CommitNode {
 
   // The coordinator.
 
-  /** Under presumed commit, a coordinator needs a record of the transactions that it has to abort after a restart. */
+  /**
+   * Under presumed commit, logs the participants before asking for votes. A restarted coordinator needs that record to
+   * abort the transaction, which it would otherwise presume committed.
+   */
   protected override beginVoting(ctx: Ctx, tx: TxId, poll: Poll): void {
     if (this.presumption === "commit") {
       this.write(ctx, { type: "collecting", tx, participants: poll.participants });
@@ -72,7 +83,10 @@ export class TwoPhaseCommit extends CommitNode {
     return this.presumption !== (outcome === "committed" ? "commit" : "abort");
   }
 
-  /** Replaces the record `collecting`, after which the transaction would be aborted. */
+  /**
+   * Under presumed commit even a commit is logged. It cancels the `collecting` record, which would abort the
+   * transaction after a restart.
+   */
   protected override get persistsPresumed(): boolean {
     return this.presumption === "commit";
   }
@@ -89,8 +103,8 @@ export class TwoPhaseCommit extends CommitNode {
   // The participant.
 
   /**
-   * With cooperative termination, the vote is persisted: without the record, the participant would abort after a
-   * restart and send this outcome to the others (commit-P6).
+   * A read-only participant leaves the transaction at once. With cooperative termination it logs its vote first.
+   * Without that record it would abort after a restart, and tell the other participants so (commit-P6).
    */
   protected override leavesReadOnly(ctx: Ctx, tx: TxId): boolean {
     if (this.cooperative) this.end(ctx, tx, "readOnly");

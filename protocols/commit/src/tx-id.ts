@@ -1,6 +1,7 @@
 /**
- * Names of transactions: the coordinator, its epoch and a sequence number. Each start of a node begins a new epoch, so
- * no name is used twice. Databases and their drivers accept such a name for a transaction unchanged.
+ * A transaction's name consists of its coordinator, the coordinator's epoch and a sequence number. Each start of a node
+ * begins a new epoch, so no name is used twice. Databases and their drivers accept such names unchanged. (The
+ * transaction manager has names of its own, in `ledger/names.ts`.)
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -17,7 +18,10 @@ export function txId({ coordinator, epoch, sequence }: TxName): TxId {
   return `${coordinator}.${epoch}.${sequence}`;
 }
 
-/** The parts of a name; undefined if the text is not a name. Node names may have dots. */
+/**
+ * Splits a transaction's name into its parts, or returns undefined if it is malformed. The coordinator's name may
+ * contain dots.
+ */
 export function parseTxId(tx: TxId): TxName | undefined {
   const match = /^(.+)\.(\d{1,15})\.(\d{1,15})$/s.exec(tx);
   if (match === null) return undefined;

@@ -1,4 +1,4 @@
-/** The transactions that a coordinator has named, and those that have not ended. */
+/** Issues a coordinator's transaction names, and tracks which transactions are still open. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -9,7 +9,10 @@ export class TxNames {
   /** Counts the starts of this node. */
   epoch = 0;
   private sequence = 0;
-  /** The start times of transactions that are neither committed nor aborted, the oldest first. */
+  /**
+   * Start times of the open transactions, oldest first. A transaction is open until its client asks to commit or abort
+   * it.
+   */
   private readonly open: Map<TxId, number> = new Map();
 
   get size(): number {
@@ -22,7 +25,7 @@ export class TxNames {
     return tx;
   }
 
-  /** Returns false for a transaction that is not open. */
+  /** Marks a transaction as no longer open. Returns false if it was not open. */
   close(tx: TxId): boolean {
     return this.open.delete(tx);
   }
@@ -36,8 +39,7 @@ export class TxNames {
   }
 
   /**
-   * The lowest sequence number of this epoch that has not ended.
-   *
+   * Returns the floor: the lowest sequence number of this epoch whose transaction has not ended.
    * @param undecided - Transactions that were closed and have not ended.
    */
   floor(undecided: Iterable<TxId>): number {

@@ -7,7 +7,7 @@ import type { TxId } from "./outcome.ts";
 import type { Accepted, Message, Record } from "./messages.ts";
 import { parseTxId } from "./tx-id.ts";
 
-/** Names in messages are checked here, so that all handlers can rely on them. */
+/** Encodes a transaction name. Decoding validates it, so that message handlers can rely on its format. */
 const TX: Codec<TxId> = {
   write: (writer, tx) => text.write(writer, tx),
   read(reader) {

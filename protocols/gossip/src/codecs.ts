@@ -1,6 +1,6 @@
 /**
- * Encodings of the gossip protocols' messages and records, for `run` of `quorate/process`. They are Quorate's own and
- * compact. The Serf service has another one, memberlist's, because it talks to real Serf agents.
+ * Quorate's own compact encodings of the gossip protocols' messages and records, for `run` from `quorate/process`. The
+ * Serf service uses memberlist's encoding instead, because it talks to real Serf agents.
  */
 
 import {
@@ -45,7 +45,7 @@ function tuple<T extends readonly number[]>(item: Codec<number>, length: number)
     read: (reader) => {
       const value = items.read(reader);
       demand(value.length === length, `the list has ${length} numbers`);
-      // Its length was just checked.
+      // The cast is safe because the length was just checked.
       return value as T;
     },
   };

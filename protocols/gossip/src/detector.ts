@@ -7,6 +7,6 @@
 import type { NodeId } from "@quorate/kernel";
 
 export interface FailureDetector {
-  /** `unknown`: the detector does not monitor `node`. */
+  /** Whether the detector believes that `node` is running. `unknown` means that it does not monitor the node. */
   opinionOf(node: NodeId): "present" | "gone" | "unknown";
 }

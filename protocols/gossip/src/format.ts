@@ -1,4 +1,4 @@
-/** How gossip's values are written: in transcripts, and in traces of the simulator. */
+/** Formats the gossip protocols' values as text, for transcripts and simulator traces. */
 
 import { type Format, plainText, unreachable } from "@quorate/kernel";
 
@@ -152,7 +152,7 @@ function responseText(response: SerfResponse): string {
   }
 }
 
-/** SWIM's table and Serf's member list. */
+/** Formats a node's state: SWIM's member table, Serf's member list and the health score. */
 function stateText(serf: Serf): string {
   const members = serf.swim.members.all().map(memberText);
   const statuses = serf.memberList().map(({ name, status }) => `${name} ${status}`);

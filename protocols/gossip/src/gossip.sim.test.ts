@@ -101,7 +101,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
       starts.set(id, starts.get(id)! + 1);
       simulation.start(id);
     }
-    // All joins of a node may have failed, and the others may have restarted since.
+    // Join all nodes again: every earlier join of a node may have failed, and the others may have restarted since.
     for (const id of NODES) {
       simulation.request(id, { type: "join", addresses: NODES, replay: false }, () => {});
     }
@@ -147,7 +147,8 @@ test("a crash is detected within the bounds of the profile, and no other member 
     assert.equal(failed.length, 6);
     for (const [name, at] of failed) {
       assert.equal(name, "g");
-      // Minimum: the shortest suspicion. Maximum: a round of probes, a probe, and the longest suspicion.
+      // Detection takes at least the shortest suspicion timeout. It takes at most a round of probes, one more probe,
+      // and the longest suspicion timeout.
       assert.ok(at - crashedAt >= 4000 && at - crashedAt <= 6000 + 2000 + 24_000);
     }
   }

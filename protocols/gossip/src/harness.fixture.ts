@@ -39,7 +39,7 @@ export class Harness<
   responses: Map<RequestId, V["Response"]> = new Map();
   /** The time at which each timer is due. */
   timers: Map<V["Timer"], number> = new Map();
-  /** What `choose` returns next; 0 when empty. */
+  /** The values that `choose` returns next. Once the list is empty, it returns 0. */
   choices: number[] = [];
   private requests: RequestId = 0;
 
@@ -49,7 +49,7 @@ export class Harness<
     this.node.onStart(this);
   }
 
-  // Events.
+  // Inputs to the node under test.
 
   receive(from: NodeId, ...parts: readonly Part[]): void {
     this.node.onMessage(this, from, { type: "packet", parts, checksum: false });
@@ -59,7 +59,7 @@ export class Harness<
     this.node.onMessage(this, from, message);
   }
 
-  /** Receives an alive message of each member. */
+  /** Makes the node learn of the named members, by delivering an alive message for each. */
   addMembers(...names: readonly Name[]): void {
     for (const name of names) this.receive(name, aliveMessage(name));
   }
@@ -90,9 +90,9 @@ export class Harness<
     this.now = until;
   }
 
-  // Effects.
+  // Inspecting the node's effects.
 
-  /** Parts of the packets to `to`, or to any node, since the last call. */
+  /** Removes and returns the packet parts sent to `to`, or to any node, since the last call. */
   take(to?: NodeId): readonly Part[] {
     const taken = this.sent.filter((each) => to === undefined || each.to === to);
     this.sent = this.sent.filter((each) => !taken.includes(each));
@@ -143,7 +143,7 @@ export class Harness<
     })[];
   }
 
-  // The context.
+  // The `Context` that the node runs in.
 
   send(to: NodeId, message: Message): void {
     this.sent.push({ to, message });

@@ -1,6 +1,7 @@
 /**
- * Invariants of membership, checked on a whole cluster from outside. Numbers: docs/internals/protocols/gossip.md.
- * They run after each step, so they read only the records in which a table differs from the initial members.
+ * The invariants of membership, checked from outside on a whole cluster. They are numbered in
+ * docs/internals/protocols/gossip.md. They run after every step, so to stay fast they read only the records in which a
+ * table differs from the initial members.
  */
 
 import type { Invariant, NodeId } from "@quorate/kernel";
@@ -31,10 +32,10 @@ class SelfIsAlive implements Invariant<Serf> {
   }
 }
 
-/** The first incarnation of each member. Others know it of initial members before these have started. */
+/** Every member's first incarnation. Nodes know it for the initial members even before those have started. */
 const FIRST = 1;
 
-/** SWIM §4.2. */
+/** No table may have a higher incarnation of a member than that member has announced itself (SWIM §4.2). */
 class OwnIncarnations implements Invariant<Serf> {
   readonly name = "gossip-I2";
   readonly sentence = "only the member itself increments its incarnation";
@@ -56,16 +57,16 @@ class OwnIncarnations implements Invariant<Serf> {
   }
 }
 
-/** Two nodes with one name are two members. */
+/** Identifies a member by name and address, because two nodes that claim the same name are different members. */
 function keyOf({ name, address }: MemberRecord): string {
   return `${name} ${address}`;
 }
 
-/** SWIM §4.2. */
+/** A message with an older incarnation must never override a newer one (SWIM §4.2). */
 class IncarnationsIncrease implements Invariant<Serf> {
   readonly name = "gossip-I3";
   readonly sentence = "the incarnation of a present member never decreases in a table";
-  /** After each node's last step; 0 for a member that was not present. */
+  /** The incarnations in each node's table after its last step; 0 for a member that was neither alive nor suspect. */
   private readonly known: Map<NodeId, ReadonlyMap<Name, Incarnation>> = new Map();
 
   check(node: NodeId, { swim }: Serf, restarted: boolean): string | undefined {

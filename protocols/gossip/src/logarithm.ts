@@ -1,6 +1,6 @@
 /**
- * Logarithms for timeouts. Results of `Math.log` may differ between JavaScript
- * engines, those of additions and multiplications do not.
+ * Logarithms for computing timeouts. `Math.log` may give different results on different JavaScript engines, so these
+ * functions use only basic arithmetic, which does not.
  */
 
 /** The natural logarithm of a positive finite number. */

@@ -23,7 +23,7 @@ import type { Part } from "./swim/messages.ts";
 import type { KeyAnswer, Member, SerfMessage, Tags } from "./serf/messages.ts";
 import type { Wire } from "./wire.ts";
 
-/** Lengths without names and payloads, measured on memberlist's messages. */
+/** Size in bytes of each message type without its names and payloads, measured on memberlist's messages. */
 const FIXED = {
   ping: 58,
   indirectPing: 76,
@@ -113,7 +113,7 @@ function unpackTags(meta: Uint8Array): Tags {
   return freeze(Object.fromEntries(pairs.map(({ tag, value }) => [tag, value])));
 }
 
-/** `undefined` if the payload is malformed. */
+/** Decodes a payload, or returns `undefined` if it is malformed. */
 function attempt<T>(codec: Codec<T>, payload: Uint8Array): T | undefined {
   try {
     return decode(codec, payload);
@@ -127,7 +127,7 @@ export const plainWire: Wire = Object.freeze({
   partBytes,
   packTags,
   unpackTags,
-  // Backtracks, so it is only for trusted members, as in a simulation.
+  // JavaScript's regular expressions backtrack, so this is safe only among trusted members, as in a simulation.
   find(expression: string, tag: string): boolean | undefined {
     try {
       return new RegExp(expression).test(tag);
@@ -139,7 +139,7 @@ export const plainWire: Wire = Object.freeze({
   unpackConflict(payload: Uint8Array): Member | undefined {
     const flat = attempt(memberCodec, payload);
     if (flat?.versions.length !== 6) return undefined;
-    // Six numbers, as just checked.
+    // The cast is safe because the list was just checked to have six numbers.
     const versions = flat.versions as unknown as Versions;
     return { ...flat, tags: unpackTags(flat.tags), versions };
   },

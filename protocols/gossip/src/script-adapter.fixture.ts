@@ -53,7 +53,7 @@ function create(id: NodeId, settings: ReadonlyMap<string, string>): Serf {
   return new Serf(serfDefaults(base, { coordinates: false, tags, admission }));
 }
 
-/** Created for each script. */
+/** Creates the adapter that runs Serf in scripts. Each script needs its own. */
 export function gossipScriptAdapter(): ScriptAdapter<SerfVocabulary, Serf> {
   return {
     create: (id, _nodes, settings) => create(id, settings),

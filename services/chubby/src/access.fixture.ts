@@ -1,4 +1,4 @@
-/** The rights to a file with an ACL, over HTTP, WebSocket and DNS. */
+/** Checks who may access a file that has an ACL, over HTTP, WebSocket and DNS. */
 
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
@@ -19,7 +19,8 @@ import { WebSocket } from "ws";
 import { CALL_NAMES } from "./gateway/calls.ts";
 
 const CALLS = {
-  // These concern the client's own session, or show the state of a lock without the contents of its file.
+  // Anonymous clients may make the calls that concern their own session, or that show a lock's state without the file's
+  // contents.
   anonymous: "begin keepAlive keepAlives end close release lock check",
   user: "open get list set setAcl delete acquire setSequencer",
 };
@@ -92,7 +93,7 @@ export const access: AccessTable = (_t, file) => ({
   },
 });
 
-/** Resolves to the handle. */
+/** Creates a file as the administrator, and resolves to its handle. */
 async function create(send: Send, path: string, more: object): Promise<object> {
   const headers = headersOf("admin", TOKENS.admin);
   const session = await until(async () => (await send("begin", {}, headers))[1].session);
@@ -107,7 +108,10 @@ async function create(send: Send, path: string, more: object): Promise<object> {
 
 let files = 0;
 
-/** Makes a call about a new protected file. A client without rights to it tries with a handle that has none. */
+/**
+ * Makes one call in the given role on a new protected file, and returns whether it was admitted. A client that may not
+ * open the file tries the call with a handle that has no rights.
+ */
 async function admits(send: Send, name: string, role: Role): Promise<boolean> {
   const path = `/${SECRET}${files++}`;
   await create(send, path, { acl, isDirectory: name === "list" });

@@ -14,7 +14,7 @@ import type { Chubby } from "./client/chubby.ts";
 import { Identities } from "./gateway/identities.ts";
 import { ChubbyServer } from "./gateway/server.ts";
 
-/** Short, so that tests need not wait long. */
+/** Short session times, so that tests need not wait long. */
 export const SETTINGS: SessionSettings = {
   leaseMs: 1500,
   holdMs: 500,
@@ -74,7 +74,7 @@ export async function startCell(t: TestContext, options: ServiceOptions = {}): P
 
 const clients = new WeakMap<TestContext, readonly Chubby[]>();
 
-/** Closes a client before the cells of the test end. Afterwards it would wait for a master. */
+/** Has a client closed before the test's cells stop. If it were closed afterwards, it would wait for a master. */
 export function closeFirst(t: TestContext, client: Chubby): void {
   clients.set(t, [...(clients.get(t) ?? []), client]);
 }

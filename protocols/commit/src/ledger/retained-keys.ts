@@ -11,7 +11,7 @@ import type { TxId } from "../outcome.ts";
 
 /** Finished decisions and their keys are stored for a day. */
 export const REMEMBERED_MS = 86_400_000;
-/** A longer time between two commands counts as a step of a clock. */
+/** A gap longer than this between two commands counts as a clock jump. */
 export const STEP_MS = 600_000;
 
 export interface RetainedKey {

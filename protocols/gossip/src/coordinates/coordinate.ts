@@ -1,13 +1,13 @@
 /** A point in a space in which distances are round-trip times (Dabek et al. 2004, Vivaldi). */
 
 export interface Coordinate {
-  /** Seconds; {@link DIMENSIONS} of them. */
+  /** The position in Euclidean space: {@link DIMENSIONS} components, in seconds. */
   readonly vector: readonly number[];
   /** Estimated relative error of distances. */
   readonly error: number;
-  /** Seconds that are added to all distances from here. */
+  /** A correction in seconds that is added to every distance from this point. */
   readonly adjustment: number;
-  /** Seconds on the access link, which every path contains. */
+  /** Delay of the node's access link in seconds. Every path to or from the node includes it. */
   readonly height: number;
 }
 

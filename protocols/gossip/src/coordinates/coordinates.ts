@@ -17,7 +17,10 @@ export class Coordinates {
     return this.others.get(name);
   }
 
-  /** @param theirs - The coordinate that the member sent. Ignored if it is invalid. */
+  /**
+   * Updates this node's coordinate from a measured round trip to a member.
+   * @param theirs - The coordinate that the member sent. Ignored if it is invalid.
+   */
   update(ctx: Chooser, name: Name, theirs: Coordinate, rttMs: number): void {
     if (!isValid(theirs)) return;
     this.vivaldi.update(ctx, name, theirs, rttMs / 1000);

@@ -54,12 +54,15 @@ export function isValid(coordinate: Coordinate): boolean {
 
 export class Vivaldi {
   coordinate: Coordinate = ORIGIN;
-  /** The last round trips to each peer. Their median is used. */
+  /** The latest round-trip times to each peer. Their median is used, which filters out spikes. */
   private readonly samples: Map<Name, readonly number[]> = new Map();
   private readonly adjustments: number[] = [];
   private adjustmentAt = 0;
 
-  /** Adds a measured round trip. @param other - The peer's coordinate. Invalid samples are ignored. */
+  /**
+   * Moves this node's coordinate according to a measured round trip. Invalid samples are ignored.
+   * @param other - The peer's coordinate.
+   */
   update(ctx: Chooser, peer: Name, other: Coordinate, rttSeconds: number): void {
     if (!isValid(other) || !(rttSeconds >= 0 && rttSeconds <= RTT_MAX_SECONDS)) return;
     const rtt = Math.max(ZERO, this.filter(peer, rttSeconds));
@@ -105,7 +108,7 @@ export class Vivaldi {
   }
 }
 
-/** `point`, moved away from `other` by `force` seconds, or towards it if that is negative. */
+/** Returns `point` moved away from `other` by `force` seconds, or towards it if `force` is negative. */
 function pushed(ctx: Chooser, point: Coordinate, force: number, other: Coordinate): Coordinate {
   const difference = point.vector.map((value, i) => value - other.vector[i]!);
   const distance = magnitude(difference);

@@ -1,11 +1,14 @@
 /**
- * HyParView (Leitão, Pereira, Rodrigues, DSN 2007): partial views of a large
- * cluster. The active view has a few neighbours with symmetric links, the passive
- * view a larger sample of nodes that replace failed neighbours. The cluster stays
- * connected even if most of its nodes fail.
+ * HyParView (Leitão, Pereira, Rodrigues, DSN 2007): membership for large clusters, in which each node knows only a few
+ * others. The _active view_ holds a few neighbours with symmetric links. The _passive view_ holds a larger sample of
+ * nodes, from which failed neighbours are replaced. The cluster stays connected even if most of its nodes fail.
  *
- * The paper detects failures by broken TCP connections. Here neighbours send
- * keep-alives; a hint of the driver only speeds detection up (K3).
+ * A new node sends JOIN to any member, which spreads FORWARDJOIN along random walks to find it neighbours. A node that
+ * has lost a neighbour sends NEIGHBOR to a node from its passive view. A periodic SHUFFLE keeps the passive views
+ * fresh.
+ *
+ * The paper detects failures through broken TCP connections. Here neighbours send keep-alives, and the driver's
+ * `onUnreachable` hint only speeds up detection (K3).
  */
 
 import {
@@ -22,7 +25,7 @@ type Ctx = Context<ViewVocabulary>;
 
 /** Number of keep-alive intervals without a message after which a neighbour has failed. */
 const MISSED_INTERVALS = 3;
-/** Further nodes in a received list are ignored. */
+/** Maximum number of nodes taken from a received list. The rest are ignored. */
 const LIST_MAX = 64;
 
 export class HyParView implements Process<ViewVocabulary> {
@@ -79,7 +82,8 @@ export class HyParView implements Process<ViewVocabulary> {
         for (const node of message.nodes.slice(0, LIST_MAX)) this.addPassive(ctx, node);
         return;
       case "keepAlive":
-        // The link is not symmetric.
+        // The sender regards this node as its neighbour, but not the other way round. Links must be symmetric, so
+        // disconnect.
         if (!this.active.has(from)) ctx.sendEagerly(from, { type: "disconnect" });
         return;
       default:
@@ -120,7 +124,7 @@ export class HyParView implements Process<ViewVocabulary> {
   private onForwardJoin(ctx: Ctx, from: NodeId, newcomer: NodeId, ttl: number): void {
     if (newcomer === ctx.self) return;
     if (ttl <= 0 || this.active.size <= 1) {
-      // Links are symmetric.
+      // The walk ends here. Links are symmetric, so tell the newcomer to add this node as well.
       if (!this.active.has(newcomer))
         ctx.sendEagerly(newcomer, { type: "neighbour", urgent: true });
       return this.admit(ctx, newcomer);
@@ -139,7 +143,8 @@ export class HyParView implements Process<ViewVocabulary> {
 
   private onNeighbourReply(ctx: Ctx, from: NodeId, accepted: boolean): void {
     if (this.requested?.node === from) this.requested = undefined;
-    // After a rejection the next request waits for the keep-alive timer: all other views may be full.
+    // After a rejection, the next request waits for the keep-alive timer. Asking at once could loop, because all other
+    // nodes' views may be full.
     if (accepted) this.admit(ctx, from);
   }
 
@@ -180,12 +185,12 @@ export class HyParView implements Process<ViewVocabulary> {
       if (receivedAt < horizon) this.drop(ctx, node);
       else ctx.sendEagerly(node, { type: "keepAlive" });
     }
-    // The last known node stays, since a node without any cannot return to the cluster.
+    // Never forget the last known node, because a node that knows nobody cannot return to the cluster.
     if (known !== undefined && this.active.size + this.passive.size === 0) this.passive.add(known);
     this.refill(ctx);
   }
 
-  /** Requests a node of the passive view to become a neighbour, if the active view is not full. */
+  /** Asks a node from the passive view to become a neighbour, unless the active view is full. */
   private refill(ctx: Ctx): void {
     if (this.requested !== undefined || this.active.size >= this.config.activeMax) return;
     const candidates = [...this.passive].filter((node) => !this.active.has(node));
@@ -234,7 +239,7 @@ export class HyParView implements Process<ViewVocabulary> {
   }
 }
 
-/** Up to `count` different items. */
+/** Picks up to `count` distinct items at random, and removes them from `items`. */
 function sample<T>(ctx: Ctx, items: T[], count: number): readonly T[] {
   const chosen: T[] = [];
   while (items.length > 0 && chosen.length < count) {

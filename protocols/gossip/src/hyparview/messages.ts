@@ -3,16 +3,21 @@
 import type { NodeId, VocabularyOf } from "@quorate/kernel";
 
 export type ViewMessage =
-  /** Sent by a new node to any member. */
+  /** JOIN: sent by a new node to any member. */
   | { readonly type: "join" }
-  /** `node` has joined. A random walk of `ttl` more hops finds neighbours for it. */
+  /** FORWARDJOIN: `node` has joined. The message takes a random walk of `ttl` more hops to find it neighbours. */
   | { readonly type: "forwardJoin"; readonly node: NodeId; readonly ttl: number }
-  /** Asks the receiver to be a neighbour. With `urgent` it must accept: the sender has none. */
+  /**
+   * NEIGHBOR: asks the receiver to become a neighbour. An `urgent` (high-priority) request must be accepted; a node
+   * sends one when it has no neighbours.
+   */
   | { readonly type: "neighbour"; readonly urgent: boolean }
   | { readonly type: "neighbourReply"; readonly accepted: boolean }
-  /** Ends the link. */
+  /** DISCONNECT: the sender has removed the receiver from its active view. */
   | { readonly type: "disconnect" }
-  /** A sample of `origin`'s views, on a random walk. */
+  /**
+   * SHUFFLE: a sample of `origin`'s views on a random walk. The last node on the walk replies with a sample of its own.
+   */
   | {
       readonly type: "shuffle";
       readonly origin: NodeId;
@@ -42,10 +47,16 @@ export interface ViewConfig {
   readonly activeMax: number;
   /** Size of the passive view. A larger one survives more simultaneous failures. */
   readonly passiveMax: number;
-  /** Hops of a join's random walk, and the remaining hops at which a passive view adds the new node. */
+  /**
+   * Length of a join's random walk (the paper's ARWL). `passiveWalk` (PRWL) is the number of remaining hops at which a
+   * node adds the newcomer to its passive view.
+   */
   readonly activeWalk: number;
   readonly passiveWalk: number;
-  /** Interval between shuffles, and the number of nodes of each view that are sent. */
+  /**
+   * Interval between shuffles. The next two fields say how many nodes from each view a shuffle carries (the paper's ka
+   * and kp).
+   */
   readonly shuffleMs: number;
   readonly shuffleActive: number;
   readonly shufflePassive: number;

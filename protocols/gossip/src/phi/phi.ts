@@ -1,13 +1,11 @@
 /**
- * The phi accrual failure detector (Hayashibara, Défago, Yared, Katayama 2004) on
- * gossiped heartbeats, as in Cassandra: each node counts its heartbeats and
- * gossips the highest count that it has of each node. Phi grows with the time
- * since a count last increased, relative to its usual interval.
+ * The phi accrual failure detector (Hayashibara, Défago, Yared, Katayama 2004) on gossiped heartbeats, as in Cassandra.
+ * Each node counts its own heartbeats, and gossips the highest count that it knows for every node. A node's suspicion
+ * level, phi, grows with the time since its count last increased, relative to the usual interval.
  *
- * With exponential intervals of mean m, a pause of t has the probability e^(-t/m),
- * so phi = -log10 of that = t / (m ln 10). The paper fits a normal distribution.
- * The exponential one, Cassandra's, needs no function that differs between
- * JavaScript engines.
+ * If the intervals are exponentially distributed with mean m, a pause of length t has the probability e^(-t/m). Phi is
+ * -log10 of that probability, which is t / (m ln 10). The paper fits a normal distribution instead. We use Cassandra's
+ * exponential one because it needs no function that differs between JavaScript engines.
  */
 
 import type { Context, NodeId, Process, VocabularyOf } from "@quorate/kernel";
@@ -18,11 +16,14 @@ export interface PhiConfig {
   readonly peers: readonly NodeId[];
   /** Interval between heartbeats, each of which is gossiped. */
   readonly beatMs: number;
-  /** Number of nodes that receive each of them. */
+  /** Number of random nodes that each heartbeat is gossiped to. */
   readonly fanout: number;
-  /** A node has failed from this phi on: at 8, wrong for one of 10^8 pauses if they are exponential. */
+  /**
+   * A node counts as failed once its phi reaches this value. At 8, one pause in 10^8 is mistaken for a failure, if
+   * pauses are exponentially distributed.
+   */
   readonly threshold: number;
-  /** Number of intervals in the average. */
+  /** Number of heartbeat intervals that the mean is taken over. */
   readonly window: number;
 }
 
@@ -36,10 +37,12 @@ export const PHI_DEFAULTS: Omit<PhiConfig, "peers"> = Object.freeze({
 type Beats = readonly (readonly [node: NodeId, count: number])[];
 
 export type PhiVocabulary = VocabularyOf<{
-  /** With `ask`, the receiver replies with its counts that are higher. */
+  /** Heartbeat counts. If `ask` is set, the receiver replies with those of its counts that are higher. */
   Message: { readonly type: "beats"; readonly beats: Beats; readonly ask: boolean };
   Timer: "beat";
-  /** Number of starts, which makes later counts higher than all earlier ones. */
+  /**
+   * How many times this node has started. It makes the heartbeat counts after a restart higher than all earlier ones.
+   */
   Record: { readonly starts: number };
   Output: { readonly type: "gone" | "back"; readonly node: NodeId };
 }>;
@@ -53,7 +56,7 @@ interface Arrivals {
   readonly gone: boolean;
 }
 
-/** More heartbeats than between two starts. */
+/** Each start gets a range of this many heartbeat counts, which is more than any run can use up. */
 const BEATS_PER_START = 0x1_0000_0000;
 
 export class PhiAccrual implements Process<PhiVocabulary>, FailureDetector {

@@ -8,21 +8,21 @@ import type { ViewMessage, ViewTimer } from "../hyparview/messages.ts";
 export type BroadcastId = string;
 
 export type TreeMessage =
-  /** A payload, sent along the tree. */
+  /** GOSSIP: a payload, pushed along the tree (eager push). `hops` is the paper's round. */
   | {
       readonly type: "gossip";
       readonly id: BroadcastId;
       readonly payload: Uint8Array;
       readonly hops: number;
     }
-  /** Ids of messages that the sender has, sent on links that are not in the tree. */
+  /** IHAVE: ids of messages that the sender has, sent on links that are not in the tree (lazy push). */
   | {
       readonly type: "iHave";
       readonly messages: readonly { readonly id: BroadcastId; readonly hops: number }[];
     }
-  /** Adds the link to the tree, and requests the payload of `id` if there is one. */
+  /** GRAFT: adds the link to the tree. If `id` is given, it also requests that message's payload. */
   | { readonly type: "graft"; readonly id: BroadcastId | undefined }
-  /** Removes the link from the tree. */
+  /** PRUNE: removes the link from the tree. */
   | { readonly type: "prune" };
 
 export type BroadcastMessage =
@@ -41,7 +41,7 @@ interface Delivered {
   readonly type: "delivered";
   readonly id: BroadcastId;
   readonly payload: Uint8Array;
-  /** Number of links on its way; 0 at the sender. */
+  /** Number of links that the message has crossed; 0 at its sender. */
   readonly hops: number;
 }
 

@@ -7,7 +7,7 @@ import type { BroadcastVocabulary } from "./messages.ts";
 import { Plumtree, PLUMTREE_DEFAULTS } from "./plumtree.ts";
 
 interface Counts {
-  /** Message → nodes that delivered it. */
+  /** For each message, the nodes that have delivered it. */
   readonly delivered: Map<string, Set<string>>;
   redundant: number;
   hopsMax: number;
@@ -41,7 +41,7 @@ function grow(nodes: number, seed: number, lossPermille = 0): Overlay {
   });
   for (const [i, name] of names.entries()) {
     if (i === 0) continue;
-    // Through a member that has joined before, as in the paper.
+    // Each node joins through a member that joined earlier, as in the paper.
     simulation.request(name, { type: "join", contact: names[Math.floor(i / 2)]! }, () => {});
     simulation.runFor(10);
   }

@@ -1,11 +1,11 @@
 /**
- * Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007) over HyParView: broadcast along
- * a spanning tree, which gossip of message ids repairs.
+ * Plumtree (Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007), running over HyParView. It broadcasts
+ * along a spanning tree, and repairs the tree by gossiping message ids.
  *
- * Payloads are pushed on eager links, ids on lazy ones. A payload that arrives
- * twice turns a link lazy; an id without a payload turns a link eager.
- * In the steady state the eager links form a tree, and each node receives each
- * payload about once.
+ * A node pushes payloads on its _eager_ links (GOSSIP), and only ids on its _lazy_ links (IHAVE). If a payload arrives
+ * a second time, the receiver makes that link lazy (PRUNE). If an id arrives but its payload does not, the receiver
+ * makes that link eager and requests the payload (GRAFT). In the steady state the eager links form a tree, and each
+ * node receives each payload about once.
  */
 
 import {
@@ -41,19 +41,22 @@ export interface PlumtreeConfig {
    * Time for which ids are batched before they are sent on lazy links. A longer time saves packets and delays repairs.
    */
   readonly lazyMs: number;
-  /** Time from the receipt of an id to the request of its payload. Above the tree's depth times a hop. */
+  /**
+   * How long a node waits for a payload after receiving its id, before it requests it with a GRAFT. It should exceed
+   * the tree's depth times the delay of one hop.
+   */
   readonly graftMs: number;
-  /** Time until the payload is requested from another node. About a round trip. */
+  /** How long a node waits after a GRAFT before it asks the next node. About one round trip is enough. */
   readonly regraftMs: number;
-  /** A lazy link replaces one of the tree if its path is shorter by this number of hops. */
+  /** A lazy link replaces a tree link if its path is shorter by more than this many hops. */
   readonly shortcutHops: number;
-  /** Number of ids that are kept to recognize repetitions. */
+  /** Number of message ids that are kept to recognize duplicates. */
   readonly seenMax: number;
-  /** Total size of the payloads that are kept for requests. */
+  /** Maximum total size of the payloads that are kept to answer GRAFT requests. */
   readonly keptBytes: number;
   /** Maximum length of a payload. */
   readonly payloadBytes: number;
-  /** The most ids with a missing payload. */
+  /** Maximum number of announced ids whose payloads this node waits for at once. */
   readonly missingMax: number;
 }
 
@@ -74,13 +77,13 @@ type Ctx = Context<BroadcastVocabulary>;
 /** A received message. */
 interface Seen {
   readonly hops: number;
-  /** `undefined` once it was dropped to make room. */
+  /** The payload, or `undefined` once it has been dropped to make room. */
   readonly payload: Uint8Array | undefined;
 }
 
-/** The most ids in one message. */
+/** Maximum number of ids in one IHAVE message. */
 const IDS_MAX = 512;
-/** The most nodes from which a missing payload may be requested. */
+/** Maximum number of nodes remembered as sources of one missing payload. */
 const HOLDERS_MAX = 16;
 
 /**
@@ -94,20 +97,23 @@ export class Plumtree
 {
   private readonly config: PlumtreeConfig;
   readonly view: HyParView;
-  /** Neighbours in the tree, and the others. Together they are the active view. */
+  /**
+   * The neighbours in the tree (the paper's eagerPushPeers). `lazy` has the other neighbours (lazyPushPeers). Together
+   * they are HyParView's active view.
+   */
   readonly eager: Set<NodeId> = new Set();
   readonly lazy: Set<NodeId> = new Set();
 
   private readonly seen: Map<BroadcastId, Seen> = new Map();
-  /** Messages of `seen` with a payload, oldest first. */
+  /** Ids of the `seen` messages whose payload is still kept, oldest first. */
   private readonly kept: Set<BroadcastId> = new Set();
   private bytesKept = 0;
-  /** Ids with a missing payload, and the nodes that have them in the order of their messages. */
+  /** Ids whose payload has not arrived, each with the nodes that announced it, in the order of their announcements. */
   private readonly missing: Map<
     BroadcastId,
     readonly { readonly node: NodeId; readonly hops: number }[]
   > = new Map();
-  /** Ids to send on lazy links, with the node that each came from. */
+  /** Ids for the next IHAVE batch (the paper's lazyQueue), each with the node that it came from. */
   private pending: { readonly id: BroadcastId; readonly hops: number; readonly from: NodeId }[] =
     [];
 
@@ -143,7 +149,7 @@ export class Plumtree
     const colon = timer.indexOf(":");
     const key = timer.slice(colon + 1);
     if (timer.startsWith("missing:")) return this.graftNext(ctx, key);
-    // All other timers are those of the view.
+    // All other timers belong to HyParView.
     this.view.onTimer(new Embedded(ctx, this), key as ViewTimer);
   }
 
@@ -151,7 +157,7 @@ export class Plumtree
     this.view.onUnreachable(new Embedded(ctx, this), node);
   }
 
-  /** Numbers of ids and payloads, and the size of the latter. */
+  /** How many ids and payloads this node stores, and the payloads' total size. */
   get stored(): { readonly ids: number; readonly payloads: number; readonly bytes: number } {
     return { ids: this.seen.size, payloads: this.kept.size, bytes: this.bytesKept };
   }
@@ -183,7 +189,10 @@ export class Plumtree
     ctx.replyEagerly(request, { type: "done" });
   }
 
-  /** gossip-P1 */
+  /**
+   * Handles a GOSSIP. A new payload is delivered and forwarded. A duplicate is not delivered again (gossip-P1), and its
+   * link is pruned from the tree.
+   */
   private onGossip(ctx: Ctx, from: NodeId, message: TreeMessage & { type: "gossip" }): void {
     const { id, payload, hops } = message;
     if (payload.length > this.config.payloadBytes) return;
@@ -199,7 +208,8 @@ export class Plumtree
     this.deliver(ctx, id, payload, hops, from);
     this.turnEager(from);
     if (shorter === undefined || shorter.node === from) return;
-    // §3.8: a path through a lazy link is shorter.
+    // A lazy link announced this message over a much shorter path, so that link replaces the sender's in the tree
+    // (§3.8).
     this.turnEager(shorter.node);
     ctx.sendEagerly(shorter.node, { type: "graft", id: undefined });
     this.turnLazy(from);
@@ -256,7 +266,10 @@ export class Plumtree
     }
   }
 
-  /** gossip-P2 */
+  /**
+   * Handles one id of an IHAVE. If the payload is unknown, a timer starts after which it is requested with a GRAFT, so
+   * that every announced message is delivered (gossip-P2).
+   */
   private onId(ctx: Ctx, from: NodeId, id: BroadcastId, hops: number): void {
     if (this.seen.has(id)) return;
     const holders = this.missing.get(id);
@@ -302,7 +315,7 @@ export class Plumtree
     this.lazy.add(node);
   }
 
-  // The view's context (K8).
+  // The `Embedding` methods, which translate HyParView's effects into Plumtree's (K8).
 
   message(message: ViewMessage): BroadcastMessage {
     return { type: "view", message };

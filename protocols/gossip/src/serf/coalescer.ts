@@ -1,6 +1,6 @@
 /**
- * Coalescing of events: those of a short time are delivered together, at the end
- * of a window or after a pause, without the ones that later events made obsolete.
+ * Coalesces events: those that occur close together are delivered as one batch, without the ones that later events made
+ * obsolete. A batch is delivered at the end of a time window, or earlier after a quiet period.
  */
 
 import type { Context } from "@quorate/kernel";
@@ -13,12 +13,12 @@ import type { MemberChange, SerfVocabulary } from "./vocabulary.ts";
 
 type Ctx = Context<SerfVocabulary>;
 
-/** Coalesces changes of members (gossip-G47). */
+/** Batches membership changes. A change that is reverted within the window is not delivered (gossip-G47). */
 export class MemberEventCoalescer {
   private readonly windowMs: number;
   private readonly quietMs: number;
   private readonly latest: Map<Name, MemberEvent> = new Map();
-  /** The last event that was delivered of each member. */
+  /** The last event that was delivered for each member. */
   private readonly delivered: Map<Name, MemberEvent> = new Map();
 
   constructor({ coalesceMs, quietMs }: SerfConfig) {
@@ -58,7 +58,10 @@ export class MemberEventCoalescer {
   }
 }
 
-/** The change to deliver for the latest event of a window; undefined if the window has reverted its changes. */
+/**
+ * Returns the change to deliver, given a member's last delivered event and its latest one. Returns undefined if the
+ * member is back where it was.
+ */
 function changeSince(
   last: MemberEvent | undefined,
   { change, member }: MemberEvent,
@@ -74,7 +77,7 @@ function sameTags(a: Member["tags"], b: Member["tags"]): boolean {
   return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
 }
 
-/** Coalesces user events that allow it: of several with one name the latest is delivered. */
+/** Batches the user events that allow coalescing. Among events with the same name, only the latest is delivered. */
 export class UserEventCoalescer {
   private readonly windowMs: number;
   private readonly quietMs: number;

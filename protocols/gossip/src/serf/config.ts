@@ -13,15 +13,21 @@ export interface SerfConfig extends SwimConfig {
   readonly coalesceMs: number;
   readonly quietMs: number;
 
-  /** The same for user events that allow it: of several with one name the latest is delivered. */
+  /**
+   * Window for coalescing user events that allow it. Among events with the same name, only the latest is delivered, at
+   * the window's end or after a pause of `userQuietMs`.
+   */
   readonly userCoalesceMs: number;
   readonly userQuietMs: number;
 
-  /** Number of Lamport times for which events and queries are kept, to recognize repetitions. */
+  /**
+   * For how many Lamport clock ticks events are remembered, to recognize duplicates. `queryBuffer` does the same for
+   * queries.
+   */
   readonly eventBuffer: number;
   readonly queryBuffer: number;
 
-  /** The most bytes of name and payload of a user event. */
+  /** Maximum size in bytes of a user event's name and payload together. */
   readonly eventBytes: number;
   readonly queryBytes: number;
   readonly responseBytes: number;
@@ -29,7 +35,7 @@ export interface SerfConfig extends SwimConfig {
   /** Default timeout of a query: gossipIntervalMs * queryTimeoutMult * ceil(log10(n + 1)). */
   readonly queryTimeoutMult: number;
 
-  /** The most open queries, and the most received ones that wait for a response. */
+  /** Maximum number of this node's open queries, and separately of received queries that await a response. */
   readonly queriesMax: number;
 
   /** Interval at which old members are removed. */
@@ -38,14 +44,17 @@ export interface SerfConfig extends SwimConfig {
   readonly reconnectTimeoutMs: number;
   /** Members that left are removed after this time. */
   readonly tombstoneMs: number;
-  /** Interval at which a failed member is tried, with a probability of failed/alive. */
+  /**
+   * Interval at which this node tries to reconnect to a random failed member. It tries with a probability of failed
+   * members / alive members.
+   */
   readonly reconnectMs: number;
-  /** Time for which intents about unknown nodes are kept. */
+  /** How long join and leave intents about unknown nodes are kept. */
   readonly intentMs: number;
-  /** The most intents about unknown nodes. */
+  /** Maximum number of intents kept about unknown nodes. */
   readonly intentsMax: number;
 
-  /** The longest time for which a leave intent is gossiped before the node leaves. */
+  /** The longest time that a leaving node spends gossiping its leave intent. */
   readonly leaveBroadcastMs: number;
 
   /** Stop this node if most members know its name at another address. */
@@ -63,6 +72,7 @@ export interface SerfConfig extends SwimConfig {
 const HOUR_MS = 3_600_000;
 
 /**
+ * Returns Serf's default settings on top of a SWIM profile, with `changed` applied.
  * @param swim - One of SWIM's profiles.
  * @example
  * const config = serfDefaults(lan({ name: "a", wire: plainWire }), { tags: { role: "web" } });
@@ -97,7 +107,7 @@ export function serfDefaults(swim: SwimConfig, changed: Partial<SerfConfig> = {}
   };
 }
 
-/** The settings of the SWIM node in a Serf node. */
+/** Derives the settings of the SWIM node inside a Serf node. Serf's tags become SWIM's metadata. */
 export function swimConfig(config: SerfConfig): SerfConfig {
   return { ...config, meta: config.wire.packTags(config.tags) };
 }

@@ -26,7 +26,7 @@ export class UserEvents {
   readonly coalescer: UserEventCoalescer;
   private readonly recent: RecentMessages<PastEvent>;
   private readonly maxBytes: number;
-  /** Number of events that were gossiped: the key of the next one. */
+  /** Counts the events queued for gossip, to give each one a unique key in the broadcast queue. */
   private count = 0;
 
   constructor(config: SerfConfig) {
@@ -57,7 +57,10 @@ export class UserEvents {
     states.broadcasts.putUser(ctx, "events", `${this.count++}`, event);
   }
 
-  /** Delivers an event if it is new (gossip-G50). Returns whether it is. */
+  /**
+   * Delivers an event unless it is too old, or one with the same time, name and payload was seen before (gossip-G50).
+   * Returns whether it was delivered.
+   */
   deliver(ctx: Ctx, event: UserEvent): boolean {
     const { ltime, name, payload } = event;
     if (ltime >= LTIME_MAX || name.length + payload.length > EVENT_BYTES_MAX) return false;

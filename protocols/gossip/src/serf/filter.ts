@@ -4,7 +4,10 @@ import type { Name } from "../swim/member.ts";
 import type { Wire } from "../wire.ts";
 import type { QueryFilter, Tags } from "./messages.ts";
 
-/** Serf sends at most 1024 bytes of filters. The time for longer ones also grows with their repetitions. */
+/**
+ * Maximum total length of a query's filter expressions. Serf itself sends at most 1024 bytes of filters, and longer
+ * ones could take too long to match.
+ */
 const MAX_LENGTH = 1024;
 
 /** Whether a member matches all filters. An invalid filter matches no member. */

@@ -5,7 +5,7 @@ import type { Wire } from "../wire.ts";
 import type { KeyAnswer, KeyOperation } from "./messages.ts";
 import type { KeyOutcome, QueryRequest } from "./vocabulary.ts";
 
-/** Prefix of their names. Users cannot send such queries, except for a ping. */
+/** The name prefix of internal queries. Users cannot send such queries, except for `_serf_ping`. */
 export const INTERNAL = "_serf_";
 
 export function internalQuery(name: string, payload: Uint8Array): QueryRequest {
@@ -31,7 +31,10 @@ export function keyOperationOf(queryName: string): KeyOperation | undefined {
   return KEY_OPERATIONS.find((operation) => keyQueryName(operation) === queryName);
 }
 
-/** @param nodes - Number of members that could respond. */
+/**
+ * Sums up the members' responses to a key operation.
+ * @param nodes - Number of members that could respond.
+ */
 export function keyOutcome(
   wire: Wire,
   nodes: number,
@@ -72,7 +75,10 @@ export function packKeyAnswer(wire: Wire, answer: KeyAnswer, maxBytes: number): 
   }
 }
 
-/** The address at which most members know a name (gossip-G55). `undefined` if most of them know it at `self`. */
+/**
+ * Resolves a name conflict by majority (gossip-G55). Returns `undefined` if most responses know the name at `self`, and
+ * otherwise the address of a rival, or `self` if no response names one.
+ */
 export function nameOwner(
   wire: Wire,
   self: Address,

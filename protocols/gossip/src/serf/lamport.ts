@@ -1,4 +1,4 @@
-/** A Lamport clock (Lamport 1978) as Serf counts it: `time` is that of the next message. */
+/** A Lamport clock (Lamport 1978). As in Serf, `time` is the timestamp of the next message, not of the last one. */
 
 import { type LTime, LTIME_MAX } from "./messages.ts";
 

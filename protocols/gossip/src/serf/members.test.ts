@@ -1,4 +1,4 @@
-/** Intents in push/pulls (gossip-G44), and the removal of members. */
+/** Tests how push/pulls carry the times of join and leave intents (gossip-G44), and how members are removed. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,9 +1,9 @@
 /**
- * Serf's member list: the status of each member, and the leave and join intents that change it.
+ * Serf's member list: each member's status, and the _intents_ that change it. An intent is a gossiped announcement,
+ * with a Lamport time, that a member has joined or is about to leave.
  *
- * SWIM detects that a member is no longer present. Whether it left or failed follows from its
- * intents. Serf also lists failed members and those that left for much longer than SWIM does.
- * Methods return the changes for applications.
+ * SWIM only detects that a member is gone. The intents tell whether it left or failed. Serf also keeps listing such
+ * members for much longer than SWIM does. The methods return the changes to report to the application.
  */
 
 import type { MemberRecord, Name } from "../swim/member.ts";
@@ -28,9 +28,9 @@ export interface MemberEvent {
 interface Entry {
   readonly record: MemberRecord;
   readonly status: MemberStatus;
-  /** Time of the latest intent. */
+  /** Lamport time of the latest intent about this member. */
   readonly statusLTime: LTime;
-  /** Time of its last leave, or {@link NEVER}. Later join intents do not change it. */
+  /** Lamport time of the member's last leave, or {@link NEVER}. Later join intents do not change it. */
   readonly leaveLTime: LTime;
   /** When the member left or failed. */
   readonly goneAt: number;
@@ -45,16 +45,16 @@ interface RecentIntent {
   readonly receivedAt: number;
 }
 
-/** The action that an intent requires. */
+/** What the caller has to do after an intent was applied. */
 export interface IntentResult {
   /** The intent is new and must be gossiped further. */
   readonly isNew: boolean;
-  /** A leave intent about this node was received, but it does not leave: it must send a join intent. */
+  /** The intent says that this node is leaving, but it is not, so it must refute that with a join intent. */
   readonly refute: boolean;
   readonly events: readonly MemberEvent[];
 }
 
-/** Before all times. */
+/** A Lamport time that is earlier than all real ones. */
 const NEVER = -1;
 const NOTHING: IntentResult = { isNew: false, refute: false, events: [] };
 
@@ -79,18 +79,19 @@ function joinedEntry(
 }
 
 /**
- * The time of a member's presence. It follows its last leave, even if this node has chosen the time of that: HashiCorp's
- * agents that receive a leave after the member's return list it as leaving until they receive a later time.
+ * The Lamport time to advertise for a member that has not left. It is always later than the member's last leave, even
+ * if this node chose that leave's time itself. HashiCorp's agents need this: if they receive the leave after the
+ * member's return, they list it as leaving until they see a later time.
  */
 function presenceLTime({ statusLTime, leaveLTime }: Entry): LTime {
   return Math.max(statusLTime, leaveLTime + 1);
 }
 
 export class MemberList {
-  /** The clock of intents. */
+  /** The Lamport clock for join and leave intents. */
   readonly clock: LamportClock = new LamportClock();
   private readonly entries: Map<Name, Entry> = new Map();
-  /** Members that left or failed, in this order. */
+  /** Members that have left or failed, in the order in which they did. */
   private readonly gone: Set<Name> = new Set();
   private readonly recentIntents: Map<Name, RecentIntent> = new Map();
   private readonly config: SerfConfig;
@@ -133,7 +134,7 @@ export class MemberList {
     return { change, member: this.memberOf(entry) };
   }
 
-  /** A member has joined, changed or gone, according to SWIM. */
+  /** Applies a change that SWIM reports: a member has joined, changed its tags or gone. */
   onChange(
     change: "join" | "update" | "leave",
     record: MemberRecord,
@@ -162,12 +163,15 @@ export class MemberList {
     return oldest === undefined ? [joined] : [joined, ...this.remove(oldest)];
   }
 
-  /** gossip-G41 */
+  /**
+   * Marks a member that SWIM has lost. It counts as left if it sent a leave intent or a dead message about itself, and
+   * otherwise as failed (gossip-G41).
+   */
   private onGone(entry: Entry, record: MemberRecord, now: number): readonly MemberEvent[] {
     if (entry.status !== "alive" && entry.status !== "leaving") return [];
     const left = entry.status === "leaving" || record.state === "left";
     const status = left ? "left" : "failed";
-    // A leave without an intent is later than all intents before it.
+    // If the member left without an intent, give its leave a time later than all earlier intents.
     const lacksIntent = left && entry.status === "alive";
     const leaveLTime = lacksIntent ? presenceLTime(entry) + 1 : entry.leaveLTime;
     const gone: Entry = { ...entry, record, status, leaveLTime, goneAt: now };
@@ -179,9 +183,9 @@ export class MemberList {
   // Intents.
 
   /**
-   * Applies an intent of gossip or of this node (gossip-G42).
-   *
-   * @param isStaying - This node neither leaves nor has left.
+   * Applies an intent that arrived by gossip or that this node created. Only the intent with the latest Lamport time
+   * counts (gossip-G42).
+   * @param isStaying - Whether this node is neither leaving nor has left.
    */
   onIntent(intent: JoinIntent | LeaveIntent, now: number, isStaying: boolean): IntentResult {
     const { type, node, ltime } = intent;
@@ -235,12 +239,12 @@ export class MemberList {
     return true;
   }
 
-  /** Whether this node has a record of `node`, or received an intent of it recently. */
+  /** Whether this node lists `node`, or has recently received an intent about it. */
   hasTraceOf(node: Name): boolean {
     return this.entries.has(node) || this.recentIntents.has(node);
   }
 
-  // Push/pulls (gossip-G44).
+  // Exchanging the times of intents in push/pulls (gossip-G44).
 
   /**
    * The time of the latest intent about each member. Receivers add one to the time
@@ -255,9 +259,8 @@ export class MemberList {
   }
 
   /**
-   * Merges the status of a member in a received push/pull.
-   *
-   * @param left - It is listed as left.
+   * Merges one member's status from a received push/pull.
+   * @param left - Whether the sender lists the member as left.
    */
   mergeStatus(
     node: Name,
@@ -270,12 +273,13 @@ export class MemberList {
     const isSelf = node === this.config.name;
     const entry = this.entries.get(node);
     if (left) {
-      // The sender may have missed that a present member has returned.
+      // Accept another member's leave only if this node lists it as failed, because the sender may have missed that the
+      // member has returned.
       if (!isSelf && entry?.status !== "failed") return NOTHING;
       return this.onIntent({ type: "leave", ltime: ltime + 1, node, prune: false }, now, isStaying);
     }
     if (entry?.status === "left" && ltime >= entry.leaveLTime) {
-      // The sender missed the leave. It accepts it only with a later time.
+      // The sender missed the leave, and will accept it only with a later time. So advance the leave's time.
       this.entries.set(node, { ...entry, leaveLTime: ltime + 1 });
     }
     const result = this.onIntent({ type: "join", ltime, node }, now, isStaying);
@@ -299,7 +303,10 @@ export class MemberList {
     return events;
   }
 
-  /** Removes a member because of a leave intent, which is old if it arrives again. */
+  /**
+   * Removes a member at once, because its leave intent asked for pruning. The intent's time is remembered, so that a
+   * duplicate is recognized as old.
+   */
   private prune(name: Name, ltime: LTime, now: number): readonly MemberEvent[] {
     const events = this.remove(name);
     this.keepRecent(name, "join", ltime, now);

@@ -1,19 +1,19 @@
 /**
- * Messages, requests and outputs of a Serf node.
- *
- * {@link SerfMessage} travels in memberlist's user messages, {@link SerfState} in
- * its push/pulls. The numbers in front of the comments are Serf's message types.
+ * The messages of a Serf node. A {@link SerfMessage} travels inside memberlist's user messages, and {@link SerfState}
+ * inside its push/pulls. Each comment gives the message's type number in Serf's wire format.
  */
 
 import type { Address, Name, Versions } from "../swim/member.ts";
 
-/** A reading of one of Serf's three Lamport clocks. Messages from {@link LTIME_MAX} on are ignored. */
+/** A reading of one of Serf's three Lamport clocks. Messages with a time of {@link LTIME_MAX} or more are ignored. */
 export type LTime = number;
 
 /** Keeps a message from advancing a clock to where integers lose precision. */
 export const LTIME_MAX: number = 2 ** 52;
 
-/** 0. `node` is about to leave, or an operator removes it; with `prune` its record is deleted at once. */
+/**
+ * Message type 0: `node` is about to leave, or an operator is removing it. With `prune`, its record is deleted at once.
+ */
 export interface LeaveIntent {
   readonly type: "leave";
   readonly ltime: LTime;
@@ -21,20 +21,23 @@ export interface LeaveIntent {
   readonly prune: boolean;
 }
 
-/** 1. `node` has joined. Overrides an earlier leave intent. */
+/** Message type 1: `node` has joined. This overrides an earlier leave intent. */
 export interface JoinIntent {
   readonly type: "join";
   readonly ltime: LTime;
   readonly node: Name;
 }
 
-/** 3. An event of an application, delivered to every member. */
+/** Message type 3: an application's event, delivered to every member. */
 export interface UserEvent {
   readonly type: "userEvent";
   readonly ltime: LTime;
   readonly name: string;
   readonly payload: Uint8Array;
-  /** Of several events with the same name in a short time only the latest is delivered (wire: CC). */
+  /**
+   * Whether the event may be coalesced: if several with the same name arrive close together, only the latest is
+   * delivered. The field is called CC on the wire.
+   */
   readonly coalesce: boolean;
 }
 
@@ -42,7 +45,7 @@ export type QueryFilter =
   | { readonly type: "nodes"; readonly names: readonly Name[] }
   | { readonly type: "tag"; readonly tag: string; readonly expression: string };
 
-/** 4. A query to the members that match all filters. */
+/** Message type 4: a query to the members that match all filters. */
 export interface Query {
   readonly type: "query";
   readonly ltime: LTime;
@@ -64,7 +67,7 @@ export interface Query {
   readonly payload: Uint8Array;
 }
 
-/** 5. A response to a query or, with `ack`, its acknowledgement. */
+/** Message type 5: a response to a query or, with `ack`, an acknowledgement of it. */
 export interface QueryResponse {
   readonly type: "queryResponse";
   readonly ltime: LTime;
@@ -74,7 +77,7 @@ export interface QueryResponse {
   readonly payload: Uint8Array;
 }
 
-/** 9. The receiver forwards `body` to `destination`. */
+/** Message type 9: asks the receiver to forward `body` to `destination`. */
 export interface Relay {
   readonly type: "relay";
   readonly destination: Address;
@@ -101,7 +104,7 @@ export interface Member {
 /** Operations on the keyrings of all members, by the queries `_serf_install-key` and so on. */
 export type KeyOperation = "install" | "use" | "remove" | "list";
 
-/** 8. A member's response to a key operation. */
+/** Message type 8: a member's response to a key operation. */
 export interface KeyAnswer {
   readonly result: boolean;
   readonly message: string;
@@ -109,16 +112,19 @@ export interface KeyAnswer {
   readonly primaryKey: string;
 }
 
-/** Events of one time in a push/pull. */
+/** The user events that share one Lamport time, as a push/pull carries them. */
 export interface PastEvents {
   readonly ltime: LTime;
   readonly events: readonly { readonly name: string; readonly payload: Uint8Array }[];
 }
 
-/** 2. Serf's part of a push/pull. */
+/** Message type 2: Serf's part of a push/pull. */
 export interface SerfState {
   readonly ltime: LTime;
-  /** Of each member the time of the latest intent, or one less than the time of its leave (gossip-G44). */
+  /**
+   * For each member, the time of its latest intent. For a member that is leaving or has left it is the leave's time
+   * minus one, because the receiver adds one (gossip-G44).
+   */
   readonly statusLTimes: readonly (readonly [name: Name, ltime: LTime])[];
   /** Members with the status `left`. */
   readonly left: readonly Name[];

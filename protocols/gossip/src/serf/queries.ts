@@ -29,7 +29,10 @@ type Ctx = Context<SerfVocabulary>;
 export interface OpenQuery {
   readonly ltime: LTime;
   readonly id: number;
-  /** Responses to a user's query are outputs, those to an internal one are collected. */
+  /**
+   * Why the query was sent. Responses to a user's query are output one by one, while those to an internal query are
+   * collected.
+   */
   readonly purpose:
     | { readonly type: "user" }
     | { readonly type: "conflict" }
@@ -75,7 +78,10 @@ export class Queries {
     ctx.replyEagerly(request, { type: "asked", ltime, id, timeoutMs });
   }
 
-  /** Opens a query. Returns it, for {@link onQuery}, or the reason why it is refused. */
+  /**
+   * Registers a new query of this node. Returns the message to pass to {@link onQuery}, or the reason why the query is
+   * refused.
+   */
   begin(
     ctx: Ctx,
     swim: Swim,
@@ -113,7 +119,10 @@ export class Queries {
     return query;
   }
 
-  /** Gossips a query further and delivers it. An internal one is returned instead, for Serf to answer. */
+  /**
+   * Gossips a new query further, and delivers it if this node matches its filters. An internal query is returned
+   * instead of delivered, for `Serf` to answer.
+   */
   onQuery(ctx: Ctx, swim: Swim, query: Query): Query | undefined {
     const { ltime, id, filters } = query;
     if (ltime >= LTIME_MAX) return undefined;
@@ -192,7 +201,7 @@ export class Queries {
     const { ltime, id, from, ack, payload } = response;
     const key = queryKey(ltime, id);
     const open = this.open.get(key);
-    // Limits the memory that false names can use.
+    // Cap the number of responses, so that forged sender names cannot exhaust memory.
     if (open === undefined || open.responses.size + open.acks.size > 4 * members.known) {
       return undefined;
     }
@@ -209,7 +218,7 @@ export class Queries {
     return open.purpose.type === "key" && open.responses.size >= members.present ? key : undefined;
   }
 
-  /** The query has timed out, or all members have responded. */
+  /** Closes and returns a query, because it has timed out or all members have responded. */
   end(ctx: Ctx, key: string): OpenQuery | undefined {
     const open = this.open.get(key);
     if (open === undefined) return undefined;
@@ -226,12 +235,12 @@ export class Queries {
   }
 }
 
-/** Sends a message without broadcasts beside it, as Serf does. */
+/** Sends a message in a packet of its own, with no broadcasts piggybacked, as Serf does. */
 export function sendMessage(ctx: Ctx, to: Address, body: SerfMessage): void {
   ctx.sendEagerly(to, { type: "packet", parts: [{ type: "user", body }], checksum: false });
 }
 
-/** Whether a timer ends an open query. */
+/** Whether a timer is the timeout of an open query. */
 export function isQueryTimer(timer: SerfTimer): timer is QueryTimer {
   return timer.startsWith("query:");
 }

@@ -1,4 +1,7 @@
-/** Messages of the last Lamport times, by which repetitions are recognized. Older messages are rejected. */
+/**
+ * Remembers the messages of the most recent Lamport times, to recognize duplicates. Messages older than that window are
+ * rejected.
+ */
 
 import type { LamportClock } from "./lamport.ts";
 import type { LTime } from "./messages.ts";
@@ -8,7 +11,7 @@ interface Slot<T> {
   readonly messages: readonly T[];
 }
 
-/** Average number of messages per slot, to bound memory. */
+/** The buffer holds at most this many messages per Lamport time on average, which bounds its memory. */
 const MESSAGES_PER_SLOT = 8;
 
 export class RecentMessages<T> {
@@ -18,7 +21,10 @@ export class RecentMessages<T> {
   /** Messages from before this time are rejected. */
   floor: LTime = 0;
 
-  /** @param size - Number of Lamport times to store. */
+  /**
+   * Creates an empty buffer.
+   * @param size - Number of Lamport times to store.
+   */
   constructor(size: number) {
     this.size = size;
   }
@@ -37,7 +43,7 @@ export class RecentMessages<T> {
     return true;
   }
 
-  /** The floor rises, so that dropped messages are not accepted again. */
+  /** Drops the messages of the oldest Lamport time. The floor rises above it, so that they are not accepted again. */
   private dropOldest(): void {
     let oldest: Slot<T> | undefined;
     for (const slot of this.slots) {

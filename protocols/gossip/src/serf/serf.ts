@@ -57,7 +57,10 @@ import { type ClockTimes, compactRecords, Snapshot, SNAPSHOT_MS } from "./snapsh
 
 type Ctx = Context<SerfVocabulary>;
 
-/** @example new Serf(serfDefaults(lan({ name: "a", wire: plainWire }), { tags: { role: "web" } })); */
+/**
+ * A Serf node: SWIM membership plus tags, user events and queries.
+ * @example new Serf(serfDefaults(lan({ name: "a", wire: plainWire }), { tags: { role: "web" } }));
+ */
 export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, SwimVocabulary> {
   readonly swim: Swim;
   private readonly config: SerfConfig;
@@ -68,12 +71,15 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   private readonly coordinates: Coordinates = new Coordinates();
   private readonly snapshot: Snapshot = new Snapshot();
 
-  /** A query about a conflict of this node's name is open. */
+  /** Whether this node's query about a conflict over its own name is still open. */
   private resolvingConflict = false;
-  /** Leave requests, until the leave intent was gossiped. */
+  /** Leave requests that are waiting for the leave intent to be gossiped. */
   private leaveRequests: RequestId[] = [];
 
-  /** @param swim - Tests pass variants with a bug. */
+  /**
+   * Creates a Serf node.
+   * @param swim - The embedded SWIM node. Tests pass variants with a planted bug.
+   */
   constructor(config: SerfConfig, swim: Swim = new Swim(swimConfig(config))) {
     this.config = Object.freeze({ ...config });
     this.swim = swim;
@@ -101,7 +107,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     return name === this.name ? this.coordinates.own : this.coordinates.of(name);
   }
 
-  /** Neither leaves nor has left. */
+  /** Whether this node is neither leaving nor has left. */
   private get isStaying(): boolean {
     return this.leaveRequests.length === 0 && !this.swim.states.leaving;
   }
@@ -182,7 +188,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     }
   }
 
-  // SWIM's context, messages and outputs (K8).
+  // The `Embedding` methods, which translate SWIM's effects into Serf's (K8).
 
   private inner(ctx: Ctx): Context<SwimVocabulary> {
     return new Embedded<SerfVocabulary, SwimVocabulary>(ctx, this);
@@ -272,7 +278,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     }
   }
 
-  /** Returns whether the intent is new. */
+  /** Publishes an intent's events, and refutes the intent if necessary. Returns whether it was new. */
   private apply(ctx: Ctx, { isNew, refute, events }: IntentResult): boolean {
     this.publish(ctx, events);
     if (refute) this.announceJoin(ctx);
@@ -283,7 +289,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     return this.apply(ctx, this.members.onIntent(intent, ctx.now, this.isStaying));
   }
 
-  /** Overrides leave intents of this node that others have. */
+  /** Gossips a join intent, which overrides any leave intent about this node that other members hold. */
   private announceJoin(ctx: Ctx): void {
     const { time: ltime } = this.members.clock;
     const intent: JoinIntent = { type: "join", ltime, node: this.name };
@@ -292,7 +298,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private onForceLeave(ctx: Ctx, id: RequestId, node: Name, prune: boolean): void {
-    // Other members may still list a member that this node has already reaped.
+    // A recent intent is enough to allow this, because other members may still list a node that this one has already
+    // removed.
     if (!this.members.hasTraceOf(node)) return refuse(ctx, id, `no member is called ${node}`);
     const intent: LeaveIntent = {
       type: "leave",
@@ -305,7 +312,10 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     ctx.replyEagerly(id, { type: "done" });
   }
 
-  /** gossip-G46: all members together try each failed one about once per interval. */
+  /**
+   * Tries to reconnect to a random failed member, with probability failed/alive. So the cluster as a whole tries each
+   * failed member about once per interval (gossip-G46).
+   */
   private onReconnect(ctx: Ctx): void {
     ctx.setTimer("reconnect", this.config.reconnectMs);
     if (!this.isStaying) return;
@@ -321,7 +331,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     this.swim.pushPull(this.inner(ctx), { address, purpose: "join", replay: true });
   }
 
-  // Leaving (gossip-G43).
+  // Leaving: gossip a leave intent first, then leave SWIM's membership (gossip-G43).
 
   private onLeave(ctx: Ctx, id: RequestId): void {
     if (this.swim.states.leaving) {
@@ -338,7 +348,10 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     ctx.setTimer("intent", this.config.leaveBroadcastMs);
   }
 
-  /** The leave intent, if there is one, was gossiped: leaves SWIM's membership. */
+  /**
+   * Leaves SWIM's membership if a leave was requested. Called once the leave intent has been gossiped, or its time is
+   * up.
+   */
   private leave(ctx: Ctx): void {
     const requests = this.leaveRequests;
     if (requests.length === 0) return;
@@ -362,7 +375,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private mergeState(ctx: Ctx, state: SerfState, ignorePast: boolean): void {
-    // The state has the times of the next messages.
+    // The state holds each clock's next time, so the last time used is one less.
     this.members.clock.witness(state.ltime - 1);
     this.events.clock.witness(state.eventLTime - 1);
     this.queries.clock.witness(state.queryLTime - 1);
@@ -370,7 +383,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     for (const [node, ltime] of state.statusLTimes) {
       const hasLeft = left.has(node);
       this.apply(ctx, this.members.mergeStatus(node, ltime, hasLeft, ctx.now, this.isStaying));
-      // The member has left or failed while this node was down.
+      // The cluster already lists this member of the snapshot, but this node does not, so it left or failed while this
+      // node was down.
       if (this.snapshot.forget(node)) this.write(ctx, { type: "notAlive", name: node });
     }
     if (ignorePast) this.events.ignoreBefore(state.eventLTime);
@@ -381,7 +395,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     }
   }
 
-  // Internal queries: operations on keys, and conflicts of names (gossip-G55).
+  // Internal queries: keyring operations, and name conflicts, which a majority of the members decides (gossip-G55).
 
   private onQuery(ctx: Ctx, received: Query): void {
     const query = this.queries.onQuery(ctx, this.swim, received);
@@ -404,7 +418,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     this.queries.send(ctx, this.swim, query, false, wire.packConflict(member));
   }
 
-  /** Returns the reason if the query is refused. */
+  /** Sends an internal query. Returns the reason if it is refused. */
   private sendQuery(
     ctx: Ctx,
     request: QueryRequest,
@@ -422,7 +436,10 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     if (refusal !== undefined) refuse(ctx, id, refusal);
   }
 
-  /** Another address claims the name `name`. */
+  /**
+   * Handles a second address claiming `name`. If that is this node's own name, it asks the cluster which address is
+   * right.
+   */
   private onConflict(ctx: Ctx, name: Name): void {
     if (name !== this.name || !this.config.resolveConflicts || this.resolvingConflict) return;
     const query = internalQuery("conflict", utf8(name));
@@ -467,12 +484,16 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     if (this.swim.members.present > 1 || !this.isStaying) return;
     const next = this.snapshot.next(this.name, ctx.self);
     if (next === undefined) return;
-    // The clocks of the snapshot separate the events that this node has delivered from those that it missed.
+    // Let the push/pull replay past events. The snapshot's clocks filter out those that this node has already
+    // delivered.
     this.reconnect(ctx, next.address);
     ctx.setTimer("rejoin", next.pause ? this.config.reconnectMs : SNAPSHOT_MS, SNAPSHOT_MS);
   }
 
-  /** gossip-G48 */
+  /**
+   * Tries one more member from the snapshot, even though this node has already rejoined, and gives up after
+   * `reconnectTimeoutMs`. Otherwise the nodes could form separate clusters after all have restarted (gossip-G48).
+   */
   private reconnectToPrevious(ctx: Ctx): void {
     const expired = this.snapshot.expire(ctx.now, this.config.reconnectTimeoutMs);
     for (const name of expired) this.write(ctx, { type: "notAlive", name });
@@ -486,7 +507,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private write(ctx: Ctx, record: SerfRecord): void {
-    // As in Serf, a node that leaves records no more members.
+    // As in Serf, a node that is leaving records no further members.
     if (!this.config.snapshot || (record.type === "alive" && !this.isStaying)) return;
     ctx.persist(record);
     if (!this.snapshot.countRecord(this.members.size)) return;

@@ -10,7 +10,7 @@ import type { SerfRecord } from "./vocabulary.ts";
 /** Serf's three clocks: times of the next intent, event and query. */
 export type ClockTimes = readonly [intents: LTime, events: LTime, queries: LTime];
 
-/** Interval at which clocks are written if they changed, and members are tried to rejoin. */
+/** Interval at which changed clocks are written to disk. It also paces the attempts to rejoin. */
 export const SNAPSHOT_MS = 500;
 
 export class Snapshot {
@@ -32,12 +32,15 @@ export class Snapshot {
     else if (record.type === "alive") this.previous.set(record.name, record.address);
   }
 
-  /** Ends the attempts to reach a member. Returns whether there were any. */
+  /** Stops trying to reach a member of the snapshot. Returns whether it was still being tried. */
   forget(name: Name): boolean {
     return this.previous.delete(name);
   }
 
-  /** Ends all attempts `timeoutMs` after the first call. Returns the members that were not reached. */
+  /**
+   * Gives up on all remaining members once `timeoutMs` has passed since the first call. Returns the members that it
+   * gave up on.
+   */
   expire(now: number, timeoutMs: number): readonly Name[] {
     if (!this.hasPrevious || now - (this.reconnectsSince ??= now) <= timeoutMs) return [];
     const names = [...this.previous.keys()];
@@ -46,9 +49,8 @@ export class Snapshot {
   }
 
   /**
-   * The next member to rejoin through, in turn.
-   *
-   * @returns Its address, and whether all members were tried since the last pause.
+   * Picks the next member to rejoin through, in round-robin order.
+   * @returns The member's address, and whether to pause because all members have been tried.
    */
   next(
     name: Name,
@@ -70,7 +72,9 @@ export class Snapshot {
     return changed;
   }
 
-  /** Counts a written record. Returns whether most records are obsolete, so that a rewrite pays. */
+  /**
+   * Counts a written record. Returns whether most records are obsolete by now, so that the file should be compacted.
+   */
   countRecord(members: number): boolean {
     this.count++;
     if (this.count < 1024 + 4 * members) return false;
@@ -79,7 +83,7 @@ export class Snapshot {
   }
 }
 
-/** The records that replace all others in the file. */
+/** Returns the records of a compacted snapshot, which replace all others in the file. */
 export function compactRecords(
   present: readonly MemberRecord[],
   times: ClockTimes,
@@ -92,7 +96,9 @@ export function compactRecords(
   ];
 }
 
-/** The snapshot has the times of the last messages. */
+/**
+ * Returns the records for the three clocks. They store the last time used, which is one less than a clock's next time.
+ */
 function clockRecords([intents, events, queries]: ClockTimes): readonly SerfRecord[] {
   return [
     { type: "clock", ltime: intents - 1 },

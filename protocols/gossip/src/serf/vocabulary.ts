@@ -24,7 +24,7 @@ export type SerfRequest =
       readonly coalesce: boolean;
     }
   | QueryRequest
-  /** Responds to a query that was an output. Once per query. */
+  /** Responds to a query that this node has output. Each query can be answered only once. */
   | {
       readonly type: "respond";
       readonly ltime: LTime;
@@ -50,7 +50,7 @@ export interface QueryRequest {
   readonly filters: readonly QueryFilter[];
   readonly ack: boolean;
   readonly relayFactor: number;
-  /** `undefined`: by the size of the cluster. */
+  /** How long responses are accepted. If `undefined`, the timeout is derived from the cluster's size. */
   readonly timeoutMs: number | undefined;
 }
 
@@ -58,7 +58,7 @@ export type SerfResponse =
   | SwimResponse
   /** The event is queued for gossip. */
   | { readonly type: "sent"; readonly ltime: LTime }
-  /** Responses follow as outputs with this time and id, then `queryDone`. */
+  /** The query was sent. Its responses follow as outputs with this time and id, and then `queryDone`. */
   | {
       readonly type: "asked";
       readonly ltime: LTime;
@@ -79,11 +79,11 @@ export interface KeyOutcome {
   readonly primaryKeys: readonly (readonly [key: string, members: number])[];
 }
 
-/** `reap`: the member's record was deleted. */
+/** A change in a member's status or tags. `reap` means that the member's record was deleted. */
 export type MemberChange = "join" | "leave" | "failed" | "update" | "reap";
 
 export type SerfOutput =
-  /** One member, or several if changes are coalesced. */
+  /** Reports a change of one member, or of several if changes are coalesced. */
   | {
       readonly type: "members";
       readonly change: MemberChange;
@@ -117,7 +117,7 @@ export type SerfOutput =
   /** Most members know this node's name at another address: the driver must stop the node. */
   | { readonly type: "nameTaken"; readonly by: Address };
 
-/** Serf's snapshot, from which a restarted node rejoins. One line of its file each. */
+/** A record of Serf's snapshot, from which a restarted node rejoins. Each record is one line of the snapshot file. */
 export type SerfRecord =
   | { readonly type: "alive"; readonly name: Name; readonly address: Address }
   | { readonly type: "notAlive"; readonly name: Name }
@@ -126,7 +126,7 @@ export type SerfRecord =
   | { readonly type: "queryClock"; readonly ltime: LTime }
   | { readonly type: "leave" };
 
-/** `query:` and the key of an open query. */
+/** The timeout of an open query, named after the query's Lamport time and id. */
 export type QueryTimer = `query:${LTime}/${number}`;
 
 export type SerfTimer =
@@ -134,10 +134,10 @@ export type SerfTimer =
   | "reap"
   | "reconnect"
   | "rejoin"
-  /** End of the window in which member changes are coalesced, and of the pause that ends it early. */
+  /** The window for coalescing member changes is over (`coalesce`), or a quiet period has ended it early (`quiet`). */
   | "coalesce"
   | "quiet"
-  /** The same for user events. */
+  /** The window for coalescing user events is over, or a quiet period has ended it early. */
   | "userCoalesce"
   | "userQuiet"
   /** The leave intent was gossiped for long enough. */

@@ -1,6 +1,6 @@
 /**
- * Which nodes may become members (memberlist's merge and alive delegates):
- * checked for every member of a push/pull and for every one that gossip announces.
+ * Decides which nodes may become members, like memberlist's merge and alive delegates. The check applies to every
+ * member in a push/pull, and to every member that gossip announces.
  */
 
 import { unreachable } from "@quorate/kernel";

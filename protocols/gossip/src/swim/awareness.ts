@@ -1,9 +1,8 @@
 /**
- * A node's health score (Lifeguard, "local health multiplier").
+ * A node's health score: the Local Health Multiplier (LHM) of Lifeguard (Dadgar, Phillips, Currey 2017).
  *
- * A node that gets no answers may be slow itself. Each sign of that raises the
- * score, each success lowers it, and the node waits longer for others while its
- * score is high.
+ * A node that gets no answers may itself be the slow one. Each sign of that raises the score, and each successful probe
+ * lowers it. While its score is high, the node waits longer before it suspects others.
  */
 
 import type { Context } from "@quorate/kernel";
@@ -11,11 +10,14 @@ import type { Context } from "@quorate/kernel";
 import type { SwimVocabulary } from "./messages.ts";
 
 export class Awareness {
-  /** 0 is healthy. */
+  /** The health score. 0 is healthy, and higher is worse. */
   score = 0;
   readonly max: number;
 
-  /** @param max - Scores stay below it. */
+  /**
+   * Starts with a healthy score.
+   * @param max - The score always stays below this value.
+   */
   constructor(max: number) {
     this.max = max;
   }
@@ -27,7 +29,7 @@ export class Awareness {
     ctx.note({ type: "health", score });
   }
 
-  /** `ms`, multiplied by the score plus one. */
+  /** Stretches a timeout according to the score: returns `ms` times the score plus one. */
   scale(ms: number): number {
     return ms * (this.score + 1);
   }

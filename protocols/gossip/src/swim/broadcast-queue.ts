@@ -23,7 +23,10 @@ export const PART_OVERHEAD = 2;
 const MIN_BYTES = 12;
 
 export class BroadcastQueue {
-  /** By number of transmissions. The last entry of each tier is the next one to send. */
+  /**
+   * The queued messages, indexed by how often they have been transmitted. The last entry of each tier is the next one
+   * to send.
+   */
   private readonly tiers: Broadcast[][] = [];
   private readonly byKey: Map<string, { readonly tier: number; readonly broadcast: Broadcast }> =
     new Map();
@@ -62,11 +65,10 @@ export class BroadcastQueue {
   }
 
   /**
-   * Adds messages to the parts of a packet.
-   *
-   * @param budget - Free bytes of the packet.
+   * Adds queued messages to the parts of a packet.
+   * @param budget - Free bytes in the packet.
    * @param limit - Number of transmissions after which a message leaves the queue.
-   * @param partsMax - The most parts that `into` may have afterwards.
+   * @param partsMax - Maximum number of parts that `into` may have afterwards.
    * @returns The bytes that are still free.
    */
   take(into: Part[], budget: number, limit: number, partsMax: number): number {
@@ -100,8 +102,8 @@ export class BroadcastQueue {
 }
 
 /**
- * Number of the first `end` entries that are shorter than `bytes`, or as long and not newer than
- * `order`. Entries are sorted by length, then by age.
+ * Binary search: counts how many of the first `end` entries are shorter than `bytes`, or equally long and not newer
+ * than `order`. Entries are sorted by length, then by age.
  */
 function countUpTo(
   entries: readonly Broadcast[],

@@ -1,10 +1,9 @@
 /**
- * Messages that wait to be gossiped, and when this node gossips.
+ * The queues of messages that wait to be gossiped, and the timer that sends them.
  *
- * Messages about members go first, then Serf's leave and join intents, queries
- * and user events. In every fourth packet the order is reversed. The messages ride
- * on pings and acks, and on packets of their own at each gossip interval. With
- * empty queues no timer runs.
+ * Membership messages go first, then Serf's leave and join intents, queries and user events. In every fourth packet the
+ * order is reversed. The messages are piggybacked on pings and acks, and also sent in packets of their own at each
+ * gossip interval. No timer runs while the queues are empty.
  */
 
 import type { Context } from "@quorate/kernel";
@@ -14,13 +13,13 @@ import type { SwimConfig } from "./config.ts";
 import type { Name } from "./member.ts";
 import { PACKET_PARTS, type Part, type SwimVocabulary, type User } from "./messages.ts";
 
-/** What Serf's contexts have in common with SWIM's. */
+/** The context methods that both Serf and SWIM provide. */
 type Ctx = Pick<Context<SwimVocabulary>, "now" | "choose" | "setTimer" | "note">;
 
 /** Bytes of a compound packet besides its parts. */
 const PACKET_OVERHEAD = 2;
 
-/** In one of this number of packets the queues are in the opposite order. */
+/** One packet in this many drains the queues in reverse order. */
 const TURNS = 4;
 
 export class Broadcasts {
@@ -62,13 +61,13 @@ export class Broadcasts {
   private putInto(ctx: Ctx, queue: BroadcastQueue, key: string, part: Part): void {
     const { broadcastsMax, packetBytes, wire } = this.config;
     const bytes = wire.partBytes(part);
-    // It fits into no packet, so it would never leave the queue.
+    // Drop a message that fits into no packet, because it would never leave the queue.
     if (bytes > packetBytes - PACKET_OVERHEAD - PART_OVERHEAD) {
       return ctx.note({ type: "dropped", what: "broadcast", count: 1 });
     }
     queue.put(key, part, bytes);
     if (queue.size > broadcastsMax) {
-      // More than one at a time: a full queue must not cost its length with each message.
+      // Drop a sixteenth of the queue at once, so that a full queue is not pruned again for every new message.
       const count = queue.prune(broadcastsMax - (broadcastsMax >> 4));
       ctx.note({ type: "dropped", what: "broadcast", count });
     }
@@ -81,10 +80,9 @@ export class Broadcasts {
   }
 
   /**
-   * Adds queued messages to a packet, each for one more transmission.
-   *
-   * @param parts - The packet's parts so far, without their overhead `used` bytes long.
-   * @param limit - How often each message is transmitted in all.
+   * Piggybacks queued messages onto a packet, which counts as one transmission of each.
+   * @param parts - The packet's parts so far. Without their overhead they take `used` bytes.
+   * @param limit - How many times each message is transmitted in total.
    */
   take(parts: Part[], used: number, limit: number): void {
     if (this.empty) return;
@@ -92,7 +90,8 @@ export class Broadcasts {
     const overhead = PACKET_OVERHEAD + PART_OVERHEAD * parts.length;
     const { members, intents, queries, events } = this;
     this.turn = (this.turn + 1) % TURNS;
-    // After many joins or failures, members and intents would fill all packets for minutes.
+    // Reverse the order now and then. After many joins or failures, membership messages and intents would otherwise
+    // fill every packet for minutes.
     const queues =
       this.turn === 0 ? [events, queries, intents, members] : [members, intents, queries, events];
     let left = packetBytes - overhead - used;
@@ -111,7 +110,7 @@ export class Broadcasts {
     ctx.setTimer("gossip", gossipIntervalMs - ((sinceMs + gossipIntervalMs) % gossipIntervalMs));
   }
 
-  /** The gossip timer has fired. */
+  /** Records that the gossip timer has fired, so that `arm` sets it again. */
   disarm(): void {
     this.armed = false;
   }

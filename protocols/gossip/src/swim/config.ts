@@ -19,23 +19,22 @@ export interface SwimConfig {
   readonly versions: Versions;
 
   /**
-   * One member is probed per interval. The mean time until a crashed member is
-   * probed is 1.58 intervals, the maximum 2n - 1. A shorter interval detects
-   * crashes earlier and costs two packets per interval and member, for any n.
+   * SWIM's protocol period: one member is probed per interval. A crashed member is first probed after 1.58 intervals on
+   * average, and after 2n - 1 at most. A shorter interval detects crashes sooner. Each interval costs two packets per
+   * member, whatever n is.
    */
   readonly probeIntervalMs: number;
 
   /**
-   * Time until a ping without an ack leads to indirect pings. Above the 99th
-   * percentile of round trips and below the interval. The health score extends the
-   * interval, not this timeout.
+   * How long a ping may go without an ack before indirect pings are sent. It should be above the 99th percentile of
+   * round trips, and below the probe interval. A bad health score extends the interval, but not this timeout.
    */
   readonly probeTimeoutMs: number;
 
   /**
-   * Number of members that send indirect pings (SWIM's k). For a share p of packets
-   * that arrive, a live member is suspected with a probability of (1 - p^4)^k. Each
-   * costs four packets, only after a ping has timed out.
+   * Number of members that are asked to ping the target indirectly (SWIM's k, for ping-req). If a share p of packets
+   * arrives, a live member is suspected with a probability of (1 - p^4)^k. Each indirect ping costs four packets, but
+   * only after a direct ping has timed out.
    */
   readonly indirectChecks: number;
 
@@ -63,31 +62,29 @@ export interface SwimConfig {
   readonly deadMemoryMs: number;
 
   /**
-   * A broadcast is transmitted retransmitMult * ceil(log10(n + 1)) times. It misses a
-   * given member with a probability of about e to the minus that; push/pulls repair
-   * such losses.
+   * A broadcast is transmitted L = retransmitMult * ceil(log10(n + 1)) times. It misses a given member with a
+   * probability of about e^-L, and push/pulls repair such losses.
    */
   readonly retransmitMult: number;
 
   /**
-   * Additional transmissions of queries and user events, which no probe repairs.
-   * Without them one of 130 deliveries among nine members fails without packet loss.
+   * Additional transmissions of queries and user events, whose loss no probe repairs. Without them, one delivery in 130
+   * among nine members fails even if no packet is lost.
    */
   readonly retransmitExtra: number;
 
-  /** The most broadcasts in a queue. Beyond, those with the most transmissions are dropped. */
+  /** Maximum number of broadcasts in a queue. Beyond that, the ones transmitted most often are dropped. */
   readonly broadcastsMax: number;
 
   /**
-   * A confirmed suspicion times out after suspicionMult * max(1, log10 n) *
-   * probeIntervalMs. It takes suspicionMult - 2 confirmations. Lower values cause
-   * false failures, higher ones slow detection.
+   * A fully confirmed suspicion times out after suspicionMult * max(1, log10 n) * probeIntervalMs. Full confirmation
+   * takes suspicionMult - 2 other members. Lower values cause false failures, and higher ones slow down detection.
    */
   readonly suspicionMult: number;
 
   /**
-   * Without confirmations the timeout is multiplied by this: the accuser may itself
-   * be faulty. 1 disables Lifeguard's dynamic suspicion timeouts.
+   * Multiplies the timeout of a suspicion that nobody has confirmed, because the accuser may itself be faulty. 1
+   * disables Lifeguard's dynamic suspicion timeouts.
    */
   readonly suspicionMaxMult: number;
 
@@ -101,40 +98,41 @@ export interface SwimConfig {
   readonly buddySystem: boolean;
 
   /**
-   * Interval between push/pulls with a random member, multiplied by ceil(log2 n - 5)
-   * + 1 above 32 members. A push/pull transfers the whole table. 0 disables them.
+   * Interval between push/pulls (exchanges of the whole member table) with a random member. Above 32 members it is
+   * multiplied by ceil(log2 n - 5) + 1. 0 disables push/pulls.
    */
   readonly pushPullMs: number;
 
   /**
-   * Start a push/pull with an unknown node that pings this one, and inform a node
-   * that pings this one and is believed dead. Memberlist waits for the next regular
-   * push/pull.
+   * Whether a ping triggers repairs: a push/pull if its sender is unknown, and a notice to the sender if it is believed
+   * dead. Memberlist waits for the next regular push/pull instead.
    */
   readonly repairByPing: boolean;
 
   /**
-   * Detect from late timers that this node was stalled or its host suspended.
-   * Acks that are missing then do not count against other members. Memberlist
-   * counts them.
+   * Whether late timers are taken as a sign that this node was stalled or its host suspended. Acks missed during a
+   * stall then do not count against other members. Memberlist does count them.
    */
   readonly noticesStalls: boolean;
 
   /** Timeout of an exchange over a stream. */
   readonly streamTimeoutMs: number;
 
-  /** Time after which the name of a dead member may move to another address. 0: only after a leave. */
+  /**
+   * How long a member must be dead before another address may take over its name. 0 disables this early takeover, so
+   * the name is free only after a leave or after `gossipToTheDeadMs`.
+   */
   readonly deadNodeReclaimMs: number;
 
   /** Time for which a leaving node continues to gossip after it has transmitted its leave. */
   readonly leavePropagationMs: number;
 
-  /** The most members in the table. */
+  /** Maximum number of members in the table. */
   readonly membersMax: number;
 
   readonly admission: Admission;
 
-  /** The most bytes of a packet, without the driver's overhead for checksum and encryption. */
+  /** Maximum size of a packet in bytes, not counting the driver's overhead for checksum and encryption. */
   readonly packetBytes: number;
 
   /** Members known from the start. Simulated nodes share them. */
@@ -143,12 +141,11 @@ export interface SwimConfig {
   readonly wire: Wire;
 }
 
-/** Settings without a default. */
+/** The settings that have no default, plus any others to override. */
 export type SwimIdentity = Pick<SwimConfig, "name" | "wire"> & Partial<SwimConfig>;
 
 /**
- * Members on one local network. A crash is detected within 6 to 9 s.
- *
+ * The profile for members on one local network. A crash is detected within 6 to 9 s.
  * @example
  * const config = lan({ name: "a", wire: plainWire, probeIntervalMs: 2000 });
  */
@@ -186,8 +183,7 @@ export function lan(identity: SwimIdentity): SwimConfig {
 }
 
 /**
- * Members with round trips of some hundred milliseconds between them.
- *
+ * The profile for members with round trips of a few hundred milliseconds between them.
  * @example
  * const config = wan({ name: "a", wire: plainWire });
  */
@@ -206,7 +202,7 @@ export function wan(identity: SwimIdentity): SwimConfig {
   };
 }
 
-/** Members on one machine. */
+/** The profile for members on one machine. */
 export function local(identity: SwimIdentity): SwimConfig {
   return {
     ...lan(identity),
@@ -222,7 +218,10 @@ export function local(identity: SwimIdentity): SwimConfig {
   };
 }
 
-/** @throws RangeError that names an invalid setting and the reason. */
+/**
+ * Validates the settings.
+ * @throws RangeError that names an invalid setting and the reason.
+ */
 export function checkConfig(config: SwimConfig): void {
   const wrong = (field: keyof SwimConfig, must: string): never => {
     throw new RangeError(`gossip.${field} is ${JSON.stringify(config[field])} but must ${must}`);
@@ -267,6 +266,6 @@ export function checkConfig(config: SwimConfig): void {
 
 export type Admission =
   | { readonly type: "any" }
-  /** Members have all of these tags. Separates two clusters with overlapping addresses. */
+  /** Admits only members that have all of these tags. This keeps two clusters with overlapping addresses apart. */
   | { readonly type: "tagged"; readonly tags: Tags }
   | { readonly type: "named"; readonly names: readonly Name[] };

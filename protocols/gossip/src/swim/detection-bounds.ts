@@ -1,7 +1,6 @@
 /**
- * When a crash is detected, calculated from the settings: the guarantees of SWIM
- * (§4.3, time-bounded completeness) and Lifeguard (dynamic suspicion timeouts)
- * without packet loss and slow nodes.
+ * Calculates from the settings how long it takes to detect a crash. The bounds are the guarantees of SWIM (§4.3,
+ * time-bounded completeness) and Lifeguard (dynamic suspicion timeouts), and assume no packet loss and no slow nodes.
  */
 
 import type { SwimConfig } from "./config.ts";
@@ -10,15 +9,21 @@ import { Suspicion } from "./suspicion.ts";
 
 /** Milliseconds from the last ack of a member until others declare it dead. */
 export interface DetectionBounds {
-  /** Minimum at any node: a failed probe and the shortest suspicion. */
+  /** The earliest that any node declares the member dead: one failed probe plus the shortest suspicion timeout. */
   readonly minMs: number;
-  /** Maximum at all nodes: by then each of them has probed the member and so confirmed the suspicion. */
+  /**
+   * The latest that all nodes declare the member dead. By then each has probed the member, and so confirmed the
+   * suspicion.
+   */
   readonly maxMs: number;
-  /** Minimum for a suspicion without confirmations. */
+  /** The earliest that the member is declared dead if nobody confirms the suspicion. */
   readonly unconfirmedMs: number;
 }
 
-/** @param members - Size of the cluster, the crashed member included. */
+/**
+ * Returns the bounds on the time to detect a crash.
+ * @param members - Size of the cluster, the crashed member included.
+ */
 export function detectionBounds(config: SwimConfig, members: number): DetectionBounds {
   const { probeIntervalMs, gossipIntervalMs, gossipNodes } = config;
   const { minMs, maxMs, confirmationsMax } = new Suspicion(
@@ -28,7 +33,7 @@ export function detectionBounds(config: SwimConfig, members: number): DetectionB
     0,
     0,
   );
-  // The longest pause between two probes: first in one round, last in the next.
+  // The longest gap between two probes of a member occurs when it is first in one round and last in the next.
   const turnMs = (2 * members - 1) * probeIntervalMs;
   const spreadMs = Math.ceil(ln(members) / ln(1 + gossipNodes)) * gossipIntervalMs;
   return {

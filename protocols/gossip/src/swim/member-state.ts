@@ -1,9 +1,9 @@
 /**
- * The states of all members, and the messages that change them (SWIM §4.2).
+ * The states of all members, and the alive, suspect and dead messages that change them (SWIM §4.2, which calls the dead
+ * message Confirm).
  *
- * A message about a member counts if its incarnation is high enough; it is then
- * gossiped further. A message that declares this node itself suspect or dead is
- * refuted with a higher incarnation.
+ * A message about a member counts if its incarnation number is high enough, and is then gossiped further. If a message
+ * declares this node itself suspect or dead, the node refutes it with a higher incarnation.
  */
 
 import { type Context, invariant } from "@quorate/kernel";
@@ -32,11 +32,11 @@ const INCARNATION_MAX: Incarnation = 0xffff_fff0;
 
 export class MemberStates {
   readonly table: MemberTable;
-  /** The suspicion of each suspect. */
+  /** The running suspicion, with its timeout and confirmations, of each suspected member. */
   readonly suspicions: Map<Name, Suspicion> = new Map();
   readonly awareness: Awareness;
   readonly broadcasts: Broadcasts;
-  /** This node leaves or has left: it no longer refutes its death. */
+  /** Whether this node is leaving or has left. It then stops refuting messages that declare it dead. */
   leaving = false;
   protected readonly config: SwimConfig;
 
@@ -80,7 +80,10 @@ export class MemberStates {
     this.broadcasts.put(ctx, aliveOf(record));
   }
 
-  /** gossip-G10 */
+  /**
+   * Handles an alive message. It counts only if its incarnation is higher than the known one, or if it moves a
+   * reclaimable name to a new address (gossip-G10).
+   */
   onAlive(ctx: Ctx, message: Alive): void {
     const { node, address, incarnation, versions } = message;
     if (incarnation > INCARNATION_MAX) return;
@@ -111,7 +114,10 @@ export class MemberStates {
     }
   }
 
-  /** gossip-G14 */
+  /**
+   * Whether another address may take over a member's name: the member has left, or has been dead for long enough
+   * (gossip-G14).
+   */
   private isReclaimable(ctx: Ctx, known: MemberRecord): boolean {
     if (known.state === "left") return true;
     if (known.state !== "dead") return false;
@@ -122,7 +128,7 @@ export class MemberStates {
     return deadNodeReclaimMs > 0 && deadMs > deadNodeReclaimMs;
   }
 
-  /** Whether a node at `address` may be added: its name is unknown, or may move there. */
+  /** Whether a node at `address` may be added, because its name is unknown or may move to that address. */
   isNewAt(ctx: Ctx, known: MemberRecord | undefined, address: Address): boolean {
     return known === undefined || (known.address !== address && this.isReclaimable(ctx, known));
   }
@@ -141,11 +147,14 @@ export class MemberStates {
     const same =
       sameBytes(message.meta, self.meta) && sameVersions(message.versions, self.versions);
     if (message.incarnation === self.incarnation && same) return;
-    // This node sent it before a restart, with other metadata.
+    // This node sent the message before a restart, so override it with the current metadata and a higher incarnation.
     this.refute(ctx, message.incarnation);
   }
 
-  /** gossip-G11 */
+  /**
+   * Handles a suspect message, unless its incarnation is outdated. It starts a suspicion of an alive member, or
+   * confirms a running one, which shortens the timeout (gossip-G11).
+   */
   onSuspect(ctx: Ctx, message: Suspect): void {
     const { node, incarnation, from } = message;
     const known = this.table.get(node);
@@ -168,7 +177,10 @@ export class MemberStates {
     ctx.setTimer(`suspicion:${node}`, started.remainingMs(ctx.now));
   }
 
-  /** gossip-G12 */
+  /**
+   * Declares a suspect dead because it has not refuted in time. If the timer fired very late, this node was stalled,
+   * and extends the suspicion once instead (gossip-G12).
+   */
   onSuspicionTimeout(ctx: Ctx, node: Name): void {
     const suspicion = this.suspicions.get(node);
     const known = this.table.get(node);
@@ -185,7 +197,10 @@ export class MemberStates {
     this.onDead(ctx, { type: "dead", node, incarnation, from: this.config.name });
   }
 
-  /** gossip-G13 */
+  /**
+   * Handles a dead message about an alive or suspect member, unless its incarnation is outdated. If the member sent it
+   * itself, it is a leave (gossip-G13).
+   */
   onDead(ctx: Ctx, message: Dead): void {
     const { node, incarnation, from } = message;
     const known = this.table.get(node);
@@ -201,10 +216,13 @@ export class MemberStates {
     ctx.outputEagerly({ type: "member", change: "leave", member: record });
   }
 
-  /** A record of another node's push/pull (gossip-G16). */
+  /**
+   * Merges one record from another node's push/pull. A member that the sender lists as dead only becomes suspect here,
+   * so it can still refute (gossip-G16).
+   */
   onRecord(ctx: Ctx, record: MemberRecord): void {
     const { name: node, incarnation, state } = record;
-    // Simulated nodes share records.
+    // Simulated nodes share record objects, and an identical record changes nothing.
     if (this.table.get(node) === record) return;
     switch (state) {
       case "alive":
@@ -217,7 +235,10 @@ export class MemberStates {
     }
   }
 
-  /** gossip-G15 */
+  /**
+   * Refutes an accusation by gossiping an alive message with a higher incarnation. Being accused also worsens this
+   * node's health score (gossip-G15).
+   */
   private refute(ctx: Ctx, accused: Incarnation): void {
     this.awareness.adjust(ctx, 1);
     this.announce(ctx, Math.max(this.self.incarnation, accused) + 1, this.self.meta);
@@ -248,7 +269,10 @@ function aliveOf(record: MemberRecord): Alive {
   return { type: "alive", node, address, incarnation, meta, versions };
 }
 
-/** Keeps the objects of `known` that are equal, so that a change of metadata shows as another object. */
+/**
+ * Builds a member's record from an alive message. Unchanged metadata and versions keep their objects from `known`, so
+ * that a change can be detected by identity.
+ */
 function recordOf(message: Alive, known: MemberRecord | undefined): MemberRecord {
   const { node: name, address, incarnation, meta, versions } = message;
   return {

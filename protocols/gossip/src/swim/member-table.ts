@@ -14,18 +14,21 @@ import { isPresent, type MemberRecord, type Name, VERSIONS } from "./member.ts";
 export interface InitialMembers {
   readonly records: readonly MemberRecord[];
   readonly slots: { readonly [name: Name]: number };
-  /** Number of those that are alive or suspect. */
+  /** How many of the initial members are alive or suspect. */
   readonly present: number;
 }
 
-/** A member of which a table has another record than the initial members. `undefined`: no record. */
+/** A member whose record in a table differs from its initial record. `undefined` means that there is no record. */
 export interface Difference {
   readonly name: Name;
   readonly initial: MemberRecord | undefined;
   readonly record: MemberRecord | undefined;
 }
 
-/** @param records - Frozen by the call. Their names are unique. */
+/**
+ * Builds a shared table of initial members.
+ * @param records - The members, with unique names. This call freezes the records.
+ */
 export function initialMembers(records: readonly MemberRecord[]): InitialMembers {
   const slots = Object.create(null) as { [name: Name]: number };
   for (const [slot, record] of records.entries()) {
@@ -40,7 +43,7 @@ export function initialMembers(records: readonly MemberRecord[]): InitialMembers
   });
 }
 
-/** Members that are alive, each at the address that equals its name. */
+/** Builds initial members that are all alive, each with its name as its address. */
 export function aliveMembers(names: readonly Name[]): InitialMembers {
   return initialMembers(
     names.map((name): MemberRecord => {
@@ -59,7 +62,7 @@ export class MemberTable {
   /** Members that are not in `base`. Their slots follow those of `base`. */
   private readonly own: MemberRecord[] = [];
   private readonly ownSlots: Map<Name, number> = new Map();
-  /** When members that are not alive entered their state. */
+  /** For each member that is not alive, the time when it entered its current state. */
   private readonly since: Map<Name, number> = new Map();
 
   /** How many members of `base` were removed. */
@@ -77,7 +80,7 @@ export class MemberTable {
     return this.slots - this.removed;
   }
 
-  /** Slots are numbered from 0 to below this. Some may be empty. */
+  /** Number of slots. They are numbered from 0, and some may be empty. */
   get slots(): number {
     return this.base.records.length + this.own.length;
   }
@@ -98,7 +101,7 @@ export class MemberTable {
     return this.since.get(name) ?? -Infinity;
   }
 
-  /** Adds or replaces the record of its name. */
+  /** Adds a record, or replaces the one with the same name. */
   put(record: MemberRecord, now: number): void {
     const slot = this.slotOf(record.name);
     const before = slot === undefined ? undefined : this.at(slot);

@@ -11,19 +11,21 @@ import type { NodeId } from "@quorate/kernel";
 export type Name = string;
 
 /**
- * Where a node is reached: the kernel's name of a network endpoint. On real
- * networks `ip:port`, or `[ip]:port` for version 6. The protocol compares
- * addresses as texts and never parses them.
+ * The network endpoint at which a node is reached. On real networks it is `ip:port`, or `[ip]:port` for IPv6. The
+ * protocol compares addresses as strings and never parses them.
  */
 export type Address = NodeId;
 
 /**
- * Counts a member's statements about itself. Only the member increments it; a
+ * SWIM's incarnation number, which versions a member's statements about itself. Only the member increments it. A
  * message with a higher incarnation overrides all messages with lower ones.
  */
 export type Incarnation = number;
 
-/** Protocol versions that a member supports and uses, of memberlist and of Serf (the delegate). */
+/**
+ * The lowest, highest and current protocol version of a member, first for memberlist and then for Serf (memberlist's
+ * "delegate").
+ */
 export type Versions = readonly [
   protocolMin: number,
   protocolMax: number,
@@ -33,7 +35,10 @@ export type Versions = readonly [
   delegate: number,
 ];
 
-/** This implementation: memberlist protocol 2 of 1–5, Serf protocol 5 of 2–5. */
+/**
+ * The versions of this implementation. It uses memberlist protocol 2 and supports 1–5; it uses Serf protocol 5 and
+ * supports 2–5.
+ */
 export const VERSIONS: Versions = Object.freeze([1, 5, 2, 2, 5, 5] as const);
 
 /** The lowest version of memberlist's protocol that has each feature. */
@@ -43,7 +48,10 @@ export function supports(member: MemberRecord, feature: keyof typeof FEATURES): 
   return member.versions[1] >= FEATURES[feature];
 }
 
-/** `left`: the member declared it itself; `dead`: other members declared it. */
+/**
+ * A member's state. `left` means that it announced its departure itself, and `dead` that other members declared it
+ * failed.
+ */
 export type MemberState = "alive" | "suspect" | "dead" | "left";
 
 export interface MemberRecord {
@@ -56,10 +64,10 @@ export interface MemberRecord {
   readonly state: MemberState;
 }
 
-/** The most bytes of metadata that memberlist accepts. */
+/** Maximum size in bytes of the metadata that memberlist accepts. */
 export const META_BYTES = 512;
 
-/** Alive or suspect: is probed and receives gossip. */
+/** Whether a member is _present_, meaning alive or suspect. Present members are probed and receive gossip. */
 export function isPresent(member: MemberRecord): boolean {
   return member.state === "alive" || member.state === "suspect";
 }

@@ -1,11 +1,11 @@
 /**
- * Messages, requests and outputs of a SWIM node.
+ * The messages, requests and outputs of a SWIM node.
  *
- * Parts of a packet correspond one to one to memberlist's messages, `body` of a
- * user part to Serf's, field for field, so that a driver can encode each to the
- * exact bytes. The numbers in front of the comments are memberlist's message
- * types. SWIM (Das, Gupta, Motivala 2002) defines ping, indirect ping, suspect,
- * alive and dead; Lifeguard (Dadgar, Phillips, Currey 2017) adds nack.
+ * A packet's parts match memberlist's messages field for field, and the `body` of a user part matches Serf's, so that a
+ * driver can encode each to the exact bytes. The comments give each message's type number in memberlist's wire format.
+ *
+ * SWIM (Das, Gupta, Motivala 2002) defines ping, ping-req (here `indirectPing`), ack, suspect, alive and confirm (here
+ * `dead`). Lifeguard (Dadgar, Phillips, Currey 2017) adds nack.
  */
 
 import type { VocabularyOf } from "@quorate/kernel";
@@ -20,40 +20,40 @@ export interface Source {
   readonly address: Address;
 }
 
-/** 0. Answered with an ack by the node named `node`, ignored by others. */
+/** Message type 0: a probe. The node named `node` answers with an ack, and any other node ignores it. */
 export interface Ping {
   readonly type: "ping";
   readonly seq: number;
-  /** `""` addresses any node. */
+  /** The name of the intended receiver. `""` addresses any node. */
   readonly node: Name;
   readonly source: Source | undefined;
 }
 
-/** 1. Asks the receiver to ping `node` and to forward its ack. */
+/** Message type 1, SWIM's ping-req: asks the receiver to ping `node` and to forward its ack. */
 export interface IndirectPing {
   readonly type: "indirectPing";
   readonly seq: number;
   readonly node: Name;
   readonly target: Address;
-  /** The receiver answers with a nack if the ping times out. */
+  /** Whether the receiver should answer with a nack if its ping times out. */
   readonly nack: boolean;
   readonly source: Source | undefined;
 }
 
-/** 2. Answers the ping `seq`. Forwarded acks carry no coordinate. */
+/** Message type 2: answers the ping `seq`. Forwarded acks carry no coordinate. */
 export interface Ack {
   readonly type: "ack";
   readonly seq: number;
   readonly coordinate: Coordinate | undefined;
 }
 
-/** 11. The indirect ping `seq` timed out at the node that made it. */
+/** Message type 11: the node that was asked for the indirect ping `seq` got no ack from the target either. */
 export interface Nack {
   readonly type: "nack";
   readonly seq: number;
 }
 
-/** 3. `from` received no ack from `node`. */
+/** Message type 3: `from` suspects `node`, because it received no ack from it. */
 export interface Suspect {
   readonly type: "suspect";
   readonly node: Name;
@@ -61,7 +61,7 @@ export interface Suspect {
   readonly from: Name;
 }
 
-/** 4. `node` is alive, with these properties. */
+/** Message type 4: `node` is alive, with these properties. */
 export interface Alive {
   readonly type: "alive";
   readonly node: Name;
@@ -71,7 +71,7 @@ export interface Alive {
   readonly versions: Versions;
 }
 
-/** 5. `from` declares `node` dead. If both are the same, `node` leaves. */
+/** Message type 5, SWIM's confirm: `from` declares `node` dead. If both are the same, `node` is leaving. */
 export interface Dead {
   readonly type: "dead";
   readonly node: Name;
@@ -79,7 +79,7 @@ export interface Dead {
   readonly from: Name;
 }
 
-/** 8. A message of Serf. */
+/** Message type 8: carries a message of Serf. */
 export interface User {
   readonly type: "user";
   readonly body: SerfMessage;
@@ -87,26 +87,29 @@ export interface User {
 
 export type Part = Ping | IndirectPing | Ack | Nack | Suspect | Alive | Dead | User;
 
-/** One datagram. Several parts travel as a compound message (7), a single one without. */
+/** One datagram. Several parts are wrapped in a compound message (type 7); a single part is sent bare. */
 export interface Packet {
   readonly type: "packet";
-  /** Between one and {@link PACKET_PARTS}. */
+  /** The packet's messages: at least one, and at most {@link PACKET_PARTS}. */
   readonly parts: readonly Part[];
-  /** Add a checksum (12): the receiver's protocol version supports it. */
+  /** Whether to add a checksum (message type 12). Set only if the receiver's protocol version supports it. */
   readonly checksum: boolean;
 }
 
 /** Maximum number of parts in a packet: old decoders overflow beyond it. */
 export const PACKET_PARTS = 127;
 
-/** 6. The whole state, over a stream. Unless it is a `reply`, the receiver replies with its own. */
+/**
+ * Message type 6: a node's whole state, sent over a stream. Unless it is a `reply`, the receiver replies with its own
+ * state.
+ */
 export interface PushPull {
   readonly type: "pushPull";
   readonly exchange: number;
   readonly reply: boolean;
   readonly join: boolean;
   readonly members: readonly MemberRecord[];
-  /** `undefined` if the sender runs memberlist without Serf. */
+  /** Serf's part of the state; `undefined` if the sender runs memberlist without Serf. */
   readonly state: SerfState | undefined;
 }
 
@@ -125,7 +128,7 @@ interface StreamAck {
   readonly seq: number;
 }
 
-/** 13. The receiver could not read or did not accept a message. */
+/** Message type 13: tells the requester that its message could not be read or was not accepted. */
 interface StreamError {
   readonly type: "streamError";
   readonly exchange: number;
@@ -133,11 +136,11 @@ interface StreamError {
 }
 
 /**
- * Messages over a stream, which carries one request and one reply. `exchange` is
- * the requesting node's number of the exchange, in the request and in the reply.
- * A driver that accepts a stream replaces it with a number of its own before it
- * delivers the request, and finds the stream by that number when the reply is
- * sent to the request's `from`.
+ * Messages that travel over a stream. Each stream carries one request and one reply, and both contain the `exchange`
+ * number that the requesting node chose.
+ *
+ * A driver that accepts a stream replaces that number with one of its own before it delivers the request. When the node
+ * sends its reply to the request's `from`, the driver uses the number to find the stream.
  */
 export type StreamMessage = PushPull | StreamPing | StreamAck | StreamError;
 
@@ -150,7 +153,7 @@ export type SwimRequest =
   | { readonly type: "leave" }
   /** Publishes new metadata of this node. */
   | { readonly type: "setMeta"; readonly meta: Uint8Array }
-  /** The host ran this node late: its health score gets worse (Lifeguard). */
+  /** Reports that the host ran this node late, which worsens its health score (Lifeguard). */
   | { readonly type: "lagged" };
 
 export interface JoinFailure {
@@ -179,7 +182,7 @@ export type SwimOutput =
   /** Another address claims the name of `member`. */
   | { readonly type: "conflict"; readonly member: MemberRecord; readonly claimed: Address }
   | { readonly type: "user"; readonly body: SerfMessage }
-  /** The state in a push/pull, after its members were merged. */
+  /** Serf's state from a received push/pull. It is output after the push/pull's members have been merged. */
   | { readonly type: "state"; readonly state: SerfState; readonly ignorePast: boolean }
   /** A push/pull for a join has succeeded. */
   | { readonly type: "joined" }

@@ -1,6 +1,6 @@
 /**
- * Sentences of the papers and rules of memberlist, one test each. SWIM: Das,
- * Gupta, Motivala 2002. Lifeguard: Dadgar, Phillips, Currey 2017.
+ * One test for each statement in the papers and each rule of memberlist. The papers are SWIM (Das, Gupta, Motivala
+ * 2002) and Lifeguard (Dadgar, Phillips, Currey 2017).
  */
 
 import assert from "node:assert/strict";

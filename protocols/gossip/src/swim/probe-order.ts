@@ -1,20 +1,19 @@
 /**
- * The order in which members are probed: a shuffled round robin (SWIM §4.3),
- * which bounds the time until a crash is detected.
+ * The order in which members are probed: a shuffled round robin (SWIM §4.3), which bounds the time until a crash is
+ * detected.
  *
- * A Fisher–Yates shuffle of the slot numbers that proceeds with each draw and
- * stores only displaced numbers. A slot that is added during a round is as likely
- * to be next as any other one left.
+ * It is a lazy Fisher–Yates shuffle of the member table's slot numbers. Each draw performs one step, and only displaced
+ * numbers are stored. A slot that is added during a round is as likely to come next as any other remaining one.
  */
 
 import type { Chooser } from "./random-members.ts";
 
 export class ProbeOrder {
   private drawn = 0;
-  /** Positions of the shuffle that hold another number than their own. */
+  /** The positions of the shuffle whose number has been displaced. Every other position holds its own index. */
   private readonly moved: Map<number, number> = new Map();
 
-  /** The next number below `size`; `undefined` at the end of a round. */
+  /** Draws the next slot number below `size`. Returns `undefined` at the end of a round. */
   draw(ctx: Chooser, size: number): number | undefined {
     if (this.drawn >= size) return undefined;
     const first = this.drawn++;

@@ -1,8 +1,8 @@
 /**
- * The current probe (SWIM §3.1, §4.3).
+ * Tracks the current probe and schedules the next one (SWIM §3.1, §4.3).
  *
- * One member is probed at a time. If it does not acknowledge a ping in time, other members ping it
- * too, and a ping is sent over a stream. The probe fails if no ack arrives before it ends.
+ * One member is probed at a time. If it does not acknowledge a ping in time, other members are asked to ping it
+ * (ping-req), and a ping is also sent over a stream. The probe fails if no ack arrives before it ends.
  */
 
 import type { Context } from "@quorate/kernel";
@@ -20,16 +20,16 @@ export interface Probe {
   readonly incarnation: Incarnation;
   readonly startedAt: number;
   readonly endsAt: number;
-  /** Helpers that support nacks. */
+  /** How many of the members asked for an indirect ping support nacks. */
   readonly nacksExpected: number;
   readonly nacks: number;
-  /** The direct ping timed out. */
+  /** Whether the direct ping has timed out, so that indirect pings were sent. */
   readonly indirect: boolean;
   readonly streamAcked: boolean;
 }
 
 export class Probing {
-  /** `undefined` between two probes. */
+  /** The running probe; `undefined` between two probes. */
   probe: Probe | undefined;
   private readonly order: ProbeOrder = new ProbeOrder();
   private nextAt = 0;
@@ -44,7 +44,9 @@ export class Probing {
     ctx.setTimer("probe", Math.max(0, this.nextAt - ctx.now));
   }
 
-  /** The timer has fired. Probes that were due during a longer one are skipped. */
+  /**
+   * Moves the next probe's time past `now` when the timer fires. Probes that fell due during a long probe are skipped.
+   */
   advance(now: number, intervalMs: number): void {
     while (this.nextAt <= now) this.nextAt += intervalMs;
   }
@@ -65,7 +67,7 @@ export class Probing {
     return undefined;
   }
 
-  /** Sets the timers of a probe. */
+  /** Starts a probe, and sets the timers for its direct ping and for its end. */
   begin(
     ctx: Ctx,
     seq: number,

@@ -1,6 +1,7 @@
 /**
- * Exchanges over streams that this node began: push/pulls of whole states, by
- * which nodes join and repair what gossip lost, and pings.
+ * Tracks the request-and-reply exchanges that this node has started over streams. An exchange is either a ping or a
+ * push/pull. In a push/pull two nodes swap their whole states, which is how nodes join and how they repair what gossip
+ * lost.
  */
 
 import type { Context, RequestId } from "@quorate/kernel";
@@ -16,11 +17,11 @@ export interface Exchange {
   readonly purpose: "ping" | "repair" | "join";
   /** The join request that this exchange is part of. */
   readonly request?: RequestId;
-  /** Deliver events from before the join. */
+  /** Whether user events from before the join should be delivered. */
   readonly replay?: boolean;
 }
 
-/** A join request: one exchange with each address. */
+/** The progress of a join request, which makes one exchange with each address. */
 interface Join {
   readonly pending: number;
   readonly contacted: number;
@@ -32,7 +33,7 @@ export class Exchanges {
   private readonly open: Map<number, Exchange> = new Map();
   private readonly joins: Map<RequestId, Join> = new Map();
 
-  /** Returns the number of the exchange. */
+  /** Opens an exchange and starts its timeout. Returns the exchange's number. */
   begin(ctx: Ctx, exchange: Exchange, timeoutMs: number): number {
     const number = ++this.last;
     this.open.set(number, exchange);
@@ -44,7 +45,7 @@ export class Exchanges {
     return this.open.get(number);
   }
 
-  /** Returns the exchange if it was open. */
+  /** Closes an exchange, and returns it if it was still open. */
   end(ctx: Ctx, number: number): Exchange | undefined {
     const exchange = this.open.get(number);
     if (exchange === undefined) return undefined;
@@ -58,7 +59,10 @@ export class Exchanges {
     return [...this.open].filter(([, each]) => each.address === address).map(([number]) => number);
   }
 
-  /** @param contacted - Number of addresses that are this node's own. */
+  /**
+   * Starts counting the results of a join request.
+   * @param contacted - Number of given addresses that are this node's own, which count as contacted.
+   */
   beginJoin(request: RequestId, pending: number, contacted: number): void {
     this.joins.set(request, { pending, contacted, failures: [] });
   }
@@ -86,14 +90,17 @@ export class Exchanges {
   }
 }
 
-/** Factor of the push/pull interval in a cluster of `known` members: ceil(log2 n - 5) + 1 above 32. */
+/**
+ * The factor by which the push/pull interval is stretched in a cluster of n = `known` members: 1 up to 32 members, and
+ * ceil(log2 n - 5) + 1 above.
+ */
 export function pushPullScale(known: number): number {
   return known <= 32 ? 1 : doublings(known) - 5 + 1;
 }
 
 /**
- * Why the members of two states cannot form one cluster: one of them uses a
- * protocol version that another does not support. `undefined` if they can.
+ * Explains why two member lists cannot form one cluster: some member uses a protocol version that another does not
+ * support. Returns `undefined` if they are compatible.
  */
 export function incompatibility(
   mine: readonly MemberRecord[],
@@ -122,7 +129,9 @@ export function incompatibility(
   return undefined;
 }
 
-/** Positions in {@link Versions}. */
+/**
+ * For each protocol layer, the indexes of its lowest, highest and current version in {@link Versions}, and its name.
+ */
 const LAYERS = [
   [0, 1, 2, "protocol"],
   [3, 4, 5, "delegate protocol"],

@@ -3,10 +3,10 @@ import type { Context, Vocabulary } from "@quorate/kernel";
 import type { MemberRecord } from "./member.ts";
 import type { MemberStates } from "./member-state.ts";
 
-/** The source of random choices: every context is one. */
+/** A source of random choices. Every process context is one. */
 export type Chooser = Pick<Context<Vocabulary>, "choose">;
 
-/** Up to `count` different members that match `filter`, without this node. */
+/** Picks up to `count` distinct random members that match `filter`, excluding this node. */
 export function randomMembers(
   ctx: Chooser,
   { table, self }: MemberStates,
@@ -16,7 +16,7 @@ export function randomMembers(
   const { slots } = table;
   const chosen: MemberRecord[] = [];
   if (slots < 3 * count) {
-    // In a small cluster random slots could miss the only members that match.
+    // In a small cluster, filter the whole table, because sampling random slots could miss the only members that match.
     const candidates = table.all().filter((member) => member !== self && filter(member));
     while (candidates.length > 0 && chosen.length < count) {
       chosen.push(...candidates.splice(ctx.choose(candidates.length), 1));

@@ -1,4 +1,4 @@
-/** Pings that this node makes for other members, which got no ack themselves (SWIM §3.1). */
+/** Tracks the pings that this node sends on behalf of other members, in answer to their ping-req (SWIM §3.1). */
 
 import type { Context } from "@quorate/kernel";
 
@@ -8,13 +8,13 @@ import type { IndirectPing, SwimVocabulary } from "./messages.ts";
 type Ctx = Context<SwimVocabulary>;
 
 export interface RelayedPing {
-  /** The sequence number of the indirect ping. */
+  /** The sequence number in the requester's indirect ping, which the forwarded ack or the nack must repeat. */
   readonly seq: number;
   readonly requester: Address;
   readonly nack: boolean;
 }
 
-/** Further requests are ignored. */
+/** Maximum number of relayed pings in flight. Further requests are ignored. */
 const PINGS_MAX = 4096;
 
 export class RelayedPings {
@@ -24,14 +24,17 @@ export class RelayedPings {
     return this.open.size >= PINGS_MAX;
   }
 
-  /** @param seq - The sequence number of the ping to the target. */
+  /**
+   * Remembers a relayed ping and starts its timeout.
+   * @param seq - The sequence number of the ping to the target.
+   */
   begin(ctx: Ctx, seq: number, from: Address, request: IndirectPing, timeoutMs: number): void {
     const requester = request.source?.address ?? from;
     this.open.set(seq, { seq: request.seq, requester, nack: request.nack });
     ctx.setTimer(`relay:${seq}`, timeoutMs);
   }
 
-  /** The target has answered, or the ping has timed out. */
+  /** Removes and returns a relayed ping, because the target has answered or the ping has timed out. */
   end(ctx: Ctx, seq: number): RelayedPing | undefined {
     const ping = this.open.get(seq);
     if (ping === undefined) return undefined;

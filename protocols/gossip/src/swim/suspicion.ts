@@ -16,14 +16,15 @@ export class Suspicion {
   readonly confirmationsMax: number;
   readonly minMs: number;
   readonly maxMs: number;
-  /** The timeout was extended once, because this node was stalled when it ended. */
+  /** Whether the timeout has already been extended once, because this node was stalled when it expired. */
   extended = false;
-  /** Members that suspect it, the first accuser included. */
+  /** The members that suspect the node, including the first accuser. */
   private readonly accusers: Set<Name>;
 
   /**
+   * Starts a suspicion.
    * @param known - Number of members in the table.
-   * @param present - Number of these that are alive or suspect.
+   * @param present - Number of members that are alive or suspect.
    */
   constructor(
     config: SwimConfig,
@@ -36,8 +37,7 @@ export class Suspicion {
     this.incarnation = incarnation;
     this.startedAt = now;
     const confirmationsMax = Math.max(0, suspicionMult - 2);
-    // The cluster may be too small for this number of confirmations: then the timeout is the
-    // minimum.
+    // If the cluster is too small to provide that many confirmations, expect none and use the minimum timeout.
     this.confirmationsMax = present - 2 < confirmationsMax ? 0 : confirmationsMax;
     this.minMs = suspicionMinMs(config, known);
     this.maxMs = suspicionMaxMult * this.minMs;
@@ -48,14 +48,16 @@ export class Suspicion {
     return this.accusers.size - 1;
   }
 
-  /** Adds a confirmation. Returns false if it does not count: a repetition, or one too many. */
+  /**
+   * Adds a confirmation. Returns false if it does not count, because it is a duplicate or enough have arrived already.
+   */
   confirm(accuser: Name): boolean {
     if (this.confirmations >= this.confirmationsMax || this.accusers.has(accuser)) return false;
     this.accusers.add(accuser);
     return true;
   }
 
-  /** Time from `now` until the suspect is declared dead. Negative if it is over. */
+  /** Time from `now` until the suspect is declared dead. Negative if the timeout has passed. */
   remainingMs(now: number): number {
     return this.timeoutMs() - (now - this.startedAt);
   }

@@ -1,10 +1,16 @@
 /**
- * SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar, Phillips, Currey 2017), by the rules of
- * HashiCorp's memberlist: cluster membership and failure detection.
+ * Cluster membership and failure detection by SWIM (Das, Gupta, Motivala, "SWIM: Scalable Weakly-consistent
+ * Infection-style Process Group Membership Protocol", 2002) with Lifeguard (Dadgar, Phillips, Currey 2017). The details
+ * follow HashiCorp's memberlist.
  *
- * Each node probes one member per interval. Failures and other changes are
- * gossiped, on the probes' packets and beside them; push/pulls of whole states
- * repair what gossip lost. Rules are cited as in docs/internals/protocols/gossip.md.
+ * In each protocol period, a node pings one other member. If no ack arrives, it asks a few members to ping the target
+ * for it (ping-req, here `indirectPing`). If that fails too, the target becomes _suspect_, and is declared dead unless
+ * it refutes the suspicion in time (`member-state.ts`).
+ *
+ * Membership changes spread by gossip, piggybacked on the probes' packets and in packets of their own. Periodic
+ * push/pulls, in which two nodes exchange their whole states, repair what gossip lost.
+ *
+ * Rule numbers such as gossip-G20 refer to docs/internals/protocols/gossip.md.
  */
 
 import { type Context, type Process, type RequestId, unreachable } from "@quorate/kernel";
@@ -45,7 +51,10 @@ import { RelayedPings } from "./relayed-pings.ts";
 
 type Ctx = Context<SwimVocabulary>;
 
-/** @example new Swim(lan({ name: "a", wire: plainWire })); */
+/**
+ * A SWIM node, which tracks the cluster's members and detects their failures.
+ * @example new Swim(lan({ name: "a", wire: plainWire }));
+ */
 export class Swim implements Process<SwimVocabulary>, FailureDetector {
   readonly states: MemberStates;
   /** This node's network coordinate, sent with acks. */
@@ -56,16 +65,19 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
   private readonly exchanges: Exchanges = new Exchanges();
   /** Sequence number of the last ping. */
   private seq = 0;
-  /** The earliest time of the next push/pull with a node that is unknown and pings this one. */
+  /** The earliest time at which a ping from an unknown node may trigger another push/pull. */
   private nextRepairAt = 0;
 
   /** Leave requests, answered once the leave was gossiped. */
   private leaveRequests: RequestId[] = [];
-  /** The leave counts as gossiped from then on in any case. */
+  /** Time at which a leaving node stops waiting for its leave to be gossiped. */
   private leaveDeadline = 0;
   private hasLeft = false;
 
-  /** @param states - Tests pass variants with a bug. */
+  /**
+   * Creates a SWIM node.
+   * @param states - The member states. Tests pass variants with a planted bug.
+   */
   constructor(config: SwimConfig, states: MemberStates = new MemberStates(config)) {
     checkConfig(config);
     this.config = Object.freeze(config);
@@ -170,7 +182,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
 
   // Probes.
 
-  /** gossip-G20 */
+  /** Starts a protocol period: pings the next member in this round's random order (gossip-G20). */
   private onProbe(ctx: Ctx): void {
     const { name, probeIntervalMs, probeTimeoutMs, buddySystem } = this.config;
     this.probing.advance(ctx.now, probeIntervalMs);
@@ -182,7 +194,8 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     const { name: node, address, incarnation } = target;
     const ping: Ping = { type: "ping", seq, node, source: this.source(ctx) };
     if (target.state === "alive" || !buddySystem) return this.sendPart(ctx, address, ping);
-    // gossip-G22
+    // Send the suspicion along with the ping, and no other broadcast, so that the suspect can refute it at once
+    // (Lifeguard's buddy system, gossip-G22).
     const parts: Part[] = [ping, { type: "suspect", node, incarnation, from: name }];
     ctx.sendEagerly(address, { type: "packet", parts, checksum: supports(target, "checksum") });
   }
@@ -191,7 +204,10 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     return { name: this.config.name, address: ctx.self };
   }
 
-  /** gossip-G21: no ack from the member itself. */
+  /**
+   * The direct ping got no ack in time. Asks a few other members to ping the target (SWIM's ping-req), and also pings
+   * it over a stream (gossip-G21).
+   */
   private onProbeTimeout(ctx: Ctx): void {
     const { probe } = this.probing;
     const target = probe === undefined ? undefined : this.members.get(probe.node);
@@ -242,7 +258,11 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     this.probing.probe = { ...probe, nacks: probe.nacks + 1 };
   }
 
-  /** gossip-G21: no ack at all. Nacks that are missing too are a sign that this node is at fault. */
+  /**
+   * Ends a probe that got no ack by packet, and suspects the target unless it answered over a stream or this node was
+   * stalled. Each missing nack worsens this node's health score, because it suggests that this node is the one at fault
+   * (gossip-G21).
+   */
   protected onProbeEnd(ctx: Ctx): void {
     const { probe } = this.probing;
     if (probe === undefined) return;
@@ -273,7 +293,8 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     if (!repairByPing || source === undefined || source.name === name) {
       return this.sendPart(ctx, to, ack);
     }
-    // gossip-G26
+    // Use the ping to repair lost gossip (gossip-G26). Start a push/pull with an unknown sender. Tell a sender that is
+    // believed dead so in the ack, so that it can refute.
     const sender = this.members.get(source.name);
     if (this.states.isNewAt(ctx, sender, source.address)) this.onUnknownSender(ctx, source);
     if (sender === undefined || isPresent(sender) || sender.address !== source.address) {
@@ -286,7 +307,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
 
   private onUnknownSender(ctx: Ctx, { address }: Source): void {
     if (ctx.now < this.nextRepairAt || this.hasLeft) return;
-    // The limit holds if pings with forged senders arrive.
+    // Allow one such push/pull per probe interval, so that pings with forged senders cannot cause a flood.
     this.nextRepairAt = ctx.now + this.config.probeIntervalMs;
     this.pushPull(ctx, { address, purpose: "repair" });
   }
@@ -314,7 +335,10 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     if (partner !== undefined) this.pushPull(ctx, { address: partner.address, purpose: "repair" });
   }
 
-  /** gossip-G30 */
+  /**
+   * Joins a cluster by starting a push/pull with all addresses at once. The request is answered when each has replied
+   * or failed (gossip-G30).
+   */
   private onJoin(ctx: Ctx, id: RequestId, addresses: readonly Address[], replay: boolean): void {
     const others = addresses.filter((address) => address !== ctx.self);
     const contacted = addresses.length - others.length;
@@ -328,7 +352,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     }
   }
 
-  /** Revokes the leave. */
+  /** Undoes this node's leave by announcing it as alive with a higher incarnation. */
   private rejoin(ctx: Ctx): void {
     this.states.leaving = false;
     this.hasLeft = false;
@@ -337,7 +361,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     ctx.outputEagerly({ type: "member", change: "join", member: this.states.self });
   }
 
-  /** Sends this node's state. The state in the reply will be merged. */
+  /** Starts a push/pull by sending this node's state. The state in the reply is merged when it arrives. */
   pushPull(ctx: Ctx, exchange: Exchange): void {
     const number = this.exchanges.begin(ctx, exchange, this.config.streamTimeoutMs);
     const state = this.wholeState(number, false, exchange.purpose === "join");
@@ -373,7 +397,10 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     }
   }
 
-  /** gossip-G31 */
+  /**
+   * Handles another node's push/pull: replies with this node's state first, and only then merges the received one
+   * (gossip-G31).
+   */
   private onPushPull(ctx: Ctx, from: Address, message: PushPull): void {
     ctx.sendEagerly(from, this.wholeState(message.exchange, true, message.join));
     const refusal = this.merge(ctx, message, false);
@@ -422,12 +449,12 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
 
   // Gossip.
 
-  /** How often each broadcast is transmitted (gossip-G24). */
+  /** How many times each broadcast is transmitted. It grows with the logarithm of the cluster's size (gossip-G24). */
   private get transmitLimit(): number {
     return this.config.retransmitMult * digits(this.members.known);
   }
 
-  /** Sends `part` and fills the packet with broadcasts (gossip-G23). */
+  /** Sends `part`, and piggybacks queued broadcasts in the rest of the packet (gossip-G23). */
   private sendPart(ctx: Ctx, to: Address, part: Part): void {
     const parts = [part];
     const { broadcasts } = this.states;
@@ -437,7 +464,10 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     ctx.sendEagerly(to, { type: "packet", parts, checksum: false });
   }
 
-  /** gossip-G23 */
+  /**
+   * Runs one gossip interval: sends queued broadcasts to a few random members. Recently dead members are included, so
+   * that they can refute (gossip-G23).
+   */
   private onGossip(ctx: Ctx): void {
     const { broadcasts } = this.states;
     broadcasts.disarm();
@@ -469,7 +499,10 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     ctx.replyEagerly(id, { type: "done" });
   }
 
-  /** gossip-G18 */
+  /**
+   * Leaves the cluster by gossiping a dead message about this node. The request is answered once that has had time to
+   * spread (gossip-G18).
+   */
   private onLeave(ctx: Ctx, id: RequestId): void {
     if (this.hasLeft) return ctx.replyEagerly(id, { type: "left" });
     this.leaveRequests.push(id);

@@ -1,4 +1,4 @@
-/** Access by ACL files: each lists principals, one on a line; `*` is everyone. */
+/** Access control by ACL files. An ACL file lists one principal (client name) per line, and `*` stands for everyone. */
 
 import { MalformedInput, Reader, readUtf8 } from "@quorate/kernel";
 
@@ -9,10 +9,12 @@ import type { FileNode, Right } from "./records.ts";
 const ACL_DIRECTORY = "/acl";
 /** The principal that has all rights, so that a wrong ACL can be repaired. */
 const OPERATOR = "operator";
-/** The lines of ACL files. Records never change, so each is parsed once. */
+/** Cache of parsed ACL files. A file's record is immutable, so each version is parsed only once. */
 const parsed: WeakMap<FileNode, ReadonlySet<string>> = new WeakMap();
 
-/** Whether a client has a right to a file. A missing or unreadable ACL file gives it to the operator only. */
+/**
+ * Whether a client has the given right to a file. If the ACL file is missing or unreadable, only the operator has it.
+ */
 export function isAllowed(
   files: Files,
   { acl }: FileNode,

@@ -88,7 +88,7 @@ test("a cell does what a simple model does", () => {
   }
 });
 
-/** What the model knows: files with their contents, and locks with their holders and queues. */
+/** Extracts the state that the model predicts: files with their contents, and locks with their holders and queues. */
 function state({ files, handles }: Cell): object {
   return files
     .all()

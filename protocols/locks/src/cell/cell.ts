@@ -1,9 +1,11 @@
 /**
- * A cell: small files with locks, and the sessions that use them (Burrows 2006), as a replicated state machine.
+ * The replicated state machine of a Chubby _cell_ (Burrows, "The Chubby lock service for loosely-coupled distributed
+ * systems", OSDI 2006). It holds small files, each of which is also a lock, and the sessions and handles through which
+ * clients use them.
  *
- * The cell measures no time. The master decides when a session has expired and when a lock-delay has passed, and
- * proposes commands for this. A command contains the epoch of its master. Commands of an earlier master have no
- * effect, however late they arrive.
+ * The cell measures no time. The master (`../master/master.ts`) decides when a session has expired and when a
+ * lock-delay has passed, and proposes commands that say so. Every command carries its master's epoch, so a command from
+ * an earlier master has no effect, however late it arrives.
  */
 
 import {
@@ -27,11 +29,11 @@ import { isPath, parentOf, ROOT } from "./paths.ts";
 import { type FileNode, type Handle, type Right, type SessionRecord } from "./records.ts";
 import { type CellResult, DONE, type Refused, refused, resultCodec } from "./results.ts";
 
-/** Maximum size of a file. */
+/** Maximum size of a file in bytes. */
 export const FILE_BYTES = 262_144;
 const MOST_FILES = 1_000_000;
 const MOST_SESSIONS = 200_000;
-/** Of one session. */
+/** Maximum number of open handles per session. */
 const MOST_HANDLES = 10_000;
 /** Approximate memory of a session, here and in the master. */
 const SESSION_BYTES = 1000;
@@ -40,18 +42,18 @@ const NO_CONTENTS = new Uint8Array(0);
 
 export class Cell implements StateMachine<CellResult> {
   readonly results: Codec<CellResult> = resultCodec;
-  /** Number of the last command. All generations are such numbers. */
+  /** Number of the last applied command. Instance and generation numbers are all taken from this counter. */
   revision = 0;
-  /** Number of the current master. */
+  /** The current master's epoch, which grows by one with each new master. */
   epoch = 0;
   files: Files = new Files();
   handles: Handles = new Handles();
   sessions: Map<string, SessionRecord> = new Map();
   readonly events: Events = new Events();
-  /** The sum of the sessions' `retries`, modulo 2^32. */
+  /** The sum of all sessions' `retries`, modulo 2^32, for the state's digest. */
   private retries = 0;
 
-  /** An estimate from above, for the quota. */
+  /** An upper estimate of the cell's memory use, for the quota. */
   get memoryBytes(): number {
     return this.files.bytes + this.handles.bytes + this.sessions.size * SESSION_BYTES;
   }
@@ -117,10 +119,11 @@ export class Cell implements StateMachine<CellResult> {
       this.countRetries(-(this.sessions.get(session)?.retries ?? 0));
       if (!this.sessions.delete(session)) continue;
       const handles = this.handles.ofSession(session);
-      // None of them may get a lock now.
+      // Take the session's waiting handles out of their queues first, so that none is granted a lock that the next loop
+      // releases.
       for (const each of handles) if (each.lock === "waiting") release(this, each);
       for (const { number } of handles) this.drop(this.handles.get(session, number)!, isAbnormal);
-      // Files before the directories that contain them.
+      // Reap in reverse order of paths, so that files go before the directories that contain them.
       const paths = new Set(handles.map(({ path }) => path));
       for (const path of [...paths].toSorted().toReversed()) this.reap(path);
       this.events.ended(session);
@@ -132,7 +135,10 @@ export class Cell implements StateMachine<CellResult> {
     this.retries = (this.retries + (more | 0)) >>> 0;
   }
 
-  /** Closes a handle. The lock-delay begins before another handle can get the lock. */
+  /**
+   * Closes a handle and releases its lock. If the client was lost, the lock-delay starts first, so that no waiting
+   * handle gets the lock early.
+   */
   private drop(handle: Handle, isAbnormal: boolean): void {
     if (isAbnormal && handle.instance !== 0) delay(this, handle);
     release(this, handle);
@@ -151,7 +157,7 @@ export class Cell implements StateMachine<CellResult> {
     this.countRetries(retries - highest);
     const same = this.handles.get(session, number);
     if (same !== undefined) {
-      // The client repeats its request.
+      // The handle exists already. If this is a retry of the same request, return the same result.
       if (same.result.type === "opened" && same.path === path) return same.result;
       return refused("badRequest", `handle ${number} is already open`);
     }
@@ -215,7 +221,7 @@ export class Cell implements StateMachine<CellResult> {
 
   private close(session: string, number: number): CellResult {
     const handle = this.handles.get(session, number);
-    // A repeated request finds no handle.
+    // The handle is already closed if this request is a retry.
     if (handle === undefined) return DONE;
     this.drop(handle, false);
     this.reap(handle.path);
@@ -223,8 +229,8 @@ export class Cell implements StateMachine<CellResult> {
   }
 
   /**
-   * Deletes an ephemeral file that has no handle, and then perhaps its directory. A lock-delay must pass first: a new
-   * file would have a new lock.
+   * Deletes an ephemeral file once no handle has it open, and then its ephemeral directory if that is empty. A running
+   * lock-delay must pass first, because a new file of the same name would have a fresh lock without the delay.
    */
   private reap(path: string): void {
     const node = this.files.get(path);
@@ -281,7 +287,8 @@ export class Cell implements StateMachine<CellResult> {
       case "delete":
         if (path === ROOT) return refused("badRequest", "the root cannot be deleted");
         if (!this.files.isEmpty(path)) return refused("notEmpty", `${path} is not empty`);
-        // A new file of this name would have a new lock.
+        // A held or delayed lock prevents deletion, because a new file of the same name would have a fresh lock that
+        // another client could take.
         if (this.isLocked(path)) {
           return refused("busy", `the lock of ${path} is held: release or break it first`);
         }
@@ -317,7 +324,7 @@ export class Cell implements StateMachine<CellResult> {
     if (contents.length > FILE_BYTES) return tooLarge();
     if (isOutdated(generation, contentGeneration)) return outdated(path);
     const checksum = crc32c(contents);
-    // Copied, since the bytes are part of a larger buffer.
+    // Copy the contents, because they are a view into a larger buffer.
     this.files.put({
       ...node,
       contents: contents.slice(),
@@ -335,7 +342,7 @@ export class Cell implements StateMachine<CellResult> {
     this.events.tell(holders, "lockLost", path);
     const result = refused("lockLost", `the lock of ${path} was broken`);
     for (const holder of holders) {
-      // The holder may act until the event arrives, as a lost one may.
+      // Apply the lock-delay, because the holder may keep acting until the event reaches it, just like a lost one.
       delay(this, holder);
       this.handles.put({ ...holder, lock: "none", result });
     }
@@ -360,7 +367,7 @@ export class Cell implements StateMachine<CellResult> {
   }
 
   install(state: SnapshotSink): void {
-    // `receive` created it.
+    // The cast is safe because `receive` created this sink.
     const { header, files, sessions, handles } = (state as RowSnapshotSink<CellReader>).rows;
     this.revision = header.revision;
     this.epoch = header.epoch;
@@ -371,7 +378,7 @@ export class Cell implements StateMachine<CellResult> {
     for (const { retries = 0 } of sessions) this.countRetries(retries);
     this.events.ignore();
     for (const node of files) this.files.put(node);
-    // The handles that wait for a lock keep their order.
+    // Insert the handles in the order in which they began to wait, which restores each lock's queue.
     for (const handle of handles.toSorted((a, b) => a.since - b.since)) this.handles.put(handle);
   }
 

@@ -1,4 +1,4 @@
-/** Commands of a cell. Tags are on disks: append, never renumber. */
+/** The commands of a cell. Their numeric tags are stored on disk: add new ones, but never renumber them. */
 
 import {
   bool,
@@ -27,11 +27,11 @@ import {
 
 export const CREATIONS = ["never", "may", "must"] as const;
 
-/** A change through an open handle. Its number makes a repeated request harmless. */
+/** The fields of every change made through an open handle. The sequence number makes a retried request harmless. */
 interface OnHandle {
   readonly session: string;
   readonly handle: number;
-  /** Higher than that of the handle's last change. */
+  /** Numbers the handle's changes. A new change must have a higher number than the last one. */
   readonly sequence: number;
 }
 
@@ -40,13 +40,13 @@ export type HandleOp = OnHandle &
     | {
         readonly type: "set";
         readonly contents: Uint8Array;
-        /** The content generation that the file must have. */
+        /** If given, the write succeeds only if the file still has this content generation. */
         readonly generation: number | undefined;
       }
     | {
         readonly type: "setAcl";
         readonly acl: Acl;
-        /** The ACL generation that the file must have. */
+        /** If given, the change succeeds only if the file still has this ACL generation. */
         readonly generation: number | undefined;
       }
     | { readonly type: "delete" }
@@ -71,17 +71,17 @@ export interface OpenOp {
   readonly interests: readonly Interest[];
   readonly lockDelayMs: number;
   readonly create: (typeof CREATIONS)[number];
-  /** For a new file. Missing directories above it are created, too. */
+  /** Whether a newly created node is a directory. Missing directories above it are created in either case. */
   readonly isDirectory: boolean;
   readonly isEphemeral: boolean;
   readonly contents: Uint8Array;
-  /** That of the directory if undefined. */
+  /** The ACL of a new file. If undefined, the file inherits its directory's ACL. */
   readonly acl: Acl | undefined;
-  /** The proved names of the client. */
+  /** The client's authenticated names, which are checked against ACLs. */
   readonly principals: readonly string[];
   /**
-   * How often the client has repeated an `open` of any handle in this session; undefined for never. The cell refuses a
-   * lower number than the last one, so that a delayed copy cannot open a closed handle again.
+   * How many times the client has retried an `open` of any handle in this session; undefined if never. The cell refuses
+   * a number lower than the last one, so that a delayed duplicate cannot reopen a closed handle.
    */
   readonly retries?: number | undefined;
 }
@@ -90,7 +90,7 @@ export type CellOp =
   /** Makes a node the master, in a new epoch. */
   | { readonly type: "lead" }
   | { readonly type: "begin"; readonly session: string }
-  /** `isAbnormal`: the clients are lost, so lock-delays apply. */
+  /** Ends sessions. `isAbnormal` means that their clients were lost, so lock-delays apply to their locks. */
   | { readonly type: "end"; readonly sessions: readonly string[]; readonly isAbnormal: boolean }
   | OpenOp
   | { readonly type: "close"; readonly session: string; readonly handle: number }
@@ -101,7 +101,7 @@ export type CellOp =
   | { readonly type: "break"; readonly path: string };
 
 export interface Command {
-  /** Of the master that sends it: the cell ignores commands of earlier masters. */
+  /** The epoch of the master that sends the command. The cell ignores commands of earlier masters. */
   readonly epoch: number;
   readonly op: CellOp;
 }

@@ -19,21 +19,26 @@ export const EVENTS = [
 ] as const;
 export type EventName = (typeof EVENTS)[number];
 
-/** An event for the client of a handle. It follows the change, so a read sees at least that. */
+/**
+ * An event for the client that owns a handle. It is sent after the change, so a read that follows sees that change or a
+ * later one.
+ */
 export interface HandleEvent {
   readonly event: EventName;
   readonly handle: number;
-  /** Of the child for the events of a directory. */
+  /** The path of the affected file. For a directory's events, this is the child's path. */
   readonly path: string;
 }
 
 export type CellEvent =
   | { readonly type: "event"; readonly session: string; readonly event: HandleEvent }
-  /** A handle waits no longer for its lock: it holds it, or gave up, or is gone. */
+  /** A handle has stopped waiting for its lock: it got the lock, gave up, or is gone. */
   | { readonly type: "settled"; readonly session: string; readonly handle: number }
   | { readonly type: "ended"; readonly session: string };
 
-/** The interest that a handle must have to get an event; undefined for those that all get. */
+/**
+ * The interest that a handle must have subscribed to in order to get each event. Events not listed go to every handle.
+ */
 const INTEREST_IN: { readonly [E in EventName]?: Interest } = {
   contents: "contents",
   childAdded: "children",
@@ -48,7 +53,7 @@ export class Events {
   private isObserved = false;
   private events: CellEvent[] = [];
 
-  /** The events since the last call. None are collected before the first call. */
+  /** Returns the events since the last call. The first call switches collection on. */
   take(): readonly CellEvent[] {
     this.isObserved = true;
     if (this.events.length === 0) return this.events;
@@ -57,18 +62,21 @@ export class Events {
     return taken;
   }
 
-  /** Collects no more. */
+  /** Stops collecting events, and drops those not yet taken. */
   ignore(): void {
     this.isObserved = false;
     this.events = [];
   }
 
-  /** Adds an event for each handle of `at`, the file or its directory, that has subscribed to it. */
+  /**
+   * Adds an event about `path` for each subscribed handle that is open at `at`, which is either that file or its
+   * directory.
+   */
   tellAll(handles: Handles, at: string, event: EventName, path: string = at): void {
     if (this.isObserved) this.tell(handles.at(at), event, path);
   }
 
-  /** Tells those of some handles that are interested. */
+  /** Adds an event for each of the given handles that has subscribed to it. */
   tell(handles: readonly Handle[], event: EventName, path: string): void {
     if (!this.isObserved) return;
     const interest = INTEREST_IN[event];

@@ -9,7 +9,8 @@ const ROOT_NODE: FileNode = Object.freeze({
   path: ROOT,
   isDirectory: true,
   isEphemeral: false,
-  // 0 marks handles of deleted files. The first command creates no file.
+  // Instance 0 marks the handles of deleted files, so the root takes 1. No other file can get that number, because the
+  // first command creates none.
   instance: 1,
   contentGeneration: 0,
   lockGeneration: 0,
@@ -22,9 +23,9 @@ const ROOT_NODE: FileNode = Object.freeze({
 
 export class Files {
   private readonly nodes: Map<string, FileNode> = new Map([[ROOT, ROOT_NODE]]);
-  /** Paths by directory. */
+  /** The paths of each directory's children. */
   private readonly children: MultiMap<string, string> = new MultiMap();
-  /** Files with a lock-delay: their locks stay free for a time, since a holder was lost. */
+  /** Files with a running lock-delay. Their locks cannot be acquired for a while, because a holder was lost. */
   readonly delayed: Map<string, FileNode> = new Map();
   /** Approximate memory of all files. */
   bytes = 0;
@@ -43,7 +44,7 @@ export class Files {
     return [...this.nodes.values()];
   }
 
-  /** What a directory contains, by name. */
+  /** Returns a directory's children, sorted by name. */
   in(directory: string): readonly FileNode[] {
     return [...this.children.get(directory)].toSorted().map((path) => this.nodes.get(path)!);
   }
@@ -71,7 +72,7 @@ export class Files {
   private count(before: FileNode | undefined, after: FileNode | undefined): void {
     this.bytes += sizeOf(after) - sizeOf(before);
     let change = attributesChecksum(after) - attributesChecksum(before);
-    // A lock on a large file does not read it.
+    // Checksum the contents only if they changed, so that locking a large file does not read all of it.
     if (after?.contents !== before?.contents) {
       change +=
         crc32c(after?.contents ?? ROOT_NODE.contents) -
@@ -85,7 +86,7 @@ function attributesChecksum(node: FileNode | undefined): number {
   return checksumOf(nodeCodec, node && { ...node, contents: ROOT_NODE.contents });
 }
 
-/** Of the objects of a node, with the set of its children. */
+/** Approximate memory overhead of one file or directory, including the set of its children. */
 const NODE_BYTES = 800;
 
 function sizeOf(node: FileNode | undefined): number {

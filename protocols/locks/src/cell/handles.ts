@@ -1,4 +1,4 @@
-/** The open handles of all sessions, and with them the holders of locks and those that wait. */
+/** The open handles of all sessions. They also record who holds each lock and who waits for it. */
 
 import { checksumOf, MultiMap } from "@quorate/kernel";
 
@@ -11,10 +11,10 @@ export class Handles {
   bytes = 0;
   private readonly all: Map<string, Handle> = new Map();
   private readonly bySession: MultiMap<string, string> = new MultiMap();
-  /** Valid handles by path. */
+  /** The valid handles of each path. A handle becomes invalid when its file is deleted. */
   private readonly byPath: MultiMap<string, string> = new MultiMap();
   private readonly holders: MultiMap<string, string> = new MultiMap();
-  /** In the order in which they get the lock. */
+  /** The handles that wait for each path's lock, in the order in which they will get it. */
   private readonly waiting: MultiMap<string, string> = new MultiMap();
 
   get size(): number {
@@ -29,7 +29,7 @@ export class Handles {
     return [...this.all.values()];
   }
 
-  /** By number, so that the order is the same on every replica. */
+  /** Returns a session's handles, sorted by number so that the order is the same on every replica. */
   ofSession(session: string): readonly Handle[] {
     return this.found(this.bySession.get(session)).toSorted((a, b) => a.number - b.number);
   }
@@ -47,7 +47,7 @@ export class Handles {
     return this.byPath.get(path).size > 0;
   }
 
-  /** One of the holders of a lock: all have the same mode. */
+  /** Returns any one holder of a lock. That is enough to know the lock's mode, since all holders have the same. */
   firstHolder(path: string): Handle | undefined {
     return this.first(this.holders.get(path));
   }
@@ -56,7 +56,7 @@ export class Handles {
     return this.found(this.holders.get(path));
   }
 
-  /** The first holders of a lock, and after them the handles that wait for it: at most `count`, and the number of all. */
+  /** Returns up to `count` handles of a lock, holders first and then waiters, along with the total number of both. */
   queueOf(
     path: string,
     count: number,
@@ -136,10 +136,13 @@ function keyOf(session: string, number: number): string {
   return `${session}/${number}`;
 }
 
-/** Of the objects of a handle, and its entries in the maps. */
+/** Approximate memory overhead of one handle, including its entries in the maps. */
 const HANDLE_BYTES = 1400;
 
-/** The last result may repeat the path or the sequencer. A character may take two bytes. */
+/**
+ * Estimates a handle's memory. Its strings count four times, because a character may take two bytes and the last result
+ * may repeat the path or the sequencer.
+ */
 function sizeOf(handle: Handle | undefined): number {
   if (handle === undefined) return 0;
   return HANDLE_BYTES + 4 * (handle.path.length + handle.sequencer.length);

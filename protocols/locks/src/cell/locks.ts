@@ -1,8 +1,9 @@
 /**
- * The locks of files: shared or exclusive, advisory, granted in the order of requests (Burrows 2006, §2.4).
+ * Chubby's locks (Burrows 2006, §2.4). Every file is an advisory lock, which is held in shared or exclusive mode and
+ * granted in the order of requests.
  *
- * If a holder is lost, the lock stays free for its lock-delay, so that requests which it has sent before arrive before
- * the next holder acts.
+ * If a holder is lost, nobody can take the lock until its _lock-delay_ has passed. That gives the lost holder's
+ * requests in flight time to arrive before the next holder acts.
  */
 
 import type { Events } from "./events.ts";
@@ -20,7 +21,9 @@ export interface LockState {
   readonly revision: number;
 }
 
-/** Whether a sequencer still describes its lock. */
+/**
+ * Whether a sequencer is still valid: its lock is held in the same mode and generation (the paper's CheckSequencer).
+ */
 export function isCurrent(
   { files, handles }: Pick<LockState, "files" | "handles">,
   text: string,
@@ -47,7 +50,7 @@ export function acquire(
   }
   if (handle.lock === "waiting")
     return refused("badRequest", "this handle is already waiting for the lock");
-  // A request does not overtake those that wait, or the first might wait forever.
+  // A new request may not overtake waiting ones, or the first of them might starve.
   if (handles.waitingCount(path) === 0 && isFree(state, path, mode)) {
     return hold(state, { ...handle, mode });
   }
@@ -57,7 +60,7 @@ export function acquire(
   return { type: "waiting" };
 }
 
-/** Takes the lock, or the place in the queue, from a handle. */
+/** Releases a handle's lock, or removes the handle from the lock's queue. */
 export function release(state: LockState, handle: Handle): CellResult {
   const { handles, events } = state;
   if (handle.lock === "none") return DONE;
@@ -67,7 +70,7 @@ export function release(state: LockState, handle: Handle): CellResult {
   return DONE;
 }
 
-/** Gives a lock to the handles that wait for it, as far as possible. */
+/** Grants a lock to the handles at the head of its queue, for as long as their modes allow. */
 export function grant(state: LockState, path: string): void {
   const { handles, events } = state;
   for (;;) {
@@ -79,7 +82,7 @@ export function grant(state: LockState, path: string): void {
   }
 }
 
-/** The lock of a lost session stays free for its lock-delay, or for a longer one that has begun. */
+/** Starts the lock-delay of a lock whose holder was lost. A longer delay that is already running stays in force. */
 export function delay({ files }: LockState, { path, lock, lockDelayMs }: Handle): void {
   const node = files.get(path)!;
   if (lock === "held" && lockDelayMs > node.lockDelayMs) files.put({ ...node, lockDelayMs });

@@ -1,6 +1,6 @@
 /**
- * A cell with files in one directory, in a few lists: for each file its text, the holders of its lock, and the queue.
- * It draws random commands, and predicts the type of each result or the code of a refusal.
+ * A simple reference model of a cell with one directory. For each file it keeps the text, the lock's holders and its
+ * queue. It draws random commands, and predicts each result's type or refusal code.
  */
 
 import { type Random, utf8 } from "@quorate/kernel";
@@ -14,7 +14,7 @@ interface ModelHandle {
   isValid: boolean;
   readonly hasDelay: boolean;
   mode: LockMode;
-  /** Nothing was done with it yet. */
+  /** Whether the handle has not been used since it was opened. */
   isFresh: boolean;
 }
 

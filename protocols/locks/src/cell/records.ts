@@ -5,19 +5,22 @@ import { bool, bytes, type Codec, list, oneOf, struct, text, uint } from "@quora
 import { type CellResult, resultCodec } from "./results.ts";
 
 export const RIGHTS = ["read", "write", "change"] as const;
-/** What a handle is used for: reading; writing and locking; changing access. */
+/** A right that a handle is opened with: `read`, `write` (which includes locking), or `change` (changing the ACL). */
 export type Right = (typeof RIGHTS)[number];
 
-/** For each right the name of the file in `/acl` that lists its principals; "" for everyone. */
+/** For each right, the name of the file in `/acl` that lists who has it. "" grants the right to everyone. */
 export type Acl = { readonly [right in Right]: string };
 
 export const aclCodec: Codec<Acl> = struct<Acl>({ read: text, write: text, change: text });
 
-/** A file or directory. The numbers of its four generations only grow, and are not used again after it is deleted. */
+/**
+ * A file or directory, which the paper calls a node. Its instance number and its three generation numbers only grow,
+ * and are not reused after it is deleted.
+ */
 export interface FileNode {
   readonly path: string;
   readonly isDirectory: boolean;
-  /** Deleted once no handle is open. */
+  /** Whether the file is deleted as soon as no handle has it open. */
   readonly isEphemeral: boolean;
   /** Distinguishes this file from earlier files of the same name. */
   readonly instance: number;
@@ -29,7 +32,9 @@ export interface FileNode {
   /** CRC-32C of the contents. */
   readonly checksum: number;
   readonly acl: Acl;
-  /** The holder of the lock was lost: the lock stays free for this time. 0 without a delay. */
+  /**
+   * The running lock-delay: how long the lock stays unavailable after its holder was lost. 0 if no delay is running.
+   */
   readonly lockDelayMs: number;
 }
 
@@ -47,7 +52,9 @@ export const nodeCodec: Codec<FileNode> = struct<FileNode>({
   lockDelayMs: uint,
 });
 
-/** The last field of a command or row. It has no bytes if it is undefined. */
+/**
+ * Encodes `retries`, which must be the last field of a command or row, because it takes no bytes when it is undefined.
+ */
 export const retriesCodec: Codec<number | undefined> = {
   write: (writer, value) => {
     if (value !== undefined) uint.write(writer, value);
@@ -56,11 +63,11 @@ export const retriesCodec: Codec<number | undefined> = {
 };
 
 export interface SessionRecord {
-  /** Random, so that only its client can use it. */
+  /** The session's id. It is random, so that only its own client can use it. */
   readonly session: string;
-  /** Names the session for others. */
+  /** A public number by which other clients see the session. */
   readonly number: number;
-  /** The highest `retries` of its `open` commands. */
+  /** The highest `retries` among the session's `open` commands. */
   readonly retries?: number | undefined;
 }
 
@@ -85,19 +92,25 @@ export interface Handle {
   /** Chosen by the client, unique in its session. */
   readonly number: number;
   readonly path: string;
-  /** The file that was opened; 0 once it is deleted, even if there is another one of the same name. */
+  /**
+   * The instance number of the file that was opened. It becomes 0 when that file is deleted, even if another file takes
+   * its name.
+   */
   readonly instance: number;
   readonly rights: readonly Right[];
   readonly interests: readonly Interest[];
-  /** How long the lock stays free if the session is lost while it holds it. */
+  /** The lock-delay that applies if the session is lost while this handle holds the lock. */
   readonly lockDelayMs: number;
   readonly lock: (typeof LOCK_STATES)[number];
   readonly mode: LockMode;
-  /** When the handle began to wait for the lock. */
+  /** The cell's revision at which the handle began to wait for the lock. */
   readonly since: number;
   /** Changes through this handle fail once this sequencer is no longer valid; "" without one. */
   readonly sequencer: string;
-  /** The number of the last change through this handle, and its result, for a client that repeats it. */
+  /**
+   * The sequence number of the last change through this handle. `result` is that change's result, kept in case the
+   * client retries.
+   */
   readonly sequence: number;
   readonly result: CellResult;
 }

@@ -1,4 +1,7 @@
-/** Results of commands. Tags and the order of words are on disks: append, never renumber. */
+/**
+ * The results of commands. The tags and the order of the refusal codes are stored on disk: append new ones, but never
+ * reorder them.
+ */
 
 import { bool, type Codec, oneOf, text, uint, union } from "@quorate/kernel";
 
@@ -15,19 +18,19 @@ export const REFUSALS = [
   /** The file exists, but was to be created. */
   "exists",
   "notEmpty",
-  /** An ACL does not allow it, or the handle was opened for something else. */
+  /** An ACL forbids the request, or the handle was not opened with the necessary right. */
   "permission",
   /** The file was changed since the generation that the request names. */
   "staleGeneration",
-  /** The lock of the sequencer that the handle was given has passed on. */
+  /** The sequencer that was set on the handle is no longer valid, because its lock was released or has passed on. */
   "staleSequencer",
   /** Another handle holds the lock. */
   "busy",
   /** An administrator has broken the lock. */
   "lockLost",
-  /** A file, or a number of things, is too large. */
+  /** A file is too large, or there are too many files, sessions or handles. */
   "quota",
-  /** The client has repeated an `open` since it sent this one. */
+  /** This `open` is outdated: the client has retried an `open` since it sent this one. */
   "staleRequest",
 ] as const;
 export type RefusalCode = (typeof REFUSALS)[number];
@@ -40,7 +43,7 @@ export type Refused = {
 
 export type CellResult =
   | { readonly type: "done" }
-  /** A master may serve under this number. */
+  /** The sender is now the master, with this epoch. */
   | { readonly type: "leading"; readonly epoch: number }
   | { readonly type: "opened"; readonly isCreated: boolean; readonly instance: number }
   | { readonly type: "written"; readonly generation: number }
@@ -50,7 +53,7 @@ export type CellResult =
   | { readonly type: "waiting" }
   | Refused;
 
-// Frozen, since each cell refers to it (kernel K2).
+// The codec is frozen because all cells share it, and processes may share only immutable data (kernel K2).
 export const resultCodec: Codec<CellResult> = Object.freeze(
   union<CellResult>({
     done: [1, {}],

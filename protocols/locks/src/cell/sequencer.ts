@@ -1,14 +1,15 @@
 /**
- * Sequencers: `exclusive@17/locks/db` says that the lock of `/locks/db` was held in this mode under lock generation 17
- * (Burrows 2006, §2.4). The holder sends it with its requests. A server rejects those with a sequencer that is no
- * longer valid, or older than the newest one that it has received.
+ * Sequencers are Chubby's fencing tokens (Burrows 2006, §2.4). `exclusive@17/locks/db` says that the lock on
+ * `/locks/db` was held in exclusive mode under lock generation 17. The holder sends the sequencer with its requests to
+ * other servers. A server rejects a request whose sequencer is no longer valid, or is older than the newest one that it
+ * has seen.
  */
 
 import type { LockMode } from "./records.ts";
 
 export interface Sequencer {
   readonly mode: LockMode;
-  /** Higher each time that the lock passes from free to held. */
+  /** The lock generation, which increases each time that the lock passes from free to held. */
   readonly generation: number;
   readonly path: string;
 }
@@ -18,7 +19,7 @@ export function sequencerText({ mode, generation, path }: Sequencer): string {
 }
 
 /**
- * Undefined for a text that is no sequencer.
+ * Parses a sequencer. Returns undefined if the text is not one.
  * @example
  * parseSequencer("exclusive@17/locks/backup")?.generation; // 17
  */

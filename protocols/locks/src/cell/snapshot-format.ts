@@ -20,7 +20,7 @@ import {
 } from "./records.ts";
 
 const FORMAT = 1;
-/** The kinds of rows. They are on disks. */
+/** The row kinds. The numbers are stored on disk, so never change them. */
 const FILE = 2;
 const SESSION = 3;
 const HANDLE = 5;
@@ -68,7 +68,7 @@ export class CellRows implements RowSource {
   }
 
   close(): void {
-    // The records are shared and never change.
+    // There is nothing to release: the records are immutable and shared with the cell.
   }
 }
 
@@ -86,7 +86,7 @@ export class CellReader implements RowSink, CellSnapshot {
   readRow(kind: number, reader: Reader): void {
     if (kind === FILE) {
       const node = nodeCodec.read(reader);
-      // The bytes of the row are overwritten later.
+      // Copy the contents, because the row's buffer is reused.
       this.files.push({ ...node, contents: node.contents.slice() });
     } else if (kind === SESSION) this.sessions.push(sessionCodec.read(reader));
     else if (kind === HANDLE) this.handles.push(handleCodec.read(reader));

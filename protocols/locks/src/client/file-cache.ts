@@ -1,9 +1,9 @@
 /**
- * The files that a client has read, and names that do not exist. The master has the client drop a file before it
- * changes.
+ * A client's cache of the files that it has read, including those that turned out not to exist. Before a file changes,
+ * the master tells the client to drop it.
  *
- * An answer may be overtaken by the notice that it is stale. So a file is only kept if nothing was dropped while it
- * was requested.
+ * That invalidation may overtake the answer to a read. So an answer is cached only if its file was not invalidated
+ * while the request was in flight.
  */
 
 import type { Answer } from "../master/calls.ts";
@@ -15,26 +15,32 @@ const MOST_FILES = 10_000;
 
 export class FileCache {
   readonly files: Map<string, CachedFile> = new Map();
-  /** Paths of requests that may be kept, by number. */
+  /**
+   * The path of each read in flight, by request number. An invalidation removes the entry, so that the answer is not
+   * cached.
+   */
   private readonly requests: Map<number, string> = new Map();
   private lastRequest = 0;
 
   get(path: string): CachedFile | undefined {
     const file = this.files.get(path);
     if (file === undefined) return undefined;
-    // The most recently used file is the last one.
+    // Move the file to the end of the map, which is ordered from least to most recently used.
     this.files.delete(path);
     this.files.set(path, file);
     return file;
   }
 
-  /** A file is requested. Returns the number for {@link keep}. */
+  /** Registers a read that is about to be sent. Returns the request number to pass to {@link keep}. */
   request(path: string): number {
     this.requests.set(++this.lastRequest, path);
     return this.lastRequest;
   }
 
-  /** Keeps the answer, if it is certain that the master knows of it. Undefined: the request has failed. */
+  /**
+   * Caches the answer to a read, if the master allows it and the file was not invalidated meanwhile. Pass undefined if
+   * the read failed.
+   */
   keep(request: number, file: CachedFile | undefined): void {
     const path = this.requests.get(request);
     this.requests.delete(request);

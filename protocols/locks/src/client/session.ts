@@ -1,10 +1,11 @@
 /**
- * The session of a client (Burrows 2006, §2.8–2.9), without its connections: the lease, the content of the next
+ * The client's side of a Chubby session (Burrows 2006, §2.8–2.9), without any I/O: the lease, the content of the next
  * KeepAlive, and the cache.
  *
- * At the client, a lease begins when the request is sent, and allows for a clock that is slower than the master's. So
- * it ends at the client before it ends at the master. From then on the session is in jeopardy: its cache is empty, and
- * other clients may hold its locks. It is safe again if a master renews the lease, and has expired if none does.
+ * The client counts its lease from when it sent the request, and allows for its clock being slower than the master's.
+ * So the lease always expires at the client before it does at the master. From then on the session is in _jeopardy_:
+ * the cache is empty, and other clients may hold its locks. The session is safe again if a master renews the lease
+ * within the grace period, and expires otherwise.
  */
 
 import type { Answer, KeepAlive, Notice } from "../master/calls.ts";
@@ -18,7 +19,7 @@ type Renewed = Extract<Answer, { readonly type: "renewed" }>;
 
 export class Session {
   readonly name: string;
-  /** Of the master that this client follows. */
+  /** The epoch of the master that this client currently talks to. */
   epoch: number;
   readonly cache: FileCache;
   protected readonly settings: SessionSettings;
@@ -26,7 +27,10 @@ export class Session {
   private seen = 0;
   private hasExpired = false;
 
-  /** @param sentAt - When the request for the session was sent. */
+  /**
+   * Starts a session from the master's answer to `begin`.
+   * @param sentAt - When the request for the session was sent.
+   */
   constructor(
     { session, epoch, leaseMs }: Begun,
     sentAt: number,
@@ -40,7 +44,7 @@ export class Session {
     this.leaseEnd = this.endOf(sentAt, leaseMs);
   }
 
-  /** To be asked at the moment of use: time passes. */
+  /** The session's state at time `now`. Check it right before each use, because the lease expires without any event. */
   state(now: number): SessionState {
     if (this.hasExpired || now >= this.leaseEnd + this.settings.graceMs) return "expired";
     return now < this.leaseEnd ? "valid" : "jeopardy";
@@ -59,8 +63,8 @@ export class Session {
   }
 
   /**
-   * The lease was renewed. Returns the events; notices about stale files take effect here.
-   *
+   * Applies the master's answer to a KeepAlive: extends the lease, and drops invalidated files from the cache. Returns
+   * the answer's events.
    * @param sentAt - When the KeepAlive was sent.
    */
   renewed(
@@ -70,14 +74,17 @@ export class Session {
   ): readonly Extract<Notice, { readonly type: "event" }>[] {
     this.checkCache(now);
     this.leaseEnd = Math.max(this.leaseEnd, this.endOf(sentAt, leaseMs));
-    // An answer to an earlier KeepAlive repeats notices.
+    // Skip the notices that were already processed, since the master repeats them until they are acknowledged.
     const fresh = notices.slice(Math.max(0, notices.length - (seen - this.seen)));
     this.seen = Math.max(this.seen, seen);
     for (const notice of fresh) if (notice.type === "stale") this.cache.drop(notice.path);
     return fresh.filter((notice) => notice.type === "event");
   }
 
-  /** There is a new master, which has no list of the cached files. Events may have been lost. */
+  /**
+   * Switches to a new master and empties the cache, because that master does not know which files are cached. Events
+   * may have been lost in the failover.
+   */
   follow(epoch: number): void {
     if (epoch <= this.epoch) return;
     this.epoch = epoch;
@@ -92,23 +99,26 @@ export class Session {
 
   // Files.
 
-  /** A file that can be used without a request. */
+  /** Returns a file from the cache, provided that the lease is still valid. */
   cached(now: number, path: string): CachedFile | undefined {
     return this.checkCache(now) ? this.cache.get(path) : undefined;
   }
 
-  /** A file is requested. Returns the number for {@link keep}. */
+  /** Registers a read that is about to be sent. Returns the request number to pass to {@link keep}. */
   request(now: number, path: string): number {
     return this.checkCache(now) ? this.cache.request(path) : 0;
   }
 
-  /** Caches the answer to a request, unless it may be outdated already. Undefined: the request has failed. */
+  /** Caches the answer to a read, unless it may already be outdated. Pass undefined if the read failed. */
   keep(now: number, request: number, file: CachedFile | undefined): void {
     const isKnown = this.checkCache(now) && file?.epoch === this.epoch;
     this.cache.keep(request, isKnown ? file : undefined);
   }
 
-  /** Empties the cache if the lease is over: the master no longer waits for this client. */
+  /**
+   * Returns whether the cache may be used. It is emptied once the lease has expired, because the master then changes
+   * files without waiting for this client.
+   */
   protected checkCache(now: number): boolean {
     const isValid = this.state(now) === "valid";
     if (!isValid) this.cache.clear();

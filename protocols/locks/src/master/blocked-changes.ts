@@ -4,14 +4,16 @@ import { MultiMap } from "@quorate/kernel";
 
 interface Blocked<Change> {
   readonly change: Change;
-  /** Sessions, with the number of the notice that they have to acknowledge. */
+  /**
+   * The sessions that the change waits for, each with the number of the invalidation notice that it has to acknowledge.
+   */
   readonly waiting: Map<string, number>;
 }
 
 export class BlockedChanges<Change> {
-  /** By number, in the order of the requests. */
+  /** The blocked changes by number, in the order of their requests. */
   private readonly blocked: Map<number, Blocked<Change>> = new Map();
-  /** Numbers of changes, by the sessions for which they wait. */
+  /** For each session, the numbers of the changes that wait for it. */
   private readonly bySession: MultiMap<string, number> = new MultiMap();
   private last = 0;
 
@@ -19,13 +21,19 @@ export class BlockedChanges<Change> {
     return Array.from(this.blocked.values(), ({ change }) => change);
   }
 
-  /** @param waiting - Sessions, with the number of the notice that they have to acknowledge. */
+  /**
+   * Blocks a change until all sessions in `waiting` have acknowledged their notices.
+   * @param waiting - Sessions, with the number of the notice that they have to acknowledge.
+   */
   add(change: Change, waiting: Map<string, number>): void {
     this.blocked.set(++this.last, { change, waiting });
     for (const session of waiting.keys()) this.bySession.add(session, this.last);
   }
 
-  /** A client has acknowledged the notices up to `seen`. Returns the changes that wait for no other client. */
+  /**
+   * Records that a client has acknowledged its notices up to `seen`. Returns the changes that no longer wait for
+   * anyone.
+   */
   release(session: string, seen: number): readonly Change[] {
     const released: Change[] = [];
     for (const number of this.bySession.get(session)) {

@@ -2,11 +2,11 @@
 
 import { MultiMap } from "@quorate/kernel";
 
-/** A session caches at most so many files, absent ones included. */
+/** Maximum number of files that one session may cache, including cached "does not exist" answers. */
 const MOST_PATHS = 100_000;
 
 export class CachedFiles {
-  /** Sessions by path, and paths by session. */
+  /** For each path, the sessions that may have it cached. `paths` is the reverse index. */
   private readonly readers: MultiMap<string, string> = new MultiMap();
   private readonly paths: MultiMap<string, string> = new MultiMap();
   /** Number of changes under way, by path. */
@@ -20,7 +20,7 @@ export class CachedFiles {
     return this.changing.has(path);
   }
 
-  /** A session reads a file. Returns whether it may cache it. */
+  /** Registers that a session reads a file. Returns whether the session may cache it. */
   read(path: string, session: string): boolean {
     const known = this.paths.get(session);
     if (this.isChanging(path) || (known.size >= MOST_PATHS && !known.has(path))) return false;
@@ -29,7 +29,7 @@ export class CachedFiles {
     return true;
   }
 
-  /** What a session with too many files has to drop before it may cache others: the oldest ones. */
+  /** If a session has reached its limit, yields its oldest files, which it has to drop before it may cache others. */
   *excessOf(session: string): IterableIterator<string> {
     const known = this.paths.get(session);
     let left = known.size < MOST_PATHS ? 0 : MOST_PATHS / 100;
@@ -44,7 +44,7 @@ export class CachedFiles {
     this.paths.delete(session, path);
   }
 
-  /** The session has ended. */
+  /** Forgets all cached files of a session that has ended. */
   forget(session: string): void {
     for (const path of this.paths.get(session)) this.dropped(path, session);
   }

@@ -5,19 +5,24 @@ import type { HandleEvent } from "../cell/events.ts";
 import type { Acl, LockMode } from "../cell/records.ts";
 import type { CellResult } from "../cell/results.ts";
 
-/** Renews the lease of a session. Answered when there are notices, and in time before the lease ends. */
+/**
+ * Renews a session's lease. The master holds the call until it has notices (invalidations and events) to deliver, but
+ * answers in time before the lease expires.
+ */
 export interface KeepAlive {
   readonly type: "keepAlive";
   readonly session: string;
-  /** Of the master that the client has followed so far. */
+  /** The epoch of the master that the client has talked to so far. */
   readonly epoch: number;
-  /** Number of the last notice of this master that the client has processed. */
+  /**
+   * Number of the last notice from this master that the client has processed. It acknowledges all notices up to there.
+   */
   readonly seen: number;
-  /** What is left of the lease for the client, in milliseconds. If it is little, the master answers at once. */
+  /** How much of its lease the client has left, in milliseconds. If that is little, the master answers at once. */
   readonly leftMs: number;
 }
 
-/** `principals`: the proved names of the client. */
+/** Calls that change nothing. `principals` are the client's authenticated names. */
 export type Read =
   /** The contents of a file. With a session the client may cache the answer. */
   | {
@@ -49,7 +54,7 @@ export interface Stat {
 }
 
 export type Notice =
-  /** The file may change now: the client drops it from its cache. */
+  /** A cache invalidation: the file is about to change, so the client must drop it from its cache. */
   { readonly type: "stale"; readonly path: string } | ({ readonly type: "event" } & HandleEvent);
 
 export type Answer =
@@ -60,7 +65,10 @@ export type Answer =
       readonly epoch: number;
       readonly leaseMs: number;
     }
-  /** The lease lasts for `leaseMs` from the arrival of the request. `seen` is the number of the last notice. */
+  /**
+   * The answer to a KeepAlive. The lease lasts for `leaseMs` from when the request arrived. `seen` is the number of the
+   * last notice in `notices`.
+   */
   | {
       readonly type: "renewed";
       readonly leaseMs: number;
@@ -73,7 +81,7 @@ export type Answer =
       readonly type: "file";
       readonly epoch: number;
       readonly isCacheable: boolean;
-      /** Undefined if the file does not exist. */
+      /** The file's metadata; undefined if the file does not exist. */
       readonly stat: Stat | undefined;
       readonly contents: Uint8Array;
     }
@@ -81,12 +89,12 @@ export type Answer =
   | {
       readonly type: "lock";
       readonly generation: number;
-      /** Undefined if the lock is free. */
+      /** The mode in which the lock is held; undefined if it is free. */
       readonly mode: LockMode | undefined;
-      /** Numbers of the sessions that hold it. */
+      /** The public numbers of the sessions that hold the lock. */
       readonly holders: readonly number[];
       readonly waiting: number;
-      /** A holder was lost: the time that the lock stays free. */
+      /** The running lock-delay, if a holder was lost: how long the lock stays unavailable. Otherwise 0. */
       readonly lockDelayMs: number;
     }
   | { readonly type: "checked"; readonly isValid: boolean }
@@ -94,5 +102,5 @@ export type Answer =
   | { readonly type: "notMaster" }
   /** The master has changed. The command may be executed, now or later: the client repeats it at the next master. */
   | { readonly type: "unknown" }
-  /** Nothing was done, since too much is under way. */
+  /** The call had no effect, because the master is overloaded or a newer call replaced it. */
   | { readonly type: "unavailable" };

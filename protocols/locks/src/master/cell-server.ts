@@ -1,9 +1,9 @@
 /**
- * The service of a cell on one node. The leader of the log becomes the master by a command in the log, which gives it a
- * new epoch; the other nodes refuse all calls.
+ * Serves a cell on one node, and decides whether this node is the master. The leader of the replicated log becomes the
+ * master by committing a `lead` command, which gives it a new epoch. All other nodes refuse calls.
  *
- * If the outcome of a command is unknown, it may still be executed. A new epoch ends that, and the uncertainty with it:
- * clients notice a fail-over.
+ * If a command's outcome is unknown, it might still be executed later. The master then starts a new epoch, in which the
+ * cell ignores that command. Clients see this as a failover.
  */
 
 import { encode } from "@quorate/kernel";
@@ -18,28 +18,28 @@ import type { Step } from "./step.ts";
 /** What became of a command. */
 export type Executed =
   | { readonly type: "done"; readonly result: CellResult }
-  /** It has no effect, now or later. */
+  /** The log refused the command, so it has no effect, now or later. */
   | { readonly type: "refused" }
   | { readonly type: "unknown" };
 
-/** A call that arrived before this node, which leads the log, was the master. */
+/** A call that arrived after this node became the log's leader, but before it became the master. */
 interface EarlyCall {
   readonly id: number;
   readonly call: Call;
   readonly until: number;
 }
 
-/** Such a call waits at most this long. */
+/** How long an early call waits for this node to become the master. */
 const EARLY_MS = 1000;
 
 export class CellServer {
   master: Master | undefined;
   protected readonly settings: SessionSettings;
   private isLeader = false;
-  /** The command by which this node becomes the master. */
+  /** The effect id of the pending `lead` command, by which this node becomes the master. */
   private leading: number | undefined;
   private early: EarlyCall[] = [];
-  /** Number of the last effect, of all masters on this node. */
+  /** The last effect id used. It continues across successive masters on this node, so that their ids never collide. */
   protected lastId = 0;
 
   constructor(settings: SessionSettings) {
@@ -64,7 +64,7 @@ export class CellServer {
     this.master?.onGone(call);
   }
 
-  /** See {@link Master.hasten}. */
+  /** Answers the KeepAlives among `calls` without further waiting. See {@link Master.hasten}. */
   hasten(step: Step, calls: readonly number[]): void {
     this.master?.hasten(step, calls);
   }
@@ -90,7 +90,7 @@ export class CellServer {
     this.master?.onApplied(step);
   }
 
-  /** To be called a few times a second. */
+  /** Handles timeouts. Call this a few times a second. */
   onTick(step: Step): void {
     if (this.isLeader && this.master === undefined && this.leading === undefined) this.lead(step);
     this.refuse(step, (each) => each.until <= step.now);
@@ -110,7 +110,7 @@ export class CellServer {
   private onLeading(step: Step, outcome: Executed): void {
     this.leading = undefined;
     if (!this.isLeader || outcome.type !== "done" || outcome.result.type !== "leading") return;
-    // Otherwise another node has followed already.
+    // If the cell's epoch has moved on, another node has already taken over.
     const { epoch } = outcome.result;
     if (epoch !== step.cell.epoch) return;
     this.master = this.create(step, epoch);

@@ -1,22 +1,31 @@
-/** The lease of one session at its master, and the notices that the client has not acknowledged yet. */
+/**
+ * The master's view of one session: its lease, and the notices (invalidations and events) that the client has not
+ * acknowledged yet.
+ */
 
 import type { Notice } from "./calls.ts";
 
 /** A KeepAlive without an answer yet. */
 export interface PendingKeepAlive {
   readonly call: number;
-  /** When it arrived. */
+  /** When the KeepAlive arrived. */
   readonly at: number;
 }
 
 export class Lease {
   end: number;
-  /** The session is being ended: its lease is not renewed. */
+  /** Whether the session is being ended, in which case its lease is not renewed. */
   isEnding = false;
   keepAlive: PendingKeepAlive | undefined;
-  /** The log was asked to confirm this master, for an answer to the client. */
+  /**
+   * Whether the log is being asked to confirm that this node is still the master, so that the KeepAlive can be
+   * answered.
+   */
   isConfirming = false;
-  /** When the oldest of the notices was added, or the client has acknowledged earlier ones. */
+  /**
+   * Since when the client has left notices unacknowledged: the time of the oldest notice, or of its last
+   * acknowledgement if that is later.
+   */
   private since = 0;
   /** Number of the last acknowledged notice. */
   private acknowledged = 0;
@@ -37,7 +46,10 @@ export class Lease {
     return this.acknowledged + this.notices.length;
   }
 
-  /** A client that acknowledges no notices gets no longer lease: changes wait for it. */
+  /**
+   * Extends the lease. While notices are unacknowledged, the lease counts from when the client last made progress, so a
+   * client that never acknowledges cannot block changes for ever.
+   */
   renew(at: number, leaseMs: number): void {
     const from = this.notices.length === 0 ? at : Math.min(at, this.since);
     this.end = Math.max(this.end, from + leaseMs);
@@ -53,7 +65,9 @@ export class Lease {
     return this.dropped.has(path);
   }
 
-  /** Tells the client to drop a file. Returns the number of the notice, which may be an earlier one. */
+  /**
+   * Queues a notice that tells the client to drop a file, unless one is already pending. Returns that notice's number.
+   */
   drop(now: number, path: string): number {
     const earlier = this.dropped.get(path);
     if (earlier !== undefined) return earlier;
@@ -62,7 +76,7 @@ export class Lease {
     return this.last;
   }
 
-  /** The client has processed all notices up to `seen`. Returns the files that it has dropped. */
+  /** Records that the client has processed all notices up to `seen`. Returns the files that it has dropped. */
   acknowledge(now: number, seen: number): readonly string[] {
     const count = Math.min(seen, this.last) - this.acknowledged;
     if (count <= 0) return [];

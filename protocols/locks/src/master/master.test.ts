@@ -14,7 +14,7 @@ class TestMaster {
   isSlow = false;
   /** Number of times that the log was asked to confirm the master. */
   confirmations = 0;
-  /** By call. */
+  /** The master's answers, by call number. */
   readonly answers: Map<number, Answer> = new Map();
   now = 0;
   private readonly server = new CellServer(SESSION_DEFAULTS);
@@ -26,14 +26,14 @@ class TestMaster {
     for (const session of sessions) this.ask({ type: "begin", session });
   }
 
-  /** Returns the number of the call. */
+  /** Sends a call, and returns its number. */
   send(call: Call): number {
     const id = ++this.lastCall;
     this.run((step) => this.server.onCall(step, id, call));
     return id;
   }
 
-  /** The type of the answer; undefined if the call waits. */
+  /** Sends a call and returns the type of its answer, or undefined if the call is still waiting. */
   ask(call: Call): string | undefined {
     return this.answers.get(this.send(call))?.type;
   }
@@ -45,19 +45,19 @@ class TestMaster {
     return this.ask({ ...op, ...file, acl: undefined, principals: [], ...more });
   }
 
-  /** A session reads a file, and may cache it. */
+  /** Lets a session read a file, and asserts that it may cache it. */
   cache(session: string, path: string): void {
     const answer = this.answers.get(this.send({ type: "get", path, session, principals: [] }));
     assert.ok(answer?.type === "file" && answer.isCacheable);
   }
 
-  /** A slow log executes its next command. */
+  /** Lets a slow log execute its next command. */
   execute(): void {
     const effect = this.delayed.shift();
     if (effect !== undefined) this.commit(effect);
   }
 
-  /** This node loses its role, and is the next master. */
+  /** Simulates a failover: this node stops being the master, and then becomes the next one. */
   failOver(): void {
     this.run((step) => this.server.onRole(step, false));
     this.run((step) => this.server.onRole(step, true));
@@ -114,7 +114,7 @@ test("the lease of a client with a slow connection and the fastest clock lasts u
   const [tickMs, roundTripMs] = [200, 800];
   const master = new TestMaster("a");
   let leaseEnd = SESSION_DEFAULTS.leaseMs / drift;
-  // In the time of the client.
+  // `now` is the time on the client's clock.
   for (let now = 0; now < 200_000;) {
     const sentAt = now;
     const call = master.send(keepAlive("a", 0, leaseEnd - sentAt));

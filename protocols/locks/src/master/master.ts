@@ -1,14 +1,17 @@
 /**
- * The master of a cell (Burrows 2006, §2.7–2.9): leases of sessions, and caches that never serve what has changed.
+ * The master of a Chubby cell (Burrows, "The Chubby lock service for loosely-coupled distributed systems", OSDI 2006,
+ * §2.7–2.9). It manages session leases, and keeps the clients' caches consistent.
  *
- * - A session lives while its client's KeepAlives arrive. A lease is granted only after the log has confirmed that no
- *   other master has taken over, so the next one knows when the last lease of this one is over.
- * - Before a file changes, each client that may cache it drops it and acknowledges that, or its lease runs out. Until
- *   the change is done, the file is not cached again.
- * - A new master does not know what clients cache. So each client empties its cache before the first change of any
- *   file that it might have.
+ * - A session lives as long as its client's KeepAlives arrive. The master grants a lease only after the log has
+ *   confirmed that no other master has taken over. That lets the next master know when the last lease granted by this
+ *   one expires.
+ * - Before a file changes, each client that may have it cached must acknowledge an invalidation, or its lease must run
+ *   out. The file cannot be cached again until the change is done.
+ * - After a failover, the new master does not know what clients have cached. So changes to files wait until every
+ *   client has emptied its cache or lost its lease.
  *
- * Everything else is in the cell. The master is plain data: a {@link Step} collects what its driver has to do.
+ * Files, locks and handles are in the replicated state machine (`../cell/cell.ts`). The master does no I/O: each {@link
+ * Step} collects the effects that its driver has to carry out.
  */
 
 import { encode, MultiMap } from "@quorate/kernel";
@@ -32,7 +35,10 @@ const NOT_MASTER: Answer = { type: "notMaster" };
 /** Maximum number of sessions that one command ends. */
 const ENDED = 500;
 
-/** What the driver has been asked to do. */
+/**
+ * An operation that waits for the log: a read or a lease renewal that needs confirmation, or a change that is being
+ * executed.
+ */
 type Running =
   | { readonly type: "read"; readonly call: number; readonly read: Read }
   | { readonly type: "leases"; readonly sessions: readonly string[]; readonly at: number }
@@ -40,35 +46,37 @@ type Running =
 
 interface ChangeCall {
   readonly type: "change";
-  /** Undefined for a change of the master's own. */
+  /** The client call to answer; undefined for a change that the master makes by itself. */
   readonly call: number | undefined;
   readonly op: CellOp;
   readonly at: number;
-  /** The files that clients must not cache until it is done. */
+  /** The files that clients must not cache until the change is done. */
   readonly paths: readonly string[];
 }
 
 export class Master {
   readonly epoch: number;
-  /** Number of the last effect. */
+  /** The id of the last effect that was handed to the driver. */
   lastId: number;
   protected readonly settings: SessionSettings;
   protected readonly leases: Map<string, Lease> = new Map();
-  /** No lease is over before. */
+  /** No lease expires before this time, so the leases need not be checked until then. */
   private nextEnd = 0;
-  /** Sessions of earlier masters with clients that have not followed this one: they may cache any file. */
+  /**
+   * Sessions from earlier masters whose clients have not yet acknowledged the failover. They may have any file cached.
+   */
   protected readonly inherited: Set<string> = new Set();
   protected readonly cached: CachedFiles = new CachedFiles();
   private readonly running: Map<number, Running> = new Map();
-  /** Changes that begin when no session is {@link inherited}, in the order of the requests. */
+  /** Changes that have to wait until no {@link inherited} session is left, in the order of their requests. */
   private postponed: Pick<ChangeCall, "call" | "op">[] = [];
   private readonly blocked: BlockedChanges<ChangeCall> = new BlockedChanges();
-  /** Files that are being opened, by session, and by session and handle. */
+  /** The `open` commands in flight. Each is listed under its session, and under its session and handle. */
   private readonly opening: MultiMap<string, OpenOp> = new MultiMap();
   /** Calls that wait for a lock, by session and handle. */
   private readonly waiting: Map<string, { readonly call: number; readonly until: number }> =
     new Map();
-  /** Sessions by the KeepAlive that waits for an answer, in the order of their arrival. */
+  /** The session of each KeepAlive call that is being held, in order of arrival. */
   private readonly keepAlives: Map<number, string> = new Map();
   /** Running lock-delays by path. `since` is when this master detected the loss of the holder. */
   private readonly delays: Map<
@@ -93,7 +101,7 @@ export class Master {
     return this.leases.get(session)?.end;
   }
 
-  /** Whether the outcome of an effect matters. Those of earlier masters do not. */
+  /** Whether this master waits for the effect with this id. Effects of earlier masters no longer matter. */
   isWaitingFor(id: number): boolean {
     return this.running.has(id);
   }
@@ -112,14 +120,14 @@ export class Master {
     }
   }
 
-  /** The client of a call is gone. Its lease is not renewed by an answer that does not arrive. */
+  /** Forgets a call whose client has disconnected, so that no lease is renewed by an answer that cannot arrive. */
   onGone(call: number): void {
     const lease = this.leases.get(this.keepAlives.get(call) ?? "");
     this.keepAlives.delete(call);
     if (lease?.keepAlive?.call === call) lease.keepAlive = undefined;
   }
 
-  /** Answers those of the calls now that are KeepAlives: a proxy waits for them. */
+  /** Answers the KeepAlives among `calls` now instead of holding them, because a proxy is waiting for their answers. */
   hasten(step: Step, calls: readonly number[]): void {
     this.confirmLeases(
       step,
@@ -128,9 +136,8 @@ export class Master {
   }
 
   /**
-   * The cell contains all commands that were executed before the request. If none of them was another master's, none
-   * had taken over by then.
-   *
+   * Continues a read or a lease renewal once the log has answered. The cell now contains every command executed before
+   * the request. If its epoch is still this master's, no other master had taken over by then.
    * @param isReadable - False if the log did not answer.
    */
   onConfirmed(step: Step, id: number, isReadable: boolean): void {
@@ -148,7 +155,10 @@ export class Master {
     step.answer(call, view(step.cell, this.epoch, read, isCacheable));
   }
 
-  /** @param result - Undefined if the command was refused, and has no effect. */
+  /**
+   * Finishes a change once the log has executed its command, and answers the client.
+   * @param result - Undefined if the log refused the command, which then has no effect.
+   */
   onExecuted(step: Step, id: number, result: CellResult | undefined): void {
     const isStale = result?.type === "refused" && result.code === "staleEpoch";
     const change = this.running.get(id);
@@ -158,14 +168,14 @@ export class Master {
     const { call, op, at } = change;
     if (op.type === "open") for (const key of keysOf(op)) this.opening.delete(key, op);
     if (result === undefined) {
-      // They are ended again.
+      // The log refused to end these sessions. Clear their flag, so that they can be ended again.
       if (op.type === "end") for (const each of op.sessions) this.setEnding(each, false);
       return step.answer(call, { type: "unavailable" });
     }
     if (isStale) return step.answer(call, NOT_MASTER);
     if (op.type === "begin" && result.type === "done") {
       const { session } = op;
-      // The client may have repeated its request.
+      // The session may already have a lease if the client has retried its request.
       const lease = this.leases.get(session) ?? new Lease(at);
       lease.renew(at, this.settings.leaseMs);
       this.leases.set(session, lease);
@@ -174,12 +184,12 @@ export class Master {
       return step.answer(call, { type: "begun", session, epoch: this.epoch, leaseMs });
     }
     if (op.type === "acquire" && result.type === "waiting" && call !== undefined) {
-      // It may have got the lock since.
+      // The handle may have got the lock since this command was applied.
       const handle = step.cell.handles.get(op.session, op.handle);
       if (handle?.lock !== "waiting") return step.answer(call, handle?.result ?? EXPIRED);
       const key = keyOf(op.session, op.handle);
       step.answer(this.waiting.get(key)?.call, result);
-      // At the end of the map, which is in the order of the times.
+      // Re-insert the entry, so that the map stays ordered by deadline.
       this.waiting.delete(key);
       this.waiting.set(key, { call, until: step.now + this.settings.holdMs });
       return;
@@ -187,12 +197,14 @@ export class Master {
     step.answer(call, result);
   }
 
-  /** The cell has applied commands. */
+  /** Processes the events of the commands that the cell has just applied. */
   onApplied(step: Step): void {
     for (const event of step.cell.events.take()) this.onEvent(step, event);
   }
 
-  /** To be called a few times a second. */
+  /**
+   * Expires leases and lock-delays, and answers calls that were held for long enough. Call this a few times a second.
+   */
   onTick(step: Step): void {
     const { now } = step;
     if (now >= this.nextEnd) this.endLeases(step);
@@ -211,7 +223,7 @@ export class Master {
     this.endDelays(step);
   }
 
-  /** This node is no longer the master: answers all calls. */
+  /** Answers all open calls, because this node is no longer the master. */
   end(step: Step): void {
     for (const running of this.running.values()) {
       if (running.type === "read") step.answer(running.call, NOT_MASTER);
@@ -225,7 +237,10 @@ export class Master {
 
   // Sessions.
 
-  /** An earlier master may have renewed the lease of each session just before it lost its role. */
+  /**
+   * Gives every existing session a full lease from now, because the previous master may have renewed it just before the
+   * failover.
+   */
   protected inherit({ now, cell }: Step): void {
     for (const session of cell.sessions.keys()) {
       this.leases.set(session, new Lease(now + this.settings.leaseMs));
@@ -236,24 +251,25 @@ export class Master {
   private keepAlive(step: Step, call: number, keepAlive: KeepAlive): void {
     const { session, epoch, seen, leftMs } = keepAlive;
     const lease = this.leases.get(session);
-    // The client follows a later master, which may have begun the session.
+    // The client knows a later master, so this one is outdated and may not even know the session.
     if (epoch > this.epoch) return step.answer(call, NOT_MASTER);
     if (lease === undefined || lease.isEnding) return step.answer(call, EXPIRED);
     if (epoch !== this.epoch) {
       return step.answer(call, { type: "failover", epoch: this.epoch });
     }
-    // Little may be left of the lease that an earlier master has granted.
+    // A client's first KeepAlive after a failover is answered at once, because little may be left of its old lease.
     const isFirst = this.followed(step, session);
     for (const path of lease.acknowledge(step.now, seen)) this.cached.dropped(path, session);
     this.release(step, session, seen);
     if (lease.keepAlive !== undefined) {
-      // The client has sent it again, and waits for this one.
+      // The client has sent a new KeepAlive and waits only for that one, so drop the old call.
       this.keepAlives.delete(lease.keepAlive.call);
       step.answer(lease.keepAlive.call, { type: "unavailable" });
     }
     lease.keepAlive = { call, at: step.now };
     this.keepAlives.set(call, session);
-    // An answer was lost or slow: the lease of the client might end before the usual time of the next one.
+    // If an earlier answer was lost or slow, answer at once: the client's lease might expire while this KeepAlive is
+    // held.
     const isLate = leftMs < leastLeftMs(this.settings);
     if (isFirst || isLate || lease.pending.length > 0) this.confirmLease(step, session);
   }
@@ -270,7 +286,10 @@ export class Master {
     this.confirm(step, { type: "leases", sessions: asking, at: step.now });
   }
 
-  /** @param at - When this node was certainly the master: the lease begins then. */
+  /**
+   * Extends a session's lease and answers its held KeepAlive.
+   * @param at - A time at which this node was certainly the master. The lease counts from then.
+   */
   protected renew(step: Step, session: string, at: number, isLeading: boolean): void {
     const lease = this.leases.get(session);
     if (lease === undefined) return;
@@ -293,7 +312,8 @@ export class Master {
     for (const [session, { end, isEnding }] of this.leases) {
       this.nextEnd = Math.min(this.nextEnd, end);
       if (end > step.now) continue;
-      // The lease has ended at the client, too, so it does not read from its cache.
+      // The lease has expired at the client too, so it no longer reads from its cache, and changes need not wait for
+      // it.
       this.followed(step, session);
       this.release(step, session, Infinity);
       if (!isEnding && over.length < ENDED) over.push(session);
@@ -302,7 +322,9 @@ export class Master {
     this.change(step, undefined, { type: "end", sessions: over, isAbnormal: true });
   }
 
-  /** The lease of a session that is being ended is not renewed, and the session opens no files. */
+  /**
+   * Marks a session as being ended, or clears the mark. A marked session gets no lease renewal and cannot open files.
+   */
   private setEnding(session: string, isEnding: boolean): void {
     const lease = this.leases.get(session);
     if (lease !== undefined) lease.isEnding = isEnding;
@@ -342,7 +364,10 @@ export class Master {
 
   // Changes, and the caches of clients.
 
-  /** A client has emptied its cache to follow this master, or can no longer use it. Returns whether it had not before. */
+  /**
+   * Records that an inherited session has no stale cache left: its client has emptied it, or can no longer use it. The
+   * last such session releases the postponed changes. Returns whether the session was inherited.
+   */
   private followed(step: Step, session: string): boolean {
     if (!this.inherited.delete(session)) return false;
     if (this.inherited.size > 0) return true;
@@ -374,7 +399,8 @@ export class Master {
     for (const path of paths) {
       for (const session of this.cached.readersOf(path)) {
         const lease = this.leases.get(session);
-        // A client that ends its session no longer uses its cache.
+        // Do not wait for a session that is ending or whose lease has expired, because its client no longer uses its
+        // cache.
         if (lease === undefined || lease.isEnding || lease.end <= step.now) continue;
         waiting.set(session, Math.max(lease.drop(step.now, path), waiting.get(session) ?? 0));
         if (lease.keepAlive !== undefined) this.confirmLease(step, session);
@@ -385,8 +411,8 @@ export class Master {
   }
 
   /**
-   * The files that may come into being, change or disappear by a command. Whether an opened file exists is certain only
-   * if no other change is under way.
+   * Returns the files that a command may create, change or delete, and that must therefore be invalidated first. For
+   * `open`, a file with another change under way counts as missing, because it may be gone by then.
    */
   protected changedBy({ files, handles }: Cell, op: CellOp): readonly string[] {
     switch (op.type) {
@@ -423,12 +449,18 @@ export class Master {
     }
   }
 
-  /** The files that may change through a handle that is being opened, or through all of a session. */
+  /**
+   * Returns the files that may change through handles that are still being opened. `key` names one handle, or a session
+   * for all of its handles.
+   */
   private openedBy(files: Files, key: string): readonly string[] {
     return [...this.opening.get(key)].flatMap(({ path }) => removedWith(files, path));
   }
 
-  /** A client has acknowledged the notices up to `seen`, or its lease is over: changes no longer wait for it. */
+  /**
+   * Unblocks the changes that waited for a client, because it has acknowledged its notices up to `seen` or its lease
+   * has expired.
+   */
   private release(step: Step, session: string, seen: number): void {
     for (const change of this.blocked.release(session, seen)) this.execute(step, change);
   }
@@ -451,7 +483,7 @@ export class Master {
     return !lease.isDropping(path) && this.cached.read(path, session);
   }
 
-  // The rest.
+  // Confirming mastership, and ending lock-delays.
 
   private confirm(step: Step, asked: Running): void {
     this.running.set(++this.lastId, asked);
@@ -466,7 +498,8 @@ export class Master {
       const held = step.cell.handles.holdersOf(path);
       const holders = held.length;
       const isEnding = held.some(({ session }) => this.leases.get(session)?.isEnding === true);
-      // Another holder of a shared lock may have been lost since, and its delay begins then.
+      // Restart the delay if the number of holders has changed, because another holder of a shared lock may have been
+      // lost since.
       if (known?.generation !== generation || known.holders !== holders) {
         this.delays.set(path, { generation, holders, since: step.now });
       } else if (!isEnding && step.now - known.since >= lockDelayMs) {
@@ -477,7 +510,7 @@ export class Master {
   }
 }
 
-/** An ephemeral file, and the ephemeral directories above it: they may disappear with it. */
+/** Returns the path if it is ephemeral, along with the ephemeral directories above it, which may disappear with it. */
 function ephemeralFrom(files: Files, path: string): readonly string[] {
   const paths: string[] = [];
   for (let at = path; files.get(at)?.isEphemeral === true; at = parentOf(at)) paths.push(at);

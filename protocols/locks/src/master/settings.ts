@@ -1,16 +1,22 @@
-/** Times of sessions, in milliseconds. They must be the same on all nodes. */
+/** The timing of sessions, in milliseconds. The settings must be the same on all nodes. */
 export interface SessionSettings {
   /** A session expires if no KeepAlive arrives for this time. */
   readonly leaseMs: number;
-  /** A KeepAlive without notices is answered after this time, and a call that waits for a lock. */
+  /**
+   * How long the master holds a call before it answers without news. This applies to a KeepAlive without notices, and
+   * to a call that waits for a lock.
+   */
   readonly holdMs: number;
   /** The maximum difference between the speeds of two clocks, in parts per thousand. */
   readonly clockDriftPermille: number;
-  /** How long a client tries to reach a master after the end of its lease, before it gives up the session. */
+  /**
+   * The grace period: how long a client keeps trying to reach a master after its lease has expired, before it gives up
+   * the session.
+   */
   readonly graceMs: number;
 }
 
-/** The times of the paper (Burrows 2006, §2.8–2.9), which gives no bound for clocks. */
+/** The defaults follow the paper (Burrows 2006, §2.8–2.9), except for clock drift, for which it gives no bound. */
 export const SESSION_DEFAULTS: SessionSettings = {
   leaseMs: 12_000,
   holdMs: 7500,
@@ -24,8 +30,8 @@ export function longestHoldMs({ holdMs, clockDriftPermille }: SessionSettings): 
 }
 
 /**
- * A KeepAlive waits only if more than this is left of the client's lease. It is halfway between the longest wait and what is
- * left after an answer at once, which leaves time for slow answers in both cases.
+ * The master holds a KeepAlive only if the client has more than this left of its lease. The value lies halfway between
+ * the longest hold and a freshly renewed lease, which leaves a margin for slow answers on both sides.
  */
 export function leastLeftMs(settings: SessionSettings): number {
   const { leaseMs, clockDriftPermille } = settings;

@@ -5,15 +5,18 @@ import type { Answer } from "./calls.ts";
 
 export type Effect =
   | { readonly type: "answer"; readonly call: number; readonly answer: Answer }
-  /** Executes a command through the log, and reports its result under this number. */
+  /** Asks the driver to execute a command through the log, and to report the result under `id`. */
   | { readonly type: "execute"; readonly id: number; readonly command: Uint8Array }
-  /** Reports under this number when the cell contains everything that was executed until now. */
+  /**
+   * Asks the driver for a read barrier: it reports under `id` once this node's cell contains every command executed so
+   * far.
+   */
   | { readonly type: "confirm"; readonly id: number };
 
 export class Step {
-  /** Monotonic milliseconds. */
+  /** The current monotonic time in milliseconds. */
   readonly now: number;
-  /** The replica on this node. */
+  /** This node's replica of the cell. */
   readonly cell: Cell;
   readonly effects: Effect[] = [];
 

@@ -9,7 +9,10 @@ import type { Answer, Read, Stat } from "./calls.ts";
 
 const NO_CONTENTS = new Uint8Array(0);
 
-/** @param isCacheable - Whether the client may keep the contents of a file. */
+/**
+ * Answers a read from the cell's current state.
+ * @param isCacheable - Whether the client may cache the file.
+ */
 export function view(cell: Cell, epoch: number, read: Read, isCacheable: boolean): Answer {
   switch (read.type) {
     case "check":

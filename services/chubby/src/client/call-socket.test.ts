@@ -34,7 +34,7 @@ test("an answer that has arrived while the process was paused keeps the connecti
   const keepAlive = socket.call("keepAlive", {}, 1000);
   const [client] = (await once(server, "connection")) as [WebSocket];
   await once(client, "message");
-  // As after a pause: the timer runs before the event loop reads the socket.
+  // Simulate a paused process, in which the timer fires before the event loop has read the socket.
   await new Promise(setImmediate);
   client.send("[1,200,{}]");
   t.mock.timers.tick(1000);

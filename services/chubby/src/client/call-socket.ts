@@ -5,7 +5,7 @@ import { checkServerIdentity, parseAddress, resolver } from "@quorate/net";
 import { type ClientOptions, WebSocket } from "ws";
 
 export interface CallResponse {
-  /** As of an HTTP response. */
+  /** An HTTP status code. */
   readonly status: number;
   readonly body: unknown;
 }
@@ -13,7 +13,7 @@ export interface CallResponse {
 export interface CallSocketOptions {
   /** Certificates, if the nodes use TLS. */
   readonly tls?: ClientTls;
-  /** Proves the name of this client, for ACLs. */
+  /** A bearer token that authenticates this client for ACLs. */
   readonly token?: string;
 }
 
@@ -23,9 +23,9 @@ interface Pending {
   readonly timer: NodeJS.Timeout;
 }
 
-/** Time to connect. */
+/** Timeout for opening the connection. */
 const CONNECT_MS = 3000;
-/** A node that has sent no answer for this time, while one is overdue, counts as failed. */
+/** When a call times out, the node counts as failed if it has answered nothing at all for this long. */
 const SILENT_MS = 1000;
 
 export class CallSocket {
@@ -34,7 +34,7 @@ export class CallSocket {
   wasAccepted = false;
   private readonly socket: WebSocket;
   private readonly pending = new Map<number, Pending>();
-  /** Requests until the connection is open. */
+  /** Requests that are queued until the connection is open. */
   private early: string[] = [];
   private last = 0;
   /** Time of the last answer, by `performance.now`. */
@@ -47,7 +47,8 @@ export class CallSocket {
     const headers = token === undefined ? {} : { Authorization: `Bearer ${token}` };
     const attempt = resolver.attempt(parseAddress(endpoint, 0) ?? { host: endpoint, port: 0 });
     const common = { headers, ...attempt.options, perMessageDeflate: false };
-    // Certificates are for node:tls, and its types differ.
+    // The cast is needed because the certificate options are typed for node:tls, whose types differ from the WebSocket
+    // client's.
     const options = { ...common, ...secure } as unknown as ClientOptions;
     const scheme = tls === undefined ? "ws" : "wss";
     this.socket = new WebSocket(`${scheme}://${endpoint}/chubby`, options);
@@ -80,7 +81,8 @@ export class CallSocket {
   }
 
   /**
-   * @param authorization - Replaces that of the connection.
+   * Sends a call and waits for its response.
+   * @param authorization - Replaces the connection's own authorization for this call.
    * @throws Error without a response within `waitMs`. The node may have received the request.
    */
   call(name: string, body: object, waitMs: number, authorization?: string): Promise<CallResponse> {
@@ -89,12 +91,14 @@ export class CallSocket {
       const number = ++this.last;
       const onTimeout = (): void => {
         if (!this.pending.has(number)) return;
-        // An earlier answer proves nothing: the node may have failed since, and a second KeepAlive would outlast the lease.
+        // Only a recent answer shows that the node is alive. After an older one it may have failed, and waiting for a
+        // second KeepAlive there would outlast the lease.
         const isSilent = performance.now() - this.answeredAt >= Math.min(waitMs, SILENT_MS);
         if (isSilent) this.end(new Error(`${this.endpoint} does not answer`));
         else this.settle(number, { status: 503, body: { code: "unavailable", error: "" } });
       };
-      // After a pause of the process, timers run before the answers that have arrived meanwhile are read.
+      // Defer the timeout by one turn of the event loop. After the process was paused, timers fire before the answers
+      // that arrived meanwhile are read.
       const timer = setTimeout(() => setImmediate(onTimeout), waitMs);
       this.pending.set(number, { resolve, reject, timer });
       const more = authorization === undefined ? [] : [authorization];
@@ -104,7 +108,7 @@ export class CallSocket {
     });
   }
 
-  /** Calls without an answer fail. */
+  /** Closes the connection. All unanswered calls fail. */
   close(): void {
     this.end(new Error(`the connection to ${this.endpoint} was closed`));
   }
@@ -121,7 +125,7 @@ export class CallSocket {
   }
 
   private onMessage(data: Buffer): void {
-    // Answers of a node are those of its release.
+    // The answer is not validated: the client trusts a Quorate node to send this shape.
     const [number, status, body] = JSON.parse(data.toString("utf8")) as [number, number, unknown];
     this.answeredAt = performance.now();
     this.settle(number, { status, body });

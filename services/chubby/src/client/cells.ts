@@ -10,7 +10,7 @@ import { ChubbyError } from "./errors.ts";
 import type { HeldLock } from "./held-lock.ts";
 import type { AcquireOptions, FileContents, OpenFile } from "./open-file.ts";
 
-/** The cell that a client uses without a name. */
+/** The cell name that refers to the client's first cell. */
 export const LOCAL = "local";
 
 /** The parts of a name such as `/ls/eu/config`; undefined for a path without a cell. */
@@ -26,6 +26,7 @@ export class Cells {
   private readonly cells: ReadonlyMap<string, Chubby>;
 
   /**
+   * Combines the clients of several cells.
    * @param cells - A client for each cell, by its name.
    * @example
    * const cells = new Cells({ eu: new Chubby({ endpoints: ["eu1:7000"] }) });
@@ -81,7 +82,10 @@ export class Cells {
     return cell.lock(path, options);
   }
 
-  /** @throws ChubbyError for a name that is in no known cell. */
+  /**
+   * Splits a name into its cell's client and the path within that cell.
+   * @throws ChubbyError for a name that is in no known cell.
+   */
   private find(name: string): { readonly cell: Chubby; readonly path: string } {
     const parsed = parseCellName(name);
     const cell = parsed && this.cells.get(parsed.cell);

@@ -40,7 +40,7 @@ test("a read after another client's write is never outdated, and repeated reads 
   for (let i = 2; i < 50; i++) {
     const generation = await file.write(String(i));
     assert.equal(textOf(await reader.read("/a/b")), String(i));
-    // From the cache: the same object.
+    // The second read comes from the cache, so it returns the same object.
     const [first, second] = [await reader.read("/a/b"), await reader.read("/a/b")];
     assert.equal(first?.contents, second?.contents);
     assert.equal(second?.stat.contentGeneration, generation);
@@ -116,7 +116,7 @@ test("waiting for a lock can be given up", async (t) => {
 });
 
 test("a write does not make a client that waits for the lock its holder", async (t) => {
-  // Waiting calls are repeated often.
+  // A short hold time makes clients repeat their waiting calls often.
   const { client } = await setUp(t, { settings: { ...SETTINGS, holdMs: 50 } });
   const [holder, other] = [client(), client()];
   const held = await holder.lock("/x");
@@ -181,7 +181,7 @@ test("a lost lock ends when its file gets the next one, even if the event has no
   const cell = (await setUp(t)).client();
   const file = await cell.open("/x", { create: "may" });
   const lost = await file.acquire();
-  // The file loses the lock without an event.
+  // Release the lock behind the `OpenFile`'s back, so that it gets no event.
   const { name: session } = Reflect.get(cell, "live") as LiveSession;
   await cell.call("release", { session, handle: 1, sequence: 2 });
   Reflect.set(file, "sequence", 2);
@@ -192,7 +192,7 @@ test("a lost lock ends when its file gets the next one, even if the event has no
 test("the file of a lock is closed when the lock is released, or when the last call stops waiting", async (t) => {
   const { client } = await setUp(t);
   const [holder, other] = [client(), client()];
-  // Such a file exists as long as it is open.
+  // An ephemeral file exists only as long as some client has it open.
   const options = { isEphemeral: true };
   const held = await holder.lock("/x", options);
   const stop = new AbortController();
@@ -233,7 +233,7 @@ test("a client that is closed during an election frees its lock at the next mast
   const clock = t.mock.method(performance, "now", () => begun + now);
   let hasEnded = false;
   t.mock.method(master, "send", (name: string, ...rest: readonly unknown[]) => {
-    // The longest election timeout, by default.
+    // Refuse to end the session for 2 s, which is the longest default election timeout.
     if (name === "end" && (now += 500) <= 2000) throw new NodeFailure("rejected", "no master");
     hasEnded ||= name === "end";
     return ask(name, ...rest);
@@ -289,7 +289,7 @@ test("an exception in a program's event handler does not end its session", async
 test("a client that was lost expires, its ephemeral files vanish, and its lock is delayed", async (t) => {
   const { client, endpoint } = await setUp(t);
   const events: string[] = [];
-  // Its KeepAlives go nowhere once it holds the lock.
+  // This client is cut off once it holds the lock, so its KeepAlives go nowhere.
   const lost = client({ onEvent: (event) => events.push(event) });
   await lost.open("/here", { create: "may", isEphemeral: true });
   const lock = await lost.lock("/x", { lockDelayMs: 400 });
@@ -313,7 +313,7 @@ test("after a fail-over, a client learns that it has lost a lock, even if the ev
   const { client } = await setUp(t);
   const [holder, other] = [client(), client()];
   const [broken, kept] = [await holder.lock("/x"), await holder.lock("/y")];
-  // Its first handle gives up the lock without the holder's knowledge.
+  // Release the lock of the holder's first handle without the holder's knowledge.
   const { name: session } = (await Reflect.get(holder, "session")) as { readonly name: string };
   await holder.call("release", { session, handle: 1, sequence: 100 });
   assert.ok((await other.lock("/x")).isHeld && broken.isHeld);
@@ -406,7 +406,7 @@ test("ACLs apply to clients with tokens", async (t) => {
   const acl = { read: "ann", write: "ann", change: "ann" };
   await ann.open("/secret", { create: "must", contents: "x", acl });
   assert.equal(textOf(await ann.read("/secret")), "x");
-  // A partial ACL would open the rest to everyone.
+  // A partial ACL must be refused, because it would grant the missing rights to everyone.
   const file = await ann.open("/secret", { rights: ["change"] });
   await assert.rejects(file.setAcl({ write: "bob" } as never), fails("badRequest"));
   for (const token of ["0815", "wrong"]) {

@@ -25,32 +25,35 @@ export interface ChubbyOptions extends MasterOptions {
   readonly onEvent?: (event: SessionEvent) => void;
   /** How long calls wait for a master. Default: the grace period of sessions, 45 s. */
   readonly patienceMs?: number;
-  /** Those of the nodes, if they differ from the defaults. */
+  /** The cell's session settings. Pass them only if the nodes do not use the defaults. */
   readonly settings?: SessionSettings;
 }
 
 export interface OpenOptions {
-  /** What the file is used for. Default `read` and `write`, which includes locking. */
+  /** The rights to open the file with. Default: `read` and `write`, which includes locking. */
   readonly rights?: readonly Right[];
   readonly interests?: readonly Interest[];
   readonly onEvent?: (event: EventName, path: string) => void;
-  /** If this client is lost while it holds the lock, the lock stays free for this time, up to a minute. Default 0. */
+  /**
+   * The lock-delay: if this client is lost while it holds the lock, nobody can take the lock for this long. At most a
+   * minute. Default 0.
+   */
   readonly lockDelayMs?: number;
-  /** Default `never`. */
+  /** Whether a missing file is created (`may`), or the file has to be new (`must`). Default `never`. */
   readonly create?: "never" | "may" | "must";
   readonly isDirectory?: boolean;
   /** The file is deleted once no client has it open. */
   readonly isEphemeral?: boolean;
-  /** Of a new file. */
+  /** The initial contents, if the file is created. */
   readonly contents?: Uint8Array | string;
-  /** Default: that of the directory. */
+  /** The ACL, if the file is created. Default: the ACL of its directory. */
   readonly acl?: Acl;
 }
 
-/** A file that is open for its lock alone. */
+/** A file that `lock` has opened only in order to take its lock. */
 interface LockFile {
   readonly opening: Promise<OpenFile>;
-  /** Calls that wait for the lock, or have got it. */
+  /** Number of `lock` calls that wait for the lock or have got it. */
   calls: number;
 }
 
@@ -74,7 +77,7 @@ export class Chubby {
   private closing: Promise<void> | undefined;
 
   /**
-   * Connects at the first call.
+   * Creates a client, which connects on its first call.
    * @example
    * const cell = new Chubby({ endpoints: ["10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"] });
    */
@@ -180,7 +183,8 @@ export class Chubby {
   }
 
   /**
-   * May be repeated with the same handle after the error `unreachable`.
+   * Opens a file under a given handle number. After an `unreachable` error, the call may be repeated with the same
+   * handle.
    * @internal
    */
   async openHandle(handle: number, path: string, options: OpenOptions): Promise<OpenFile> {
@@ -200,7 +204,10 @@ export class Chubby {
     return file;
   }
 
-  /** Each repetition has a higher number of `retries`, after which the cell refuses the earlier copies. */
+  /**
+   * Sends `open` until it is answered. Each retry carries a higher `retries` number, which makes the cell refuse
+   * delayed duplicates of earlier tries.
+   */
   private async callOpen(session: LiveSession, body: object): Promise<JsonAnswer> {
     const repetition = (): object => ({ ...body, retries: ++session.retries });
     for (;;) {
@@ -208,18 +215,19 @@ export class Chubby {
       try {
         return await this.call("open", retries === 0 ? body : { ...body, retries }, repetition);
       } catch (error) {
-        // The caller may repeat the call.
+        // Count this as a retry, because the caller may repeat the call.
         if (hasReason(error, "unreachable")) session.retries++;
-        // With `staleRequest`, the repetition of another `open` has overtaken this one.
+        // `staleRequest` means that a retry of another `open` has overtaken this one, so send it again with the current
+        // number.
         if (!hasReason(error, "staleRequest")) throw error;
       }
     }
   }
 
   /**
-   * Waits for a lock, whatever becomes of sessions and masters meanwhile. The file is created if necessary. The lock
-   * belongs to this client, not to the call: further calls for the same path result in the same lock, and its release
-   * ends it for all of them.
+   * Waits for a lock, across session expiries and master failovers. The file is created if necessary. The lock belongs
+   * to this client, not to the call: further calls for the same path return the same lock, and releasing it releases it
+   * for all of them.
    * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, a ChubbyError such as `permission` if the cell
    *   refuses the lock, or the abort reason of `signal`. The file may have been created. If the failed call has obtained the
    *   lock, the client releases it.
@@ -244,8 +252,9 @@ export class Chubby {
   }
 
   /**
-   * Writes a file, such as the name of a leader, unless `lock` is lost: a late write cannot replace that of the next holder.
-   * Resolves to whether the lock is still held. If not, the file may or may not have been written before the loss.
+   * Writes a file, such as the current leader's address, only while `lock` is held. A late write therefore cannot
+   * overwrite the next holder's. Resolves to whether the lock is still held. If it is not, the file may or may not have
+   * been written before the loss.
    * @throws ChubbyError if the write fails although the lock is held, or if no master answers. After `unreachable`, the file
    *   may have been written, or may still be while the lock is held.
    * @example
@@ -263,11 +272,11 @@ export class Chubby {
       await file.write(contents);
       return lock.isHeld;
     } catch (error) {
-      // The refusal may arrive before the event that the lock is lost.
+      // Ask the cell too, because the refusal may arrive before the event that reports the lost lock.
       if (lock.isHeld && (await this.check(lock.sequencer))) throw error;
       return false;
     } finally {
-      // If this fails, the handle ends with the session.
+      // Ignore errors: a handle that cannot be closed now is closed when the session ends.
       void file?.close().catch(() => {});
     }
   }
@@ -291,12 +300,12 @@ export class Chubby {
   }
 
   /**
-   * Sends a call until a master answers it. May be repeated by the caller as well.
+   * Sends a call, and retries until a master answers it. The caller may safely repeat it as well.
    * @param repetition - Returns the body of each further attempt.
    * @internal
    */
   async call(name: string, body: object, repetition = (): object => body): Promise<JsonAnswer> {
-    // A change may wait until the lease of a lost client is over.
+    // Allow a whole lease for the answer, because a change may have to wait until a lost client's lease has expired.
     const waitMs = this.settings.leaseMs + ANSWER_MS;
     let attempts = 0;
     try {
@@ -310,20 +319,23 @@ export class Chubby {
     }
   }
 
-  /** The master has refused a call since its session is over. @throws ChubbyError `closed` if {@link close} has ended it. */
+  /**
+   * Handles the master's answer that a call's session has expired.
+   * @throws ChubbyError `closed` if {@link close} has ended the session.
+   */
   private onExpired(body: object, { outcome }: ChubbyError): void {
     if (this.isClosed) throw closed(outcome);
     if ("session" in body && body.session === this.live?.name) this.live?.expire();
   }
 
-  /** The session, or a new one if it has expired. */
+  /** Returns the current session, and begins a new one if there is none or it has expired. */
   private current(patienceMs: number = this.patienceMs): Promise<LiveSession> {
     if (this.isClosed) return Promise.reject(closed());
     const { live } = this;
     if (live?.hasExpired === true) {
       this.live = undefined;
       this.session = undefined;
-      // Ends its locks now: its timer may be late.
+      // End the old session's locks now, because its timer may fire late.
       live.expire();
     }
     this.session ??= this.begin(patienceMs).catch((error: unknown) => {
@@ -369,13 +381,13 @@ export class Chubby {
     this.locks.set(path, used);
     used.opening.then(
       (file) => (file.releaseLock = () => this.closeLock(path, used)),
-      // The next call tries again.
+      // Forget a failed open, so that the next call tries again.
       () => this.forget(path, used),
     );
     return used;
   }
 
-  /** Releases the lock. A call that still waits for it opens the file again. */
+  /** Releases a lock by closing its file. A call that still waits for the lock opens the file again. */
   private async closeLock(path: string, used: LockFile): Promise<void> {
     this.forget(path, used);
     const file = await used.opening;
@@ -383,19 +395,22 @@ export class Chubby {
       try {
         return await file.close();
       } catch (error) {
-        // The session may live on, and would keep the lock.
+        // Retry while no master is reachable, because the session may survive and would keep the lock.
         if (!hasReason(error, "unreachable")) throw error;
         if (file.hasExpired) return;
       }
     }
   }
 
-  /** Another call may have opened the file again. */
+  /** Forgets a lock file, unless another call has opened the path again in the meantime. */
   private forget(path: string, used: LockFile): void {
     if (this.locks.get(path) === used) this.locks.delete(path);
   }
 
-  /** The event that a lock was broken may be lost with its master. */
+  /**
+   * Rechecks all held locks after a failover, because the event that a lock was broken may have been lost with the old
+   * master.
+   */
   private checkLocks(): void {
     for (const file of this.files.values()) void file.checkLock().catch(() => {});
   }

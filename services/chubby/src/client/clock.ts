@@ -1,9 +1,12 @@
 /**
- * Monotonic milliseconds that also pass while the machine is suspended, when `performance.now` stands still. Otherwise a
- * lease would outlive the suspension.
+ * A monotonic clock in milliseconds that keeps counting while the machine is suspended. `performance.now` stands still
+ * then, so a lease measured with it would wrongly seem valid after the machine wakes up.
  */
 
-/** Smaller differences between the clocks come from corrections of the system time, not from a suspended machine. */
+/**
+ * If the time of day gains more than this on `performance.now`, the machine is assumed to have been suspended. Smaller
+ * differences come from corrections of the system time.
+ */
 const JUMP_MS = 50;
 
 export class WakingClock {

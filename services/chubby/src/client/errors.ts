@@ -4,7 +4,7 @@ import type { RefusalCode } from "@quorate/locks";
 /** `unreachable`: no master has answered within the grace period. `closed`: the client was closed. */
 export type ChubbyReason = RefusalCode | "unreachable" | "closed";
 
-/** All other reasons have the code `refused`. */
+/** The general error code for each reason. Reasons that are not listed get the code `refused`. */
 const CODES: Partial<Record<ChubbyReason, QuorateErrorCode>> = {
   unreachable: "unavailable",
   closed: "closed",
@@ -35,7 +35,10 @@ export function isRead(call: string): boolean {
   return READS.has(call);
 }
 
-/** The master's refusal of a call. The outcome of an earlier copy of a change is lost with its session. */
+/**
+ * Builds the error for a call that the master refused. If a change is refused because its session has expired, the
+ * outcome is unknown: an earlier try may have succeeded, and its result was lost with the session.
+ */
 export function refusal(call: string, reason: ChubbyReason, message: string): ChubbyError {
   return new ChubbyError(
     reason,
@@ -48,7 +51,10 @@ export function closed(outcome: CallOutcome = "never"): ChubbyError {
   return new ChubbyError("closed", "the client is closed", outcome);
 }
 
-/** Calls an event handler of the program. Its exceptions are uncaught ones of the process, and do not end the session. */
+/**
+ * Calls one of the application's event handlers. If it throws, the error is rethrown as an uncaught exception, so that
+ * it does not end the session.
+ */
 export function callHandler(handler: () => void): void {
   try {
     handler();

@@ -1,9 +1,12 @@
 /** A lock that this client holds. */
 
 export class HeldLock {
-  /** Sent with requests to servers that check it: they reject those of earlier holders. */
+  /**
+   * The lock's fencing token. Send it with requests to servers that check it, so that they can reject requests from
+   * earlier holders.
+   */
   readonly sequencer: string;
-  /** The number in the sequencer: higher for each later holder. */
+  /** The lock generation contained in the sequencer. It is higher for each later holder. */
   readonly generation: number;
   /**
    * Releases the lock, so that the next waiting client gets it.
@@ -17,7 +20,8 @@ export class HeldLock {
   private readonly controller = new AbortController();
 
   /**
-   * @param isCertain - Whether the lease is valid now.
+   * Only the client creates held locks.
+   * @param isCertain - Returns whether the session's lease is valid now.
    * @internal
    */
   constructor(

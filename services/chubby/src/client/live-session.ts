@@ -1,4 +1,4 @@
-/** A session with its KeepAlives. */
+/** Keeps a client's session alive by sending KeepAlives, and reports changes of its state. */
 
 import {
   type HandleEvent,
@@ -12,10 +12,12 @@ import type { WakingClock } from "./clock.ts";
 import type { MasterClient } from "./master-client.ts";
 
 /**
- * - `jeopardy`: the lease is over; no master answers. Locks may be lost.
+ * A change in the state of a client's session.
+ *
+ * - `jeopardy`: the lease has expired and no master answers. Locks may be lost.
  * - `safe`: a master has renewed the lease after all.
- * - `expired`: the session is over, with its locks and handles.
- * - `failover`: there is a new master; events may have been lost.
+ * - `expired`: the session is over, and its locks and handles with it.
+ * - `failover`: there is a new master. Events may have been lost.
  */
 export type SessionEvent = "jeopardy" | "safe" | "expired" | "failover";
 
@@ -24,16 +26,16 @@ export interface SessionListener {
   readonly onHandle: (event: HandleEvent) => void;
 }
 
-/** An answer may take this much longer than the master waits with it. */
+/** Time allowed for an answer, on top of the time for which the master may hold the call. */
 export const ANSWER_MS = 1000;
 
 /**
- * Time to end a session, longer than an election. The next master would renew a session that was not ended: its locks
- * would stay, and changes in the whole cell would wait for its lease.
+ * How long `close` tries to end the session. It is longer than an election, because the next master would renew a
+ * session that was not ended. Its locks would then stay held, and changes in the whole cell would wait for its lease.
  */
 const CLOSE_MS = 3000;
 
-/** Between two looks at the state of the session. */
+/** Longest interval between two checks of the session's state. */
 const MOST_WAIT_MS = 1000;
 
 export class LiveSession {
@@ -48,7 +50,10 @@ export class LiveSession {
   private timer: NodeJS.Timeout | undefined;
   private isClosed = false;
 
-  /** @throws ChubbyError if no master answers within `patienceMs`. */
+  /**
+   * Begins a session at the master, and starts sending KeepAlives.
+   * @throws ChubbyError if no master answers within `patienceMs`.
+   */
   static async begin(
     master: MasterClient,
     settings: SessionSettings,
@@ -100,7 +105,7 @@ export class LiveSession {
     return this.isClosed || this.session.state(this.clock.now()) === "expired";
   }
 
-  /** The master has reported that the session has expired, or the client ends it. */
+  /** Marks the session as expired, because the master has reported that or the client has given it up. */
   expire(): void {
     this.session.expire();
     this.observe();
@@ -150,7 +155,7 @@ export class LiveSession {
     const before = this.state;
     this.state = state;
     if (state !== "expired") {
-      // Timers stand still while the machine is suspended, so none runs for long.
+      // Keep each timer short, because timers stand still while the machine is suspended.
       const waitMs = Math.min(MOST_WAIT_MS, Math.ceil(this.session.remainingMs(now)) + 1);
       this.timer = setTimeout(() => this.observe(), waitMs);
       this.timer.unref();

@@ -12,12 +12,15 @@ interface Master extends Pick<MasterClient, "call" | "close"> {
   };
 }
 
-/** @param owner - A client or a proxy. */
+/**
+ * Returns the private connection to the master.
+ * @param owner - A client or a proxy.
+ */
 export function masterOf(owner: object): Master {
   return Reflect.get(owner, "master") as Master;
 }
 
-/** The client reaches no node from now on. */
+/** Cuts a client off, so that it reaches no node from now on. */
 export function cutOff(client: object): void {
   const { failover, route } = masterOf(client).connections;
   failover.endpoints = ["127.0.0.1:1"];

@@ -20,9 +20,9 @@ type JsonFile = Omit<Extract<Answer, { readonly type: "file" }>, "contents"> & {
 /** One attempt of a call. */
 interface MasterRequest {
   readonly body: object;
-  /** Time for the answer. */
+  /** How long to wait for the answer. */
   readonly waitMs: number;
-  /** Of the client for which a proxy sends the call. */
+  /** The authorization of the client on whose behalf a proxy sends the call. */
   readonly authorization?: string;
 }
 
@@ -39,7 +39,8 @@ export class MasterClient {
   }
 
   /**
-   * Sends a call until a master answers it. Each change has a number, so all calls may be repeated.
+   * Sends a call, and retries until a master answers it. Every call is safe to repeat, because changes carry sequence
+   * numbers.
    * @param patienceMs - Time for all attempts; 0 for a single one.
    * @param request - Called for each attempt.
    * @throws ChubbyError if the master refuses, if none answers, or if the client was closed.
@@ -78,7 +79,8 @@ export class MasterClient {
     if (status === 200) return body as T;
     const { code, error } = body as { readonly code: string; readonly error: string };
     if (status < 500) throw refusal(name, code as ChubbyReason, error);
-    // `unavailable`: the master is overloaded.
+    // Treat a server error as a failed attempt. With `unavailable` the master is merely overloaded, so the retry stays
+    // at this node.
     throw new NodeFailure("unknown", `${socket.endpoint}: ${error}`, {
       stays: code === "unavailable",
     });
