@@ -26,10 +26,10 @@ export interface EtcdService extends PreparedService {
   readonly alarms: NonNullable<PreparedService["alarms"]>;
 }
 
-/** More than a command adds to its request. */
+/** A generous upper bound for the bytes that a command adds to its request. */
 const COMMAND_OVERHEAD = 1 << 20;
 
-/** The default quota on memory is at most this large, as etcd's default quota. */
+/** Upper limit for the default memory quota. It equals etcd's default quota. */
 const DEFAULT_MEMORY_BYTES = 2 ** 31;
 
 /**
@@ -41,7 +41,10 @@ function withMemoryQuota(settings: MemberSettings): MemberSettings {
   return { ...settings, quotaMemoryBytes: Math.min(DEFAULT_MEMORY_BYTES, stateMemoryBytes()) };
 }
 
-/** @param registry - For metrics; the node's takes those of one store only. */
+/**
+ * Sets up the etcd service on a node: creates the store, its replicated group and its gateway.
+ * @param registry - The registry for metrics. The node's own registry can hold the metrics of only one store.
+ */
 export function prepare(
   host: ServiceHost,
   given: MemberSettings,
@@ -110,8 +113,9 @@ export function prepare(
 }
 
 /**
- * Clients of etcd cannot send the operator token. So without certificates a store is protected as in etcd, by its users.
- * The members belong to all services, so that rule applies to them only by a setting.
+ * Decides who may make operators' calls on etcd's port. etcd's clients cannot send the operator token, so without
+ * client certificates a store is protected only by its users, as in etcd. Membership is shared by all services, so
+ * etcd's clients may change it only if `clientsAreOperators` is set.
  */
 function denialsOf(
   { clientCertificates, denialOf }: ServiceHost,
@@ -149,7 +153,10 @@ function urlsOf(
   };
 }
 
-/** @throws ListenError, ServerError */
+/**
+ * Opens the service's ports, and returns their addresses by name.
+ * @throws ListenError if an address is not available, or ServerError if the settings are inconsistent.
+ */
 async function listen(
   server: EtcdServer,
   { listenAt, tls }: ServiceHost,
@@ -177,7 +184,7 @@ async function listen(
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000 };
 
-/** `12h` is a time, `1000` a number of revisions, and `0` keeps all history. */
+/** Parses the retention setting: `12h` is a duration, `1000` is a number of revisions, and `0` keeps all history. */
 function retentionOf(text: string): Retention | undefined {
   const amount = Number.parseInt(text, 10);
   const unitMs = UNIT_MS[text.at(-1)!];
@@ -187,7 +194,10 @@ function retentionOf(text: string): Retention | undefined {
     : { type: "periodic", ms: amount * unitMs };
 }
 
-/** @throws ServerError */
+/**
+ * Reads the token settings.
+ * @throws ServerError if `--auth-token` is invalid.
+ */
 function tokensOf({ authToken, authTokenTtl }: EtcdSettings): TokenOptions {
   try {
     const options = readTokenOptions(authToken);

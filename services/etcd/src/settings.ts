@@ -32,22 +32,22 @@ export interface EtcdSettings {
   readonly autoCompactionRetention: string;
 }
 
-/** What the flags of `quorate etcd` can say, and the settings of a node cannot. */
+/** The options that only the flags of `quorate etcd` can set, because a node's settings have no equivalent. */
 export interface MemberFlags {
-  /** The name in the list of members. */
+  /** The name that etcd's member list shows for this member. */
   readonly alias: string;
-  /** In place of the port `etcd`. */
+  /** The addresses at which clients are served, in place of the node's `etcd` port. */
   readonly listeners: readonly Listener[];
-  /** If there are any, they serve HTTP, and the others only gRPC. */
+  /** Separate addresses for HTTP. If there are any, `listeners` serve only gRPC. */
   readonly httpListeners: readonly Listener[];
   readonly hasJsonGateway: boolean;
   /** Whether the common name of a client's certificate is its user. */
   readonly certificatesNameUsers: boolean;
-  /** Undefined for any number. */
+  /** Maximum number of learners, or undefined for no limit. */
   readonly maxLearners: number | undefined;
-  /** Those of web pages that may use the port; `*` for all. */
+  /** The origins of the web pages that may use the port, or `*` for all. */
   readonly origins: readonly string[];
-  /** If there are any, requests over HTTP without TLS must name one of them. */
+  /** The allowed host names. If there are any, an HTTP request without TLS must name one of them. */
   readonly hosts: readonly string[];
   readonly keepalive: Partial<
     Pick<Http2Limits, "minPingMs" | "keepaliveMs" | "keepaliveTimeoutMs">
@@ -58,7 +58,7 @@ export interface MemberSettings extends EtcdSettings {
   readonly member?: MemberFlags | undefined;
 }
 
-/** An entry of the log must fit into a message between nodes. */
+/** Upper limit for `maxRequestBytes`, because a log entry must fit into one message between nodes. */
 export const MOST_REQUEST_BYTES: number = 48 << 20;
 
 export const settings: SettingTable<EtcdSettings> = {

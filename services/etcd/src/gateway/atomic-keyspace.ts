@@ -1,6 +1,7 @@
 /**
- * The store as a participant of atomic transactions across key spaces and databases. Every node has its own instance
- * for its replica. Each instance can end transactions that another one has prepared.
+ * Makes the store a participant in atomic transactions (two-phase commit) across key spaces and databases. Every node
+ * has its own instance for its replica. Any instance can commit or abort a transaction that another instance has
+ * prepared.
  */
 
 import { Slices } from "@quorate/consensus";
@@ -16,20 +17,20 @@ import { type Binary, binaryOf, prefixEnd } from "../wire/binary.ts";
 import type { RangeRequest } from "../wire/kv.ts";
 import { readRange } from "../wire/kv-codecs.ts";
 
-/** Keys are text here, and UTF-8 in the store. */
+/** A key or prefix to read. Keys are strings here, and the store holds them as UTF-8. */
 interface Range {
   readonly key: string;
-  /** Whether it represents all keys with this prefix. */
+  /** Whether `key` stands for all keys with this prefix. */
   readonly isPrefix: boolean;
 }
 
 type Values =
   | {
-      /** Of the store. */
+      /** The store's revision at the time of the read. */
       readonly revision: number;
       readonly kvs: readonly { readonly key: string; readonly value: Uint8Array }[];
     }
-  /** Why the result is too large to be read. */
+  /** The reason why the read was refused, for example because its result is too large. */
   | { readonly refused: string };
 
 interface Work {
@@ -47,7 +48,9 @@ const READ_KEYS = 10_000;
 const READ_BYTES = 8 << 20;
 /** Maximum number of keys in all ranges that a transaction has read. */
 const CHECKED_KEYS = 100_000;
-/** Memory for the transactions that delete or only read keys of a full store. */
+/**
+ * Extra memory for prepared transactions that only delete or read keys, so that they still work when the store is full.
+ */
 const RESERVE_BYTES = 64 << 20;
 const EVERYTHING = readRange(new Uint8Array(0), 0, 0);
 
@@ -58,7 +61,10 @@ export class AtomicKeyspace {
   /** Estimated memory of the transactions that this node is preparing. */
   private pendingBytes = 0;
 
-  /** @param isFull - Whether the store exceeds its quota with these further bytes: only deletions are prepared then. */
+  /**
+   * @param isFull - Tells whether the store would exceed its quota with these additional bytes. A full store prepares
+   *   only transactions that add no data.
+   */
   constructor(
     store: EtcdStore,
     group: Group<EtcdResult>,
@@ -70,7 +76,10 @@ export class AtomicKeyspace {
     this.calls = new GroupCalls(group, { onError });
   }
 
-  /** The latest values, once no prepared transaction writes the keys. @throws Error without a quorum */
+  /**
+   * Reads the latest values of a range, after waiting until no prepared transaction writes its keys.
+   * @throws Error if the group has no quorum, or if a key stays locked for too long.
+   */
   async read(range: Range): Promise<Values> {
     const request = { ...EVERYTHING, ...boundsOf(range), limit: READ_KEYS };
     const endMs = performance.now() + LOCKED_READ_MS;
@@ -97,7 +106,11 @@ export class AtomicKeyspace {
     return { revision, kvs: listOf(kvs).map(({ key, value }) => ({ key: text(key), value })) };
   }
 
-  /** @param attempt - Names the request to commit: what one has prepared, another neither prepares nor commits. */
+  /**
+   * Prepares a transaction: validates its reads, and locks its keys until {@link settle}.
+   * @param attempt - Identifies the commit request. Work that one attempt has prepared is neither prepared nor
+   *   committed by another attempt.
+   */
   async prepare(
     tx: string,
     attempt: string,
@@ -107,7 +120,8 @@ export class AtomicKeyspace {
       writes.every(({ value }) => value === undefined) &&
       this.store.preparedBytes + this.pendingBytes < RESERVE_BYTES;
     if (this.isFull(this.pendingBytes) && !usesReserve) return "full";
-    // Every member examines all keys of these ranges in one step.
+    // Limit the keys in the read ranges, because every member validates all of them in one step, which blocks its event
+    // loop.
     const keys = reads.reduce((sum, read) => sum + this.store.countOf(boundsOf(read)), 0);
     if (keys > CHECKED_KEYS) return "tooLarge";
     const work = {
@@ -122,7 +136,7 @@ export class AtomicKeyspace {
     const outcome = await this.execute(command);
     this.pendingBytes -= bytes;
     if (outcome.type !== "done") return "unknown";
-    // The only error of the command: clients of transactions have no users here.
+    // The command's only error is that authentication is enabled, because clients of transactions have no etcd user.
     if (outcome.result.type === "error") return "restricted";
     if (outcome.result.type !== "prepare") return "unknown";
     if (outcome.result.prepared) return "prepared";
@@ -131,14 +145,20 @@ export class AtomicKeyspace {
     return writes.some(({ lease }) => isGone(lease)) ? "noLease" : "conflict";
   }
 
-  /** Ends a transaction; `attempt` is the one that has committed. @throws Error if that is uncertain */
+  /**
+   * Commits or aborts a prepared transaction. `attempt` is the attempt that has committed.
+   * @throws Error if the outcome of the command is unknown.
+   */
   async settle(tx: string, outcome: "committed" | "aborted", attempt: string): Promise<void> {
     const committed = outcome === "committed" ? attempt : "";
     const { type } = await this.execute(settleCommand(tx, committed));
     if (type !== "done") throw new Error(`the end of ${tx} has an unknown outcome`);
   }
 
-  /** Prepared transactions. @throws Error without a quorum */
+  /**
+   * Returns the ids of the transactions that are prepared but not settled yet.
+   * @throws Error if the group has no quorum.
+   */
   async inDoubt(): Promise<readonly string[]> {
     await this.refresh();
     return this.store.prepared;
@@ -164,7 +184,7 @@ export class AtomicKeyspace {
 
 function boundsOf({ key, isPrefix }: Range): { readonly key: Binary; readonly rangeEnd: Binary } {
   const start = binaryOf(Buffer.from(key));
-  // No key is empty, so the first possible one begins the range of all keys.
+  // Keys cannot be empty, so an empty prefix starts at "\0", the first possible key.
   return isPrefix
     ? { key: start || "\0", rangeEnd: prefixEnd(start) }
     : { key: start, rangeEnd: "" };

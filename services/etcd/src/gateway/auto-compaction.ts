@@ -1,6 +1,7 @@
 /**
- * Compacts history regularly, as etcd does with `--auto-compaction-retention`. All members note which revisions existed
- * when, and the leader proposes the compactions, so a new leader goes on where the last one has stopped.
+ * Compacts history regularly, as etcd does with `--auto-compaction-retention`. Only the leader proposes compactions.
+ * All members record which revision was current at which time, so a new leader can continue where the previous one
+ * stopped.
  */
 
 import { type Clock } from "@quorate/service";
@@ -11,15 +12,15 @@ import { type EtcdResult } from "../state/results.ts";
 import { type EtcdStore } from "../state/store.ts";
 
 export type Retention =
-  /** Keeps the changes of the last milliseconds. */
+  /** Keeps the changes of the last `ms` milliseconds. */
   | { readonly type: "periodic"; readonly ms: number }
-  /** Keeps the last revisions. */
+  /** Keeps the given number of recent revisions. */
   | { readonly type: "revision"; readonly revisions: number };
 
-/** History is kept up to a tenth longer than requested. */
+/** Number of checks per retention period. With ten, history is kept up to a tenth longer than requested. */
 const LOOKS = 10;
 const HOUR_MS = 3_600_000;
-/** As in etcd. */
+/** Interval between checks in revision mode. It is five minutes, as in etcd. */
 const REVISION_LOOK_MS = 300_000;
 
 interface Seen {
@@ -35,7 +36,7 @@ export class AutoCompaction {
   private readonly group: ObservedGroup;
   private readonly retention: Retention;
   private readonly clock: Clock;
-  /** Revisions of the retained time, the oldest first. */
+  /** Samples of the store's revision during the retention period, the oldest first. */
   private readonly seen: Seen[] = [];
   private readonly stop: () => void;
 
@@ -59,7 +60,7 @@ export class AutoCompaction {
     const target = this.oldestKept();
     const { compactRevision } = this.store;
     if (target <= Math.max(compactRevision, 1) || !this.group.isLeader) return;
-    // The next look repeats a compaction that was rejected.
+    // The outcome is ignored, because the next check repeats a compaction that was rejected.
     this.group.submit(autoCompactCommand(target), () => {});
   }
 

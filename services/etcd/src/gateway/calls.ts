@@ -1,4 +1,7 @@
-/** Commands and reads for calls, and the conversion of their outcomes to etcd's errors. */
+/**
+ * Runs commands and reads against the replicated group on behalf of gRPC calls, and converts their outcomes to etcd's
+ * errors.
+ */
 
 import { ValueLost } from "@quorate/consensus";
 import { type GroupCalls, type Outcome, type Refusal } from "@quorate/service";
@@ -25,22 +28,31 @@ const REFUSED: Readonly<Record<Refusal, Answer>> = {
   unsupported: [Status.failedPrecondition, "etcdserver: not capable"],
 };
 const TIMEOUT: Answer = [Status.unavailable, "etcdserver: request timed out"];
-/** etcd's clients treat all of these as unknown outcomes. */
+/**
+ * The errors for a command whose outcome is unknown. etcd's clients know that the command may have been executed after
+ * each of them.
+ */
 const UNKNOWN: Readonly<Record<Extract<Outcome<never>, { type: "unknown" }>["reason"], Answer>> = {
   leaderLost: REFUSED.unavailable,
   stopped: REFUSED.stopped,
   failed: [Status.internal, "internal error"],
 };
 
-/** Prepared transactions usually end within a round trip between the nodes. */
+/**
+ * First pause before a call that met a prepared transaction's lock is retried. Such transactions usually end within one
+ * round trip between the nodes.
+ */
 const LOCK_MS = 5;
-/** The locks of a transaction without a coordinator may outlast the call. */
+/**
+ * How long a call waits for locks before it fails. A limit is needed because a transaction that has lost its
+ * coordinator may hold its locks for long.
+ */
 const LOCKED_CALL_MS = 7000;
 
 export class Calls {
-  /** Number of commands without a result: rejected by the group, or with an unknown outcome. */
+  /** Number of commands that got no result, because the group rejected them or their outcome is unknown. */
   failed = 0;
-  /** Length of all commands without an outcome yet. */
+  /** Total length in bytes of the commands that still wait for their outcome. */
   pendingBytes = 0;
   private readonly group: GroupCalls<EtcdResult>;
   private readonly callers: Callers;
@@ -51,9 +63,10 @@ export class Calls {
   }
 
   /**
-   * Executes a command for the user of a call. `onResult` is called unless the call has ended or the command was rejected.
+   * Executes a command on behalf of the call's user. `onResult` is called unless the call has ended or the command was
+   * rejected.
    * @param waitedMs - Time that the call has waited for locks so far.
-   * @param onLate - Receives the result if the call has ended before.
+   * @param onLate - Receives the result if the call has already ended.
    */
   execute(
     call: ServerCall,
@@ -70,7 +83,7 @@ export class Calls {
     this.pendingBytes += bytes;
     this.group.execute(signed, (outcome) => {
       this.pendingBytes -= bytes;
-      // This function is called again if it throws.
+      // Reset the size so that it is subtracted only once, because this callback is called a second time if it throws.
       bytes = 0;
       if (outcome.type !== "done") this.failed++;
       if (call.done) return outcome.type === "done" ? onLate?.(outcome.result) : undefined;
@@ -88,8 +101,9 @@ export class Calls {
   }
 
   /**
-   * Calls `onReadable` when the store contains everything that was answered before now.
-   * @param need - Permissions for the call; undefined if it needs none.
+   * Performs a linearizable read: calls `onReadable` once the local store contains every write that was acknowledged
+   * before now.
+   * @param need - The permission that the call needs, or undefined if it needs none.
    * @param isLocked - Whether the read has to wait for a prepared transaction.
    */
   whenReadable(
@@ -125,7 +139,10 @@ export class Calls {
     return denial !== undefined;
   }
 
-  /** Answers a call when a slow operation has ended. */
+  /**
+   * Waits for a slow operation and passes its result to `onDone`. If the operation does not succeed in time, the call
+   * ends with a timeout.
+   */
   follow<T>(call: ServerCall, work: Promise<T>, onDone: (result: T) => void): void {
     this.group.follow(work, (outcome) => {
       if (call.done) return;
@@ -135,8 +152,8 @@ export class Calls {
   }
 
   /**
-   * Whether users or roles have changed since the user of a rejected command was identified. Then the command is tried
-   * again: it had no effect, and this member may have known too little.
+   * Whether users or roles have changed since the caller of a rejected command was identified. If so, the command is
+   * retried: it had no effect, and it may have been rejected only because this member's view of the users was stale.
    */
   private isOutdated(call: ServerCall, caller: Caller, isRenewal: boolean): boolean {
     const now = this.callers.of(call, isRenewal);
@@ -144,10 +161,10 @@ export class Calls {
   }
 }
 
-/** Tries a call again that met a lock, with the time that it has waited so far. */
+/** Retries a call that met a prepared transaction's lock after a pause, or fails it if it has waited too long. */
 function afterLock(call: ServerCall, waitedMs: number, again: (waitedMs: number) => void): void {
   if (waitedMs >= LOCKED_CALL_MS) return fail(call, FAILURES.locked);
-  // Each attempt of a write is an entry of the log, so the pauses grow.
+  // The pauses grow, because each attempt of a write adds an entry to the log.
   const pauseMs = LOCK_MS + waitedMs / 4;
   setTimeout(() => {
     if (!call.done) again(waitedMs + pauseMs);
@@ -156,7 +173,7 @@ function afterLock(call: ServerCall, waitedMs: number, again: (waitedMs: number)
 
 /** Ends a call with an error of the store. */
 export function fail(call: ServerCall, failure: Failure): void {
-  // The store's failures carry gRPC codes.
+  // The cast is safe because the store's failures carry gRPC status codes.
   call.finish(failure.code as StatusCode, failure.message);
 }
 

@@ -7,10 +7,10 @@ import { type EtcdClient, TestCluster } from "./harness.fixture.ts";
 const NO_SPACE = { code: 8, details: "etcdserver: mvcc: database space exceeded" };
 const QUOTA = 1 << 20;
 const VALUE = Buffer.alloc(100_000);
-/** The values that fit into the quota, and the one that exceeds it. */
+/** Number of puts that fit into the quota, plus the one that exceeds it. */
 const MOST_PUTS = Math.ceil(QUOTA / VALUE.length);
 
-/** Puts until one is rejected. Returns the number of those before. */
+/** Puts values until a put is rejected. Returns the number of successful puts. */
 async function fill(client: EtcdClient): Promise<number> {
   let puts = 0;
   await assert.rejects(async () => {

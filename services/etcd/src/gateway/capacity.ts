@@ -1,4 +1,7 @@
-/** Whether the store takes more data: not beyond the quotas, nor while a client has raised the alarm. */
+/**
+ * Decides whether the store accepts more data. It does not when a quota is exceeded, or while a client has raised the
+ * NOSPACE alarm.
+ */
 
 import type { Group } from "@quorate/host";
 import { heapBudget, type StateSize } from "@quorate/service";
@@ -8,14 +11,17 @@ import { ALARM } from "../state/alarms.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { type Calls } from "./calls.ts";
 
-/** A `Map` takes 2^24 entries, in Node 24 half of them. The difference is for commands in flight. */
+/**
+ * Maximum number of leases. A `Map` holds at most 2^24 entries, and only half as many in Node 24. We stay below that to
+ * leave room for commands in flight.
+ */
 const MOST_LEASES = (Number.parseInt(process.versions.node, 10) < 24 ? 2 ** 24 : 2 ** 23) - 2 ** 19;
 
 type OwnQuotas = Pick<EtcdSettings, "quotaBytes" | "quotaMemoryBytes">;
 
 export class Capacity {
   private readonly group: Group<unknown>;
-  /** They apply until the log has quotas. */
+  /** This node's configured quotas, which apply until the replicated log sets quotas for the cluster. */
   private readonly own: OwnQuotas;
   private readonly store: EtcdStore;
   private readonly calls: Pick<Calls, "pendingBytes">;
@@ -32,12 +38,12 @@ export class Capacity {
     this.calls = calls;
   }
 
-  /** The quota of the whole state. */
+  /** The quota for the whole state, in bytes. */
   get bytes(): number {
     return this.group.quotaBytes ?? this.own.quotaBytes;
   }
 
-  /** The quota of its part in memory. */
+  /** The quota for the part of the state that is in memory, in bytes. */
   get memoryBytes(): number {
     return Math.min(this.bytes, this.group.memoryQuotaBytes ?? this.own.quotaMemoryBytes);
   }
@@ -63,12 +69,15 @@ export class Capacity {
     return this.isFull || this.store.alarms.has(ALARM.noSpace);
   }
 
-  /** Whether a command may add data. Pending commands count, since concurrent calls would all see the same size. */
+  /**
+   * Whether a command may add data. Pending commands count against the quota, since concurrent calls would otherwise
+   * all see the same size.
+   */
   get hasRoom(): boolean {
     return this.hasRoomBeside(0);
   }
 
-  /** The same, with pending commands that did not come from etcd clients. */
+  /** Like {@link hasRoom}, but also counts `addedBytes` of pending commands that did not come from etcd clients. */
   hasRoomBeside(addedBytes: number): boolean {
     const { store, calls } = this;
     return calls.pendingBytes + addedBytes <= this.roomBytes && !store.alarms.has(ALARM.noSpace);
@@ -80,7 +89,10 @@ export class Capacity {
     return this.exceeded ? ["NOSPACE", ...corrupt] : corrupt;
   }
 
-  /** What is left of the nearer quota. Negative beyond it, and if the process has no room for more keys or leases. */
+  /**
+   * Bytes left until the nearer of the two quotas is reached. It is negative if a quota is exceeded, or if the process
+   * has no room for more keys or leases.
+   */
   private get roomBytes(): number {
     const { leases, memory, total } = this.store.sizes();
     if (leases > MOST_LEASES || heapBudget.isExceeded) return -1;

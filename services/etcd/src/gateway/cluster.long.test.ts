@@ -52,12 +52,12 @@ async function three(t: TestContext, change?: ChangeMembers) {
   const cluster = await TestCluster.start(["n1", "n2", "n3"], change && { change });
   t.after(() => cluster.close());
   const client = new ClusterClient(cluster.client(await cluster.follower()));
-  // The list is answered once the leader has committed an entry. From then on it accepts changes.
+  // Listing the members waits until the leader has committed an entry, after which it accepts membership changes.
   await client.list();
   return { cluster, client };
 }
 
-/** The error in etcd's words, code first. */
+/** Asserts that a call fails with this gRPC code and etcd's error message. */
 async function refused(call: Promise<unknown>, code: number, message: string): Promise<void> {
   await assert.rejects(call, { code, details: `etcdserver: ${message}` });
 }

@@ -31,7 +31,7 @@ import { type KnownMember, newId, type MemberList } from "./members.ts";
 export interface ClusterServiceOptions {
   readonly memberList: MemberList;
   readonly change: ChangeMembers;
-  /** Undefined for any number. */
+  /** Maximum number of learners, or undefined for no limit. */
   readonly maxLearners: number | undefined;
   readonly token: string;
   readonly store: EtcdStore;
@@ -54,11 +54,11 @@ const REFUSALS: { readonly [P in MemberProblem]: Refusal } = {
     Status.failedPrecondition,
     "etcdserver: can only promote a learner member which is in sync with leader",
   ],
-  // etcd queues changes. Here a second one is rejected and can be retried.
+  // etcd queues concurrent membership changes. Quorate rejects the second one with an error that clients can retry.
   outdated: [Status.unavailable, "etcdserver: unhealthy cluster"],
   pending: [Status.unavailable, "etcdserver: unhealthy cluster"],
   notReady: [Status.unavailable, "etcdserver: unhealthy cluster"],
-  // For switches between engines, which etcd's API does not have.
+  // These problems only occur when switching between consensus engines, which etcd's API cannot request.
   unknownEngine: [Status.unavailable, "etcdserver: unhealthy cluster"],
   sameEngine: [Status.unavailable, "etcdserver: unhealthy cluster"],
   quorum: [Status.unavailable, "etcdserver: unhealthy cluster"],
@@ -158,14 +158,17 @@ export class ClusterService {
     return member;
   }
 
-  /** The members after a change of one, which this node may not have applied yet. */
+  /**
+   * Returns the member list with one member replaced. This node may not have applied the change yet, so its own list
+   * could be stale.
+   */
   private with(member: KnownMember): readonly KnownMember[] {
     return this.options.memberList.members.map((each) => (each.id === member.id ? member : each));
   }
 
   /**
-   * `HOST:PORT` of the only peer URL; ends the call with an error if there is none, or if another
-   * member has it.
+   * Returns the `HOST:PORT` of the request's peer URL. Ends the call with an error unless there is exactly one valid
+   * URL that no other member has.
    */
   private addressIn(
     call: ServerCall,
@@ -188,7 +191,8 @@ export class ClusterService {
 
   private change(call: ServerCall, change: MembershipChange, onDone: () => void): void {
     const { calls, memberList, maxLearners = Infinity, change: changeMembers } = this.options;
-    // This member may have just started, and not know yet that authentication is enabled.
+    // Do a linearizable read first, because this member may have just started and not know yet that authentication is
+    // enabled.
     calls.whenReadable(call, needsRoot, () => {
       const learners = memberList.members.filter(({ isLearner }) => isLearner).length;
       const addsLearner = change.type === "add" && change.as === "learner";
@@ -211,7 +215,7 @@ function refuse(call: ServerCall, [status, message]: Refusal): void {
   call.finish(status, message);
 }
 
-/** `http://HOST:PORT` → `HOST:PORT`, `unix://PATH` → `unix:PATH`. */
+/** Converts a peer URL to an address: `http://HOST:PORT` → `HOST:PORT`, `unix://PATH` → `unix:PATH`. */
 function placeOf(text: string = ""): string | undefined {
   const url = /[?#]/.test(text) ? undefined : parseUrl(text);
   return url && formatAddress(url);

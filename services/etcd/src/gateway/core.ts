@@ -31,17 +31,17 @@ export interface CoreParts {
   readonly headers: Headers;
   readonly callers: Callers;
   readonly clock: Clock;
-  /** Measures the timeout of calls instead of `clock`. */
+  /** If set, this clock measures the timeouts of calls instead of `clock`. */
   readonly requestClock?: Clock | undefined;
   /** Receives errors that have ended a call or a stream. */
   readonly onError: (error: unknown) => void;
 }
 
-/** Described at the settings and the options of the server. */
+/** The gateway's limits. `EtcdSettings` and `EtcdServerOptions` describe them. */
 export interface CoreLimits extends Omit<WatchLimits, "onError"> {
   readonly requestTimeoutMs: number;
   readonly leaderlessMs: number;
-  /** In seconds. A shorter lease could expire during a change of leader. */
+  /** The minimum TTL of a lease in seconds. A shorter lease could expire during a leader election. */
   readonly leastTtl: number;
   readonly maxRequestBytes: number;
   readonly quotaBytes: number;
@@ -49,12 +49,12 @@ export interface CoreLimits extends Omit<WatchLimits, "onError"> {
   readonly maxTxnOps: number;
 }
 
-/** Additional length of a command around its request. */
+/** Number of bytes that a command adds to its encoded request. */
 const COMMAND_OVERHEAD = 1;
 /** Compacted history is removed in the background, for a few milliseconds at a time. */
 const SWEEP_EVERY_MS = 50;
 const SWEEP_MS = 5;
-/** Changes between two looks at the clock. */
+/** Number of changes that the sweeper handles between two checks of the clock. */
 const SWEEP_CHANGES = 1024;
 
 export class GatewayCore {

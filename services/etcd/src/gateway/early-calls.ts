@@ -1,14 +1,14 @@
 /**
- * Holds back the calls that reach a member before it has caught up after its start. Its store may be older than what it
- * has shown before, and that includes users, rights and the revision from which a watch begins. So no handler sees a
- * call until then. The calls wait instead of failing, because catching up usually takes only a moment.
+ * Holds back the calls that reach a member before it has caught up after a start. Until then, its store may be older
+ * than a state that it has shown before, including users, permissions and the revision from which a watch begins. So no
+ * handler may see a call yet. The calls wait instead of failing, because catching up usually takes only a moment.
  */
 
 import { type ServerCall, Status } from "@quorate/grpc";
 import { type Group, NOT_CAUGHT_UP } from "@quorate/host";
 import type { GroupCalls } from "@quorate/service";
 
-/** The requests that may wait, in bytes. A replica queues as much before it rejects commands. */
+/** Maximum total size of the waiting requests in bytes. A replica queues the same amount before it rejects commands. */
 const HELD_BYTES = 64 << 20;
 
 export class EarlyCalls {

@@ -1,10 +1,11 @@
 /**
- * The input for the ids of the founders and of the cluster. All members must compute the same ids, at every start. What they
- * are certain to share is the names of the founders and the cluster token: the handshake compares these, but no addresses.
+ * Provides the input from which the ids of the cluster and of its founding members are computed. All members must
+ * compute the same ids at every start. They are only certain to share the founders' names and the cluster token,
+ * because the peer handshake compares these, but no addresses.
  *
- * etcd computes ids from peer URLs. For the same ids, the token of a cluster that `quorate etcd` founds ends with the
- * scheme of the founders' URLs and a hash of them. So founders with other URLs refuse each other, as in etcd. Ids of other
- * clusters are computed from names.
+ * etcd computes ids from peer URLs. To get the same ids, a cluster that `quorate etcd` founds has a token that ends
+ * with the scheme of the founders' URLs and a hash of those URLs. Founders with different URLs therefore refuse each
+ * other, as in etcd. The ids of other clusters are computed from names.
  */
 
 import { createHash } from "node:crypto";
@@ -15,17 +16,23 @@ import type { Member } from "@quorate/service";
 
 import type { MemberUrls } from "./members.ts";
 
-/** A token has at most 128 characters. */
+/**
+ * A longer `--initial-cluster-token` is hashed, because the cluster token with its suffix may have at most 128
+ * characters.
+ */
 const GIVEN_LENGTH = 100;
 
-/** @param given - The value of `--initial-cluster-token`. */
+/**
+ * Builds the cluster token for a cluster that `quorate etcd` founds.
+ * @param given - The value of `--initial-cluster-token`.
+ */
 export function foundingToken(given: string, founders: readonly ServerUrl[]): string {
   const token = given.length > GIVEN_LENGTH ? hashOf(given) : given;
   const urls = founders.map(formatUrl).toSorted();
   return `${token}@${founders[0]!.isSecure ? "https" : "http"}-${hashOf(urls.join())}`;
 }
 
-/** The texts that stand for the peer URLs of the founders and for the token in etcd's computation of ids. */
+/** Returns the strings that etcd's computation of ids uses as the founders' peer URLs and as the token. */
 export function idSources(
   clusterToken: string,
   founders: readonly Member[],

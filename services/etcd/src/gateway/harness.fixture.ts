@@ -136,7 +136,7 @@ export class TestCluster {
     return client;
   }
 
-  /** Stops a member. `graceMs` 1 is almost a crash. */
+  /** Stops a member. The default `graceMs` of 1 is almost like a crash. */
   async stop({ name, node, server }: Member, graceMs = 1): Promise<void> {
     this.members.delete(name);
     await node.stop({ graceMs });
@@ -150,7 +150,7 @@ export class TestCluster {
   }
 }
 
-/** A stream, and the received responses that the test has not read yet. */
+/** A client's streaming call, which buffers the responses that the test has not read yet. */
 class Stream<Request, Response> {
   private readonly call: ClientDuplexStream<Request, Response>;
   private readonly received: Response[] = [];

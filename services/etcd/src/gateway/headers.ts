@@ -13,7 +13,10 @@ interface Identity {
 export class Headers {
   private readonly memberList: Identity;
   private readonly term: () => number;
-  /** The encoded identity of `memberId`. It can change when a node becomes a member. */
+  /**
+   * Cache of the encoded cluster id and member id. It is rebuilt if the member id changes, which can happen when a node
+   * becomes a member.
+   */
   private identity: Uint8Array = new Uint8Array();
   private memberId = "";
 
@@ -22,13 +25,13 @@ export class Headers {
     this.term = term;
   }
 
-  /** For messages that are encoded by description. */
+  /** Returns the header as an object, for responses that a generated codec encodes. */
   at(revision: number): HeaderMessage {
     const { clusterId, self } = this.memberList;
     return { clusterId, memberId: self.id, revision, raftTerm: this.term() };
   }
 
-  /** For messages that are encoded by hand. */
+  /** Returns the header with its ids already encoded, for responses that have a hand-written encoder. */
   encodedAt(revision: number): EncodedHeader {
     const { clusterId, self } = this.memberList;
     if (self.id !== this.memberId) {

@@ -1,6 +1,7 @@
 /**
- * The checks behind `/livez` and `/readyz`, as in etcd: a live member answers reads from its own state, and a ready one
- * also those that need the cluster. Parameters: `exclude=CHECK`, `verbose`. Each check also has its own path.
+ * The checks behind `/livez` and `/readyz`, as in etcd. A live member can answer reads from its own state, and a ready
+ * member can also answer reads that need the cluster. The query parameters are `exclude=CHECK` and `verbose`. Each
+ * check also has its own path.
  */
 
 type HealthCheck = () => string | Promise<string>;
@@ -13,7 +14,10 @@ export interface HealthReport {
   readonly text: string;
 }
 
-/** @param name - Of the only check to run; "" for all. Undefined if there is none. */
+/**
+ * Runs health checks and formats their report. Resolves to undefined if no check has the given name.
+ * @param name - The only check to run, or "" for all checks.
+ */
 export async function runChecks(
   checks: HealthChecks,
   name: string,

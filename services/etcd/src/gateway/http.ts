@@ -1,6 +1,6 @@
 /**
- * HTTP as in etcd: health, version, metrics and the JSON gateway on the client port, over HTTP/1.1, HTTP/2 and WebSocket, and
- * the same without the gateway on ports for metrics.
+ * etcd's plain HTTP endpoints. The client port serves health checks, the version, metrics and the JSON gateway, over
+ * HTTP/1.1, HTTP/2 and WebSocket. The metrics ports serve the same pages without the JSON gateway.
  */
 
 import type { IncomingMessage, OutgoingHttpHeaders } from "node:http";
@@ -36,7 +36,7 @@ export interface HttpServiceOptions {
 
 type Answer = (status: number, type: string, body: string, headers?: OutgoingHttpHeaders) => void;
 
-/** The first parts of the paths that answer GET. */
+/** The first path segment of each page that answers GET. */
 export const PAGES: readonly string[] = ["health", "livez", "readyz", "metrics", "version"];
 
 const TEXT = "text/plain; charset=utf-8";
@@ -68,7 +68,8 @@ export class HttpService {
       handler: this.onRequest.bind(this),
       onUpgrade: (request, socket, head) => void this.onUpgrade(request, socket, head),
       requestMs: REQUEST_MS,
-      // As in etcd. A request would otherwise fail if it is sent just when its connection is closed.
+      // As in etcd, idle connections are never closed. Otherwise a request would fail if it were sent just as its
+      // connection closes.
       keepAliveMs: 0,
       warnings,
     });
@@ -91,7 +92,10 @@ export class HttpService {
     this.connections.accept(incoming, first);
   }
 
-  /** @throws ListenError */
+  /**
+   * Opens an additional port for metrics and health checks.
+   * @throws ListenError if the address is not available.
+   */
   listenForMetrics(address: Address, tls: PortTls | undefined): Promise<Address> {
     const onConnection = (incoming: Incoming): void => this.metricsConnections.accept(incoming);
     const port = new Port({ onConnection, tls, warnings: this.options.node.warnings });
@@ -133,7 +137,8 @@ export class HttpService {
         client.connection.terminate();
       });
     };
-    // On demand, since the library would slow down every start. The gateway checks the origin.
+    // The WebSocket library is imported on demand, because it would slow down every start. All origins are allowed
+    // here, since the JSON gateway checks the origin itself.
     this.webSockets ??= import("@quorate/http/websocket").then(({ WebSocketPort }) => {
       const pages = { origins: "*", remedy: "" } as const;
       return new WebSocketPort({ pages, messageBytes: gateway.requestBytes, onConnection });
@@ -150,7 +155,7 @@ export class HttpService {
     const answer: Answer = (status, type, body, headers = {}) => {
       response.writeHead(status, { "content-type": type, ...cors, ...headers }).end(body);
     };
-    // Health checks of load balancers, such as HAProxy's default one.
+    // Load balancers use OPTIONS for health checks. HAProxy does so by default.
     if (request.method === "OPTIONS") return answer(200, "text/plain", "");
     const respond = PAGES.includes(place) ? this.pageAt(place, check) : undefined;
     if (respond === undefined) return answer(404, TEXT, "404 page not found\n");

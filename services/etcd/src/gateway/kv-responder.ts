@@ -18,7 +18,7 @@ export class KvResponder {
   private readonly store: EtcdStore;
   private readonly headers: Headers;
   private readonly responder: Responder;
-  /** Reused for all small responses, since the bytes are copied when sent. */
+  /** The writer for all small responses. It can be reused because sending copies the bytes. */
   private writer = new ResponseWriter();
 
   constructor(store: EtcdStore, headers: Headers, responder: Responder) {
@@ -27,16 +27,20 @@ export class KvResponder {
     this.responder = responder;
   }
 
-  /** Responds with a result of the present state. */
+  /**
+   * Responds with a result that was computed from the store's current state. A large result pins that state while it is
+   * sent.
+   */
   respond(call: ServerCall, result: OpResult | Failure): void {
     const rest = this.begin(call, result);
     if (rest !== undefined) this.responder.start(call, this.store.pin(), rest);
   }
 
   /**
-   * Responds with the result of a read. If that meets a damaged value, it is opened again after the repair.
-   * @param open - Opens the read on the present state.
-   * @param isShort - It examines few keys, so it need not take turns with long ones.
+   * Runs a read and responds with its result. If the read meets a damaged value on disk, it is started again after that
+   * value has been repaired.
+   * @param open - Starts the read on the store's current state.
+   * @param isShort - Whether the read examines only a few keys, so that it need not queue behind long responses.
    */
   read(call: ServerCall, open: () => Work<OpResult | Failure>, isShort: boolean): void {
     const work = open();
@@ -65,7 +69,10 @@ export class KvResponder {
     if (rest !== undefined) yield* rest;
   }
 
-  /** Repeats a read when the value that it has missed is repaired. @throws The error, if it is not about a value. */
+  /**
+   * Repeats a read once the damaged value on which it failed has been repaired.
+   * @throws The given error, unless it is a `ValueLost`.
+   */
   private readAgain(call: ServerCall, open: () => Work<OpResult | Failure>, error: unknown): void {
     if (!(error instanceof ValueLost)) throw error;
     if (error.whenFetched === undefined) return abort(call, error);

@@ -205,7 +205,7 @@ test("without a majority, calls time out, and calls that require a leader fail a
     code: 14,
     details: "etcdserver: request timed out",
   });
-  // A function, since the compiler takes the property for constant.
+  // This is a function because the compiler would otherwise assume that the property never changes.
   const hasLeader = (): boolean => stays.group.log.leader !== undefined;
   while (hasLeader()) await delay(10);
   const noLeader = { code: 14, details: "etcdserver: no leader" };

@@ -229,7 +229,8 @@ test("a member commits a put between the steps of a list", async (t) => {
   const { client, store } = await filled(t, 0, 0);
   const rangeInSteps = store.rangeInSteps.bind(store);
   let put: Promise<unknown> | undefined;
-  // The list takes steps until the put is applied. The deadline only ends a member that does nothing else meanwhile.
+  // The range read keeps yielding until the put is applied. The deadline only prevents a hang if the member does
+  // nothing else during the read.
   const deadline = performance.now() + 30_000;
   const { revision } = store;
   store.rangeInSteps = function* (request) {

@@ -1,8 +1,11 @@
 /**
- * Registers the methods of etcd's services. Clients can require a leader (metadata `hasleader:
- * true`). Then calls fail while this member has no leader, and streams end after some time without
- * one, so that clients try another member. While this member has a fault,
- * all calls fail. Calls wait until the member has caught up after its start. Malformed requests are rejected here, too.
+ * The gate that calls pass before they reach their handlers. etcd's services register their methods here.
+ *
+ * - A client can require a leader with the metadata `hasleader: true`. Its calls then fail while this member has no
+ *   leader, and its streams end after some time without one, so that it tries another member.
+ * - While this member has a fault, all calls fail.
+ * - After a start, calls wait until the member has caught up.
+ * - Requests that cannot be decoded are rejected.
  */
 
 import { type Clock } from "@quorate/service";
@@ -38,15 +41,18 @@ export class LeaderGate {
   private readonly server: Router;
   private readonly hasLeader: () => boolean;
   private readonly early: EarlyCalls;
-  /** Why no call is served; "" if they are. */
+  /** The error message with which all calls are rejected while the member has a fault, or "" if it has none. */
   private fault = "";
-  /** Open streams; ended ones stay until the next tick. */
+  /** The open streams and waiting calls. Those that have ended are removed at the next tick. */
   private readonly streams = new Map<ServerCall, Pick<StreamHandler, "end">>();
   private readonly stopWatching: () => void;
   private leaderless = 0;
   private isDraining = false;
 
-  /** @param tickMs - A third of the time after which streams without a leader end. */
+  /**
+   * @param tickMs - Interval between checks for a leader. Streams that require a leader end after three ticks without
+   *   one.
+   */
   constructor(
     server: Router,
     early: EarlyCalls,
@@ -73,7 +79,10 @@ export class LeaderGate {
     this.server.unary(path, serve);
   }
 
-  /** Registers a call that may wait without a limit, such as for a lock. It ends when streams do. */
+  /**
+   * Registers a unary method whose calls may wait indefinitely, such as for a lock. The gate ends these calls whenever
+   * it ends streams.
+   */
   waiting(path: string, handler: UnaryHandler): void {
     this.unary(path, (call, message) => {
       if (this.isDraining) return call.finish(Status.unavailable, STOPPED);
@@ -99,13 +108,18 @@ export class LeaderGate {
     this.server.stream(path, serve);
   }
 
-  /** Ends all streams and rejects all calls, until `fault` is "" again. */
+  /**
+   * Records a fault of the member. A fault ends all streams and rejects all calls, until this is called again with "".
+   */
   onFault(fault: string): void {
     this.fault = fault && `etcdserver: this member serves no client: ${fault}`;
     if (fault !== "") this.endStreams(this.fault);
   }
 
-  /** Ends all streams and rejects new ones, since they would outlast a planned stop. Other calls are still served. */
+  /**
+   * Prepares a graceful shutdown: ends all streams and rejects new ones, since streams never end by themselves. Other
+   * calls are still served.
+   */
   drain(): void {
     this.isDraining = true;
     this.endStreams(STOPPED);
@@ -120,7 +134,10 @@ export class LeaderGate {
     this.early.hold(call, message.length, () => serve(call, message));
   }
 
-  /** Keeps the first requests of a stream until the member has caught up. Flow control limits their size. */
+  /**
+   * Buffers a stream's first requests until the member has caught up, and then opens the stream. Flow control limits
+   * how much is buffered.
+   */
   private openLater(call: ServerCall, open: (call: ServerCall) => CallHandler): CallHandler {
     const messages: Buffer[] = [];
     let hasEnded = false;
@@ -167,7 +184,7 @@ export class LeaderGate {
   }
 }
 
-/** Ends a call if its request could not be decoded, and throws any other error again. */
+/** Ends a call if the error means that its request could not be decoded. Any other error is rethrown. */
 function rejectMalformed(call: ServerCall, error: unknown): void {
   if (!(error instanceof MalformedInput)) throw error;
   call.finish(Status.internal, `grpc: error unmarshalling request: ${error.message}`);

@@ -1,4 +1,4 @@
-/** The Lease service. */
+/** The Lease service: grants, renews, revokes and lists leases. */
 
 import { randomBytes } from "node:crypto";
 
@@ -31,11 +31,11 @@ import { type LeaderGate, type StreamHandler } from "./leader-gate.ts";
 import { beginMessage, type Responder, type Steps } from "./responder.ts";
 import { type RenewalBatches } from "./renewal-batches.ts";
 
-/** While a stream has so many pending renewals, or bytes of unread responses, its requests are not read. */
+/** A keep-alive stream is not read while it has this many pending renewals, or this many bytes of unread responses. */
 const MOST_RENEWALS = 1000;
 const UNREAD_BYTES = 1 << 20;
 
-/** Items of a list in one part of a response. */
+/** Number of list items in one part of a long response. */
 const PART_ITEMS = 1000;
 
 export interface LeaseServiceOptions {
@@ -45,7 +45,7 @@ export interface LeaseServiceOptions {
   readonly headers: Headers;
   readonly capacity: Capacity;
   readonly responder: Responder;
-  /** In seconds. */
+  /** The minimum TTL of a lease in seconds. */
   readonly leastTtl: number;
 }
 
@@ -83,8 +83,8 @@ export class LeaseService {
     const refused = checkLeaseTtl(ttl);
     if (refused !== undefined) return fail(call, refused);
     if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
-    // The server's defaults are set before the command is replicated, so that all members apply the
-    // same.
+    // The minimum TTL and the random id are filled in before the command is replicated, so that all members apply the
+    // same values.
     const request = { ttl: Math.max(ttl, this.leastTtl), id: id === "" ? freshLeaseId() : id };
     const command = requestCommand("leaseGrant", leaseGrantRequest.toBytes(request));
     this.calls.execute(call, command, (result) => {
@@ -97,7 +97,7 @@ export class LeaseService {
   }
 
   private revoke(call: ServerCall, message: Buffer): void {
-    // Malformed requests are rejected before they are replicated.
+    // Decode the request only to validate it, so that a malformed one is never replicated.
     leaseRevokeRequest.decode(message);
     this.calls.execute(call, requestCommand("leaseRevoke", message), (result) => {
       if (result.type !== "leaseRevoke") return;
@@ -155,7 +155,7 @@ export class LeaseService {
         const response = { header, id, ttl: -1, grantedTtl: 0, keys: [] };
         return call.respond(leaseTimeToLiveResponse.toBytes(response));
       }
-      // A part of the last second has passed always, so 30 s are 29 at once, as in etcd.
+      // Round down, because some time has always passed: a new lease of 30 s reports 29, as in etcd.
       const ttl = Math.max(0, Math.ceil(this.expiry.remainingMs(lease) / 1000) - 1);
       const codec = leaseTimeToLiveResponse;
       this.respondWithList(call, {
@@ -198,7 +198,7 @@ export class LeaseService {
 
 /** A response that ends with a sorted list. */
 interface ListResponse<T> {
-  /** The fields before the list. */
+  /** The encoded fields that precede the list. */
   readonly head: Uint8Array;
   readonly items: readonly T[];
   readonly order: (a: T, b: T) => number;

@@ -1,4 +1,7 @@
-/** Calls that take as long as the store is large. As in etcd, only their client limits their time. */
+/**
+ * Helpers for calls whose duration grows with the size of the store, such as hashing and defragmentation. As in etcd,
+ * the server sets no timeout for them.
+ */
 
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -8,7 +11,7 @@ import { type ServerCall, Status, type StatusCode } from "@quorate/grpc";
 import type { EtcdStore } from "../state/store.ts";
 import { inSteps } from "./steps.ts";
 
-/** Time between two attempts while a reader needs compacted history. */
+/** Pause between two attempts to sweep while a reader still needs the compacted history. */
 const RETRY_MS = 50;
 
 /** Calls `respond` after the work, unless the call has ended. */
@@ -31,7 +34,10 @@ export function abort(call: ServerCall, error: unknown): void {
   );
 }
 
-/** Clients retry after `unavailable`, which helps unless the repair of the value has failed. */
+/**
+ * Chooses the status for a damaged value. `unavailable` makes clients retry, which helps unless the value's repair has
+ * failed for good.
+ */
 function statusOf({ isFinal }: ValueLost): StatusCode {
   return isFinal ? Status.dataLoss : Status.unavailable;
 }

@@ -1,7 +1,9 @@
 /**
- * The Maintenance service: status, hashes, alarms, leader transfer. Compacted history is removed in the background, and
- * its space on disk is reused; defragmentation removes all of it and returns that space. A member that has reached a quota
- * lists the alarm NOSPACE until there is room.
+ * The Maintenance service: status, hashes, alarms, snapshots, defragmentation and leader transfer.
+ *
+ * Compacted history is normally removed in the background, and its disk space is reused. Defragmentation removes all of
+ * it at once and gives the space back. A member that has reached a quota lists the NOSPACE alarm until it has room
+ * again.
  */
 
 import { type ServerCall, Status } from "@quorate/grpc";
@@ -42,7 +44,7 @@ export const ETCD_VERSION = "3.5.24";
 export const CLUSTER_VERSION = "3.5.0";
 
 const ALARM_GET = 0;
-/** Time to wait for a majority before a snapshot. */
+/** How long a snapshot waits for a linearizable read before it uses the local state anyway. */
 const READ_MS = 3000;
 const ALARM_ACTIVATE = 1;
 const ALARM_NAMES = ["NONE", "NOSPACE", "CORRUPT"];
@@ -144,7 +146,8 @@ export class MaintenanceService {
       call.respond(alarmResponse.toBytes({ header: this.header(), alarms }));
     };
     if (action === ALARM_GET) {
-      // etcd sends this request through its log, so the list has every alarm that was raised before.
+      // Read linearizably, so that the list has every alarm raised before. etcd achieves this by sending the request
+      // through its log.
       return this.calls.whenReadable(call, undefined, () => respond(this.alarms(kind)));
     }
     if (operations.refuses(call)) return;
@@ -156,13 +159,13 @@ export class MaintenanceService {
     });
   }
 
-  /** Contains every acknowledged write, unless the cluster has no majority. */
+  /** Streams a snapshot of the store. It contains every acknowledged write, unless the cluster has no majority. */
   private async snapshot(call: ServerCall): Promise<void> {
     await this.group.read("linearizable", READ_MS).catch(() => undefined);
-    // A local read waits for the end of a large command.
+    // The local read waits until a large command that is being applied in slices has finished.
     this.group.whenReadable("local", ({ type }) => {
       if (type !== "readable") return call.finish(Status.unavailable, "etcdserver: server stopped");
-      // The first check may have used a state from before the read.
+      // Check the permission again, because the first check may have used users from before the linearizable read.
       if (call.done || this.calls.refuses(call, needsRoot)) return;
       const database = this.store.database();
       new SnapshotStream(call, this.group, database, this.header(), ETCD_VERSION).continue();
@@ -204,7 +207,7 @@ export class MaintenanceService {
   }
 }
 
-/** No earlier version of etcd's API is served, so there is no valid target. */
+/** Rejects every downgrade request. No earlier version of etcd's API is served, so there is no valid target. */
 function downgrade(call: ServerCall, message: Buffer): void {
   const { action, version } = downgradeRequest.decode(message);
   if (action === DOWNGRADE_CANCEL) {

@@ -5,7 +5,7 @@ import { unstartedMember } from "@quorate/host";
 
 import { type MemberUrls, newId, MemberList, type MemberListOptions } from "./members.ts";
 
-// The output of `etcdctl member list -w json` for real clusters of etcd 3.4.23.
+// The expected ids below come from `etcdctl member list -w json` on real clusters of etcd 3.4.23.
 
 type Listed = MemberListOptions["group"]["members"];
 
@@ -17,7 +17,7 @@ function memberListOf(self: string, founders: ReadonlyMap<string, MemberUrls>, t
     get members() {
       return members;
     },
-    // Used only to detect changes.
+    // The member list only compares this object's identity, to detect changes.
     get log() {
       return { configuration } as MemberListOptions["group"]["log"];
     },

@@ -1,12 +1,10 @@
 /**
- * The member list for etcd's clients. Ids are computed like etcd's: a member's from its peer URLs
- * and the cluster token, the cluster's from those of its founders. All other data comes from the
- * configuration in the log.
+ * The member list as etcd's clients see it. Ids are computed as in etcd: a member's id from its peer URLs and the
+ * cluster token, and the cluster's id from its founders' ids. All other data comes from the configuration in the log.
  *
- * Ids must be unique and never change. A founder's id is a hash of texts that are the
- * same on all nodes: see founders.ts. The id of a member added through etcd's API is a hash of its
- * URLs and the time, so it is stored in the log after the address. Any other id is a hash of the
- * member's name, since names are never reused.
+ * Ids must be unique and never change. A founder's id is a hash of strings that are the same on all nodes (see
+ * founders.ts). The id of a member that was added through etcd's API is a hash of its URLs and the time, so it has to
+ * be stored in the log, after the address. Any other id is a hash of the member's name, since names are never reused.
  */
 
 import { createHash } from "node:crypto";
@@ -16,7 +14,7 @@ import { type NodeId } from "@quorate/kernel";
 
 /** URLs of a member. */
 export interface MemberUrls {
-  /** The name with which it has last started, if that is known. */
+  /** The etcd name with which the member last started, if it is known. */
   readonly alias?: string | undefined;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
@@ -24,9 +22,9 @@ export interface MemberUrls {
 
 export interface KnownMember extends MemberUrls {
   readonly node: NodeId;
-  /** `""` for an unstarted member. */
+  /** The name that clients see. It is `""` for a member that has not started yet. */
   readonly name: string;
-  /** Lower-case hexadecimal without leading zeros, like all ids. */
+  /** The member's id, in lower-case hexadecimal without leading zeros like all ids. */
   readonly id: string;
   /** Whether the member stays a learner until it is promoted. */
   readonly isLearner: boolean;
@@ -41,7 +39,9 @@ export interface MemberListOptions {
     readonly members: readonly Member[];
     readonly log: Pick<Group<unknown>["log"], "configuration">;
   };
-  /** Current URLs of a member, by its address in the log: `HOST:PORT`, or "" for founders. */
+  /**
+   * Returns a member's current URLs, given its address in the log. That address is `HOST:PORT`, or "" for a founder.
+   */
   readonly urlsOf: (node: NodeId, address: string) => MemberUrls | undefined;
 }
 
@@ -51,7 +51,7 @@ const NOTE = "#";
 export class MemberList {
   readonly clusterId: string;
   private readonly options: MemberListOptions;
-  /** The inputs from which {@link members} and {@link self} were computed. */
+  /** The configuration from which {@link members} and {@link self} were last computed. */
   private seen: unknown;
   private known: readonly KnownMember[] = [];
   private own: KnownMember;
@@ -70,13 +70,13 @@ export class MemberList {
     return this.known;
   }
 
-  /** This node, also before it is a member. Returns the same object until something changes. */
+  /** This node as a member, even before it has joined. The same object is returned until the configuration changes. */
   get self(): KnownMember {
     this.look();
     return this.own;
   }
 
-  /** The address for the log, with the id if it must be stored. */
+  /** Returns the address to store in the log for a member. The id is appended if it cannot be derived. */
   addressOf({ node, id }: Pick<KnownMember, "node" | "id">, address: string): string {
     const isDerived = this.derivedId(node) === id;
     return isDerived ? address : address + NOTE + id;
@@ -90,7 +90,7 @@ export class MemberList {
     const told = [...founders.keys()].map(
       (node) => ({ node, part: "voter", address: "" }) as const,
     );
-    // A node that joins has no member list yet.
+    // A node that is joining has no member list yet, so it lists the founders instead.
     const listed = group.members.length === 0 ? told : group.members;
     this.known = listed
       .map((member) => this.describe(member))
@@ -110,7 +110,7 @@ export class MemberList {
       node,
       id: note ?? this.derivedId(node),
       isLearner: part === "learner",
-      // Read each time, since a member may announce other ports, or another name.
+      // These are getters because a member may later announce other ports or another name.
       get name() {
         return vacant ? "" : (urls().alias ?? givenName(node));
       },
@@ -130,7 +130,7 @@ export class MemberList {
   }
 }
 
-/** The id of a member that is added at this time, in milliseconds since 1970. */
+/** Computes the id of a member that is added at the time `now`, which is in milliseconds since 1970. */
 export function newId(peerUrls: readonly string[], token: string, now: number): string {
   return hex(firstEightBytes([...peerUrls.toSorted(), token, String(now)].join("")));
 }

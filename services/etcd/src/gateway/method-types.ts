@@ -1,6 +1,6 @@
 /** Which gRPC methods have streams of requests or responses. */
 
-/** The names are those of the label `grpc_type` in etcd's metrics. */
+/** The kinds of gRPC method, named as in the `grpc_type` label of etcd's metrics. */
 export type MethodType = "unary" | "server_stream" | "bidi_stream";
 
 /** Methods that are not unary, by path. */

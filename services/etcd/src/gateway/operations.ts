@@ -1,4 +1,7 @@
-/** Calls for operators only. While authentication is enabled, their user must have the role root, too, as in etcd. */
+/**
+ * Guards the calls that only operators may make. While authentication is enabled, the caller must also have the root
+ * role, as in etcd.
+ */
 
 import { type ServerCall, Status, type UnaryHandler } from "@quorate/grpc";
 import type { OperatorDenial } from "@quorate/net";
@@ -7,11 +10,14 @@ import { needsRoot } from "./auth/callers.ts";
 import type { Calls } from "./calls.ts";
 import type { LeaderGate } from "./leader-gate.ts";
 
-/** Why a client is no operator. Where a function is absent, etcd's users alone decide. */
+/**
+ * Functions that return the reason why a client is not an operator. Where a function is absent, only etcd's own
+ * authentication applies.
+ */
 export interface Denials {
-  /** For users, roles, snapshots, alarms, hashes and the leader of this store. */
+  /** The check for calls about this store's users, roles, snapshots, alarms, hashes and leader. */
   readonly store?: OperatorDenial;
-  /** For changes of the members. */
+  /** The check for membership changes. */
   readonly members?: OperatorDenial;
 }
 
@@ -26,14 +32,14 @@ export class Operations {
     this.denialOf = denialOf;
   }
 
-  /** Registers a method that other clients are denied. */
+  /** Registers a method that only operators may call. */
   unary(path: string, handler: UnaryHandler): void {
     this.gate.unary(path, (call, message) => {
       if (!this.refuses(call)) handler(call, message);
     });
   }
 
-  /** Ends a call of another client, and returns whether it did. */
+  /** Ends the call unless its client is an operator, and returns whether it ended the call. */
   refuses(call: ServerCall): boolean {
     const denial = this.denialOf(call.socket, (name) => call.metadata(name));
     if (denial === undefined) return this.calls.refuses(call, needsRoot);

@@ -1,4 +1,4 @@
-/** Reflection, with the official client and its loader of descriptions. */
+/** Tests server reflection with the official gRPC client and its descriptor loader. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,13 +1,16 @@
 /**
- * Gathers the periodic renewals of leases. Each renewal is a command, and those of a large fleet arrive one by one:
- * alone, each would take a log entry, a round of messages and a sync on every member.
+ * Batches the periodic renewals of leases. Each renewal is a command, and a large fleet's renewals arrive one by one.
+ * Without batching, each would cost a log entry, a round of messages and an fsync on every member.
  */
 
 import type { Clock } from "@quorate/service";
 
-/** A renewal is periodic if its stream was silent for this time after an earlier one. */
+/**
+ * A renewal counts as periodic, and may be delayed, if at least this long has passed since its stream's previous
+ * renewal.
+ */
 const PERIOD_MS = 1000;
-/** The longest wait: a tenth of that period. */
+/** The longest time for which a renewal is delayed: a tenth of `PERIOD_MS`. */
 const GATHER_MS = 100;
 
 export class RenewalBatches {
@@ -20,8 +23,8 @@ export class RenewalBatches {
   }
 
   /**
-   * Returns the function that takes the renewals of one stream. They are submitted in their order. A client may be waiting
-   * for the first one, or for each of a quick series, so these are submitted at once.
+   * Returns the function through which one stream submits its renewals, which stay in order. A stream's first renewal,
+   * and each one in a quick series, is submitted at once, because the client may be waiting for it.
    */
   forStream(): (submit: () => void) => void {
     let lastAt = Infinity;

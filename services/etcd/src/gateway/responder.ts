@@ -1,7 +1,7 @@
 /**
- * Runs the responses that take many steps: long reads, and messages that are sent in parts. All of them share a few
- * milliseconds of each turn, so heartbeats and other clients do not wait. A response continues only while its client
- * reads, so each needs the memory of a part.
+ * Schedules the responses that take many steps: long reads, and messages that are sent in parts. Together they get a
+ * few milliseconds in each turn of the event loop, so heartbeats and other clients are not delayed. A response only
+ * continues while its client reads, so it never needs much more memory than one part.
  */
 
 import { ValueLost } from "@quorate/consensus";
@@ -14,7 +14,10 @@ import type { Pages } from "../state/selection.ts";
 import { isPause, type Pause } from "../state/walk.ts";
 import { abort } from "./long-work.ts";
 
-/** Pauses after about a millisecond of work, or to wait for a promise that never rejects. */
+/**
+ * The work of one response, as a generator. It yields after about a millisecond of work, or yields a promise to wait
+ * for, which must never reject.
+ */
 export type Steps = Generator<Pause, void>;
 
 interface Response {
@@ -22,16 +25,19 @@ interface Response {
   readonly pin: Pin;
   readonly steps: Steps;
   readonly onEnd: (() => void) | undefined;
-  /** The handler of the call before this response. */
+  /** The call's previous `onDrain` handler, which is restored when this response ends. */
   readonly onDrain: (() => void) | undefined;
   steppedAt: number;
 }
 
 const ROUND_MS = 5;
-/** Bytes that may wait for the client of a response. */
+/** A response pauses while more than this many bytes are queued for its client. */
 const UNSENT_BYTES = 256 << 10;
 const CHECK_MS = 1000;
-/** Time for which a client that reads nothing may keep compacted history in the store. */
+/**
+ * How long a client that reads nothing may keep compacted history from being removed. After that, its response is
+ * aborted.
+ */
 const STALLED_MS = 60_000;
 /** The largest message that etcd sends. */
 const MESSAGE_BYTES = 2 ** 31 - 1;
@@ -41,7 +47,7 @@ export class Responder {
   private readonly clock: Clock;
   private readonly onError: (error: unknown) => void;
   private readonly responses = new Set<Response>();
-  /** Those that can continue, in the order of their turns. */
+  /** The responses that can continue, in round-robin order. */
   private readonly ready = new Set<Response>();
   private cancelRound: (() => void) | undefined;
   private stopChecking: (() => void) | undefined;
@@ -52,14 +58,14 @@ export class Responder {
     this.onError = onError;
   }
 
-  /** Whether responses wait for their turn. */
+  /** Whether any response is waiting for its next step. */
   get isBusy(): boolean {
     return this.ready.size > 0;
   }
 
   /**
-   * Runs the steps from the next round on, until the last one or the end of the call. Then it releases the pin.
-   * @param onEnd - Called after that.
+   * Runs a response's steps from the next round on, until they finish or the call ends, and then releases the pin.
+   * @param onEnd - Called after the pin has been released.
    */
   start(call: ServerCall, pin: Pin, steps: Steps, onEnd?: () => void): void {
     const { onDrain } = call;
@@ -110,7 +116,10 @@ export class Responder {
     else void value.then(wake);
   }
 
-  /** Ends responses that wait in vain. */
+  /**
+   * Aborts the responses whose call has ended, whose pinned state was replaced, or whose stalled client blocks the
+   * removal of compacted history.
+   */
   private check(): void {
     for (const response of this.responses) {
       const { call, pin, steppedAt } = response;
@@ -121,7 +130,7 @@ export class Responder {
     }
   }
 
-  /** The message is not sent if the call has ended already. */
+  /** Ends a response with `unavailable`. If the call has already ended, the message is not sent. */
   private abort(response: Response, message: string): void {
     response.call.finish(Status.unavailable, message);
     this.end(response);
@@ -150,10 +159,10 @@ export function beginMessage(call: ServerCall, length: number): boolean {
   return !call.done;
 }
 
-/** Reused for all parts, since the bytes are copied when sent. */
+/** The writer for all parts. It can be reused because sending copies the bytes. */
 const writer = new Writer();
 
-/** Sends each page as a part of the message that has begun. */
+/** Sends each page of items as one part of the message that {@link beginMessage} has begun. */
 export function* sendPages<T>(
   call: ServerCall,
   pages: Pages<T>,

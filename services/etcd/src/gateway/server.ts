@@ -47,47 +47,59 @@ export interface EtcdServerOptions {
   /** Initial URLs of the founders, from which their ids are computed. */
   readonly members: ReadonlyMap<NodeId, MemberUrls>;
   /**
-   * Current URLs of a member, by its address in the log: `HOST:PORT`, or "" for founders. Default:
-   * founders keep their URLs, and other members have only a peer URL.
+   * Returns a member's current URLs, given its address in the log, which is `HOST:PORT`, or "" for a founder. By
+   * default, founders keep their initial URLs, and other members have only a peer URL.
    */
   readonly urlsOf?: (node: NodeId, address: string) => MemberUrls | undefined;
-  /** Changes the members. Default: changes only this group. */
+  /** Carries out membership changes. By default, only this group's membership is changed. */
   readonly change?: ChangeMembers;
   readonly denials?: Denials;
   /** Distinguishes clusters with the same members. */
   readonly clusterToken?: string;
-  /** The election timeout. The next two defaults and the shortest lease grow with it beyond 1 s, etcd's default. */
+  /**
+   * The election timeout. If it is above etcd's default of 1 s, the defaults of `requestTimeoutMs` and `leaderlessMs`
+   * and the minimum lease TTL grow with it.
+   */
   readonly electionMs?: number | undefined;
-  /** Timeout of calls that wait for the group. Default: 5 s and two election timeouts, as in etcd. */
+  /** Timeout of calls that wait for the group. Default: 5 s plus two election timeouts, as in etcd. */
   readonly requestTimeoutMs?: number;
-  /** For all other timers. Default: that of the system. */
+  /** The clock for all timers except the request timeout. Default: the system clock. */
   readonly clock?: Clock;
-  /** Measures that timeout. Tests supply their own. */
+  /** The clock that measures `requestTimeoutMs`. Tests supply their own. */
   readonly requestClock?: Clock;
   /**
-   * Time without a leader, plus up to a third, after which streams of clients that require one end.
-   * Default: three election timeouts, as in etcd.
+   * How long the member may be without a leader before it ends the streams that require one. It can take up to a third
+   * longer. Default: three election timeouts, as in etcd.
    */
   readonly leaderlessMs?: number;
-  /** Compacts history regularly. Default: only clients compact. */
+  /** How much history automatic compaction keeps. By default, only clients compact. */
   readonly retention?: Retention | undefined;
-  /** What clients get for a user's password. Default: simple tokens that expire after 5 minutes without a use. */
+  /**
+   * The kind of token that a client gets when it logs in. Default: simple tokens that expire after 5 minutes without a
+   * use.
+   */
   readonly tokens?: TokenOptions;
   readonly observer?: CallObserver;
-  /** For the metrics of this server. Default: the node's, which can take those of one server. */
+  /**
+   * The registry for this server's metrics. Default: the node's registry, which can hold the metrics of only one etcd
+   * server.
+   */
   readonly registry?: Registry;
 }
 
-/** Additional length of a message around its request, as in etcd. */
+/** Bytes by which a gRPC message may exceed `maxRequestBytes`, as in etcd. */
 const MESSAGE_OVERHEAD = 512 << 10;
-/** Those that fit into an eighth of the heap, at 8 KiB each. */
+/** Maximum number of client connections: as many as fit into an eighth of the heap at 8 KiB each. */
 const MOST_CONNECTIONS = Math.floor(heapPart(1 / 8) / 8192);
 
 export class EtcdServer {
-  /** For the status page. */
+  /** The endpoints through which the status page browses this store. */
   readonly views: readonly View[];
   private readonly server: GrpcServer;
-  /** Another one, without methods, if HTTP has ports of its own. */
+  /**
+   * The server that accepts HTTP requests. If HTTP has its own ports, this is a second server without gRPC methods;
+   * otherwise it is `server`.
+   */
   private readonly httpServer: GrpcServer;
   private readonly core: GatewayCore;
   private readonly health: HealthService;
@@ -123,7 +135,7 @@ export class EtcdServer {
     });
     this.server = member?.httpListeners.length ? new GrpcServer(common) : this.httpServer;
     const access = member ?? USUAL_ACCESS;
-    // Values are a third longer in base64.
+    // JSON requests get a higher size limit, because base64 makes values a third longer.
     const jsonLimits = {
       requestBytes: 2 * (maxRequestBytes + MESSAGE_OVERHEAD),
       maxTxnOps,
@@ -158,7 +170,7 @@ export class EtcdServer {
     this.metrics = this.observe(registry, options, counts, memberList);
   }
 
-  /** Whether the store exceeds its quota with the pending writes and these further bytes. */
+  /** Whether the store would exceed its quota with the pending writes and `addedBytes` more. */
   isFull(addedBytes: number): boolean {
     return !this.core.capacity.hasRoomBeside(addedBytes);
   }
@@ -182,7 +194,10 @@ export class EtcdServer {
     return { received: this.server.receivedBytes, sent: this.server.sentBytes };
   }
 
-  /** @throws ListenError */
+  /**
+   * Opens a client port.
+   * @throws ListenError if the address is not available.
+   */
   listen(address: Listener, tls?: PortTls): Promise<Address> {
     return this.server.listen(address, tls);
   }
@@ -197,14 +212,18 @@ export class EtcdServer {
     return this.http.listenForMetrics(address, tls);
   }
 
-  /** Sends clients away, answers the calls that they have sent within `graceMs`, then closes. */
+  /**
+   * Shuts down gracefully: tells clients to go away, answers the calls that they have already sent for up to `graceMs`,
+   * and then closes.
+   */
   async close(graceMs: number): Promise<void> {
     this.stopReportingHealth();
     this.health.set("", Health.notServing);
     this.compaction?.close();
     const closed = Promise.all([this.server.close(graceMs), this.httpServer.close(graceMs)]);
     this.core.gate.drain();
-    // Commands may outlast their calls, such as the release of a place in a lock's queue.
+    // Also wait for pending commands, because they may outlast their calls, as when a cancelled call leaves a lock's
+    // queue.
     await Promise.all([closed, drain(() => this.core.pending > 0, graceMs)]);
     this.core.close();
     await this.http.close();
@@ -239,7 +258,10 @@ export class EtcdServer {
   }
 }
 
-/** Keeps gRPC's health check at "serving" exactly while the member answers serializable reads. Returns a function that ends this. */
+/**
+ * Keeps gRPC's health status at "serving" exactly while the member answers serializable reads. Returns a function that
+ * stops the updates.
+ */
 function reportHealth(health: HealthService, group: EtcdServerOptions["group"]): () => void {
   const update = (): void =>
     health.set("", group.readFault === "" ? Health.serving : Health.notServing);
@@ -249,7 +271,7 @@ function reportHealth(health: HealthService, group: EtcdServerOptions["group"]):
   });
 }
 
-/** Founders keep their URLs, and other members have only a peer URL. */
+/** The default for `urlsOf`: founders keep their initial URLs, and other members have only a peer URL. */
 function urlsFrom(
   founders: ReadonlyMap<NodeId, MemberUrls>,
 ): NonNullable<EtcdServerOptions["urlsOf"]> {

@@ -1,6 +1,6 @@
 /**
- * The call Maintenance.Snapshot: the store as a database that etcd restores, and its SHA-256 as the last part. It is
- * written while it is sent, between other requests.
+ * The `Maintenance.Snapshot` call. It streams the store as a database file that etcd can restore, followed by the
+ * file's SHA-256. The file is generated while it is sent, in slices between other requests.
  */
 
 import { createHash } from "node:crypto";
@@ -14,11 +14,14 @@ import { snapshotResponse } from "../wire/maintenance-messages.ts";
 import type { HeaderMessage } from "../wire/header.ts";
 import { abort } from "./long-work.ts";
 
-/** Least size of a part. */
+/** Minimum size of one message of the stream, except for the last ones. */
 const PART_BYTES = 64 << 10;
-/** Bytes that may wait for the client. */
+/** The stream pauses while more than this many bytes are queued for the client. */
 const WAITING_BYTES = 1 << 20;
-/** Time for the client to read something. Until the end, the store keeps what was compacted meanwhile. */
+/**
+ * Timeout for a client that has stopped reading. A limit is needed because the store cannot remove compacted history
+ * until the snapshot ends.
+ */
 const STALLED_MS = 60_000;
 
 export class SnapshotStream {
@@ -32,7 +35,7 @@ export class SnapshotStream {
   private parts: Uint8Array[] = [];
   private partBytes = 0;
   private sent = 0;
-  /** Set while the client has too much to read. */
+  /** The timer for `STALLED_MS`. It is set only while the stream waits for the client to read. */
   private stalled: NodeJS.Timeout | undefined;
 
   constructor(
@@ -49,13 +52,14 @@ export class SnapshotStream {
     this.version = version;
     this.steps = planned(database);
     call.onCancel = () => this.release();
-    // It also follows when nothing waits, within a step or between two.
+    // `onDrain` also fires when the stream is not waiting for it, during a slice or between two, so continue only if it
+    // is stalled.
     call.onDrain = () => {
       if (this.stalled !== undefined) this.continue();
     };
   }
 
-  /** Sends as much as the client reads, now and later. */
+  /** Sends the next slice of the snapshot, and arranges for the rest to follow as fast as the client reads. */
   continue(): void {
     clearTimeout(this.stalled);
     this.stalled = undefined;
@@ -82,7 +86,7 @@ export class SnapshotStream {
     this.release();
   }
 
-  /** The call continues when the client has read what waits. */
+  /** Pauses until the client has read the queued bytes, and ends the call if that takes longer than `STALLED_MS`. */
   private wait(): void {
     this.stalled = setTimeout(() => {
       this.release();

@@ -1,5 +1,6 @@
 /**
- * Long work in steps of a few milliseconds, so that heartbeats, renewals and other clients need not wait for it.
+ * Runs long work in steps of a few milliseconds, so that heartbeats, lease renewals and other clients need not wait for
+ * it.
  */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -10,7 +11,7 @@ const STEP_MS = 5;
 
 /**
  * Runs a generator to its end, and waits for the promises that it yields.
- * @param isWanted - Asked between the steps. If not, the rest is not executed, and the result is undefined.
+ * @param isWanted - Called between the steps. If it returns false, the work is abandoned and the result is undefined.
  */
 export async function inSteps<T>(
   work: Generator<Pause, T>,
@@ -30,7 +31,7 @@ export async function inSteps<T>(
       if (!isWanted()) return undefined;
     }
   } finally {
-    // Releases what an unfinished generator holds. The value is not used.
+    // Close the generator, so that it releases what it holds if it is unfinished. The return value is not used.
     work.return(undefined as T);
   }
 }

@@ -10,20 +10,26 @@ import type { MemberFlags } from "../settings.ts";
 
 export type WebAccess = Pick<MemberFlags, "origins" | "hosts" | "hasJsonGateway">;
 
-/** Unlike in etcd, no page may use the gateway by default: it could write to a node on its visitor's machine. */
+/**
+ * The default access rules. Unlike in etcd, no web page may use the JSON gateway, because a page could write to a node
+ * on its visitor's machine.
+ */
 export const USUAL_ACCESS: WebAccess = { origins: [], hosts: [], hasJsonGateway: true };
 
 export function allowsOrigin(origins: WebAccess["origins"], origin: string): boolean {
   return origins.includes("*") || origins.includes(origin);
 }
 
-/** With TLS the browser has compared the name with the certificate, so DNS rebinding is impossible. */
+/**
+ * Whether a request names an allowed host. With TLS every host is allowed, because the browser has checked the name
+ * against the certificate, which rules out DNS rebinding.
+ */
 export function allowsHost({ hosts }: WebAccess, { headers, socket }: HttpRequest): boolean {
   if (hosts.length === 0 || socket instanceof TLSSocket) return true;
   return hosts.includes(parseAddress(headers.host ?? "", 0)?.host ?? "");
 }
 
-/** Adds the headers with which the page of the request may read the response, if its origin is allowed. */
+/** Adds the CORS headers that let the requesting page read the response, if its origin is allowed. */
 export function shareWithPage(
   { origins }: WebAccess,
   request: HttpRequest,

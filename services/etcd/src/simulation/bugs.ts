@@ -1,4 +1,7 @@
-/** Planted bugs: one change each to a running gateway. Those with a commit were in this service until then. */
+/**
+ * Planted bugs, which the simulator must find. Each makes one change to a running gateway. A bug that names a commit
+ * really existed in this service until that commit.
+ */
 
 import type { Bug, GatewayHost } from "@quorate/simulation";
 

@@ -1,4 +1,7 @@
-/** A client's connection, with any number of concurrent calls. After a loss, the next call opens another one. */
+/**
+ * A simulated client's connection, with any number of concurrent calls. If the connection is lost, the next call opens
+ * a new one.
+ */
 
 import { Status } from "@quorate/grpc";
 import type { GrpcMethod } from "@quorate/grpc/client";
@@ -9,7 +12,7 @@ import type { EtcdRun, Frame } from "./frames.ts";
 
 export interface ClientCall<Request> {
   send(request: Request): void;
-  /** After `cancel`, no callback of the call is called. */
+  /** Cancels, pauses or resumes the call. After `cancel`, none of the call's callbacks is called. */
   signal(type: "cancel" | "pause" | "resume"): void;
 }
 
@@ -17,9 +20,9 @@ export interface ClientCall<Request> {
 type OnError = (refusal: string | undefined) => void;
 
 export class Channel {
-  /** The node of the connection. */
+  /** The node to which the channel is connected. */
   node: NodeId;
-  /** The node of the next connection. */
+  /** The node to which the channel connects next time. */
   nextNode: NodeId;
   private readonly run: EtcdRun;
   private readonly calls = new Map<
@@ -62,7 +65,10 @@ export class Channel {
     };
   }
 
-  /** Ends all calls with an unknown outcome. The node notices it after `delayMs`, as behind a proxy. */
+  /**
+   * Drops the connection, which ends all calls with an unknown outcome. The node only notices after `delayMs`, as it
+   * would behind a proxy.
+   */
   disconnect(delayMs: number = 0): void {
     const { link } = this;
     this.run.after(delayMs, () => link?.close());

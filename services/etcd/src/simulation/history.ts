@@ -1,9 +1,9 @@
 /**
- * The revisions of a run, as the first replica has applied them.
+ * The revisions of a simulated run, recorded when the first replica applies each.
  *
- * Every response of etcd names a revision, so a check of linearizability needs no search for an order. It is enough that
- * each revision is the model's result of one request, which this file checks, and that each response is the model's
- * answer at a revision between the call and its end (`kv-client.ts`).
+ * Every etcd response names a revision, so checking linearizability needs no search for an order. Two checks are
+ * enough. This file checks that each revision is the model's result of one request. `kv-client.ts` checks that each
+ * response is the model's answer at a revision between the start and the end of the call.
  */
 
 import { invariant } from "@quorate/kernel";
@@ -27,16 +27,16 @@ import {
   type Transaction,
 } from "./model.ts";
 
-/** The name of the lock. Gateways write the keys below it. */
+/** The name of the lock that the clients compete for. The gateways, not the clients, write the keys below it. */
 export const LOCK = "lock";
 
 export class History {
   /** The highest revision of a compaction that a client has requested. */
   compacted = 0;
-  /** By revision. An empty store has revision 1. */
+  /** The model's state at each revision. An empty store has revision 1. */
   private readonly states: State[] = [[], []];
   private readonly changes: (readonly Pair[])[] = [[], []];
-  /** Requests that have not changed anything yet, by their bytes. */
+  /** Requests that have not caused a revision yet, keyed by their encoded bytes. */
   private readonly requests = new Map<string, Transaction[]>();
   private readonly run: EtcdRun;
   private readonly leases: LeaseChecker;
@@ -60,13 +60,13 @@ export class History {
     return select(this.changes.slice(first, last + 1).flat(), key);
   }
 
-  /** A client sends a request, which may cause one revision. */
+  /** Records that a client has sent a request, which may cause at most one revision. */
   onRequest(bytes: Uint8Array, transaction: Transaction): void {
     const key = binaryOf(bytes);
     this.requests.set(key, [...(this.requests.get(key) ?? []), transaction]);
   }
 
-  /** Any replica has applied a command. */
+  /** Called when any replica has applied a command. Checks each new revision against the model. */
   onApplied(store: EtcdStore, command: Uint8Array, result: EtcdResult): void {
     const first = this.revision + 1;
     if (result.type === "leaseExpire") for (const id of result.expired) this.endLease(id, true);

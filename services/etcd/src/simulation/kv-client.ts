@@ -31,7 +31,7 @@ export interface ClientParts {
 
 const KEYS = 4;
 
-/** A key, or the prefix of all. */
+/** Picks a random key, or the prefix that matches all keys. */
 function anyKeys(random: Random): string {
   return random.chance(1, 4) ? "k/" : `k/${random.below(KEYS)}`;
 }
@@ -45,7 +45,10 @@ export class KvClient {
     this.parts = parts;
   }
 
-  /** @param lease - For puts; "" for none. */
+  /**
+   * Sends one random operation.
+   * @param lease - The lease to attach to puts, or "" for none.
+   */
   operate(value: string, lease: string, random: Random): void {
     const { run, history } = this.parts;
     if (this.unanswered !== undefined) {
@@ -74,7 +77,7 @@ export class KvClient {
     this.send({ guard, success: draw === 15 ? [get] : [put, get, other], failure: [get] });
   }
 
-  /** A single operation without a guard is sent with its own method. */
+  /** Sends a transaction. A single operation without a guard is sent as a plain Put, Range or DeleteRange. */
   send(transaction: Transaction): void {
     const txn = txnOf(transaction);
     const only = transaction.guard === undefined ? txn.success[0]!.request : undefined;
@@ -102,7 +105,10 @@ export class KvClient {
     channel.call(method, request, (response) => this.check(transaction, response, least), onError);
   }
 
-  /** @param least - The latest revision when the call began. */
+  /**
+   * Compares a response with the model.
+   * @param least - The latest revision when the call began.
+   */
   private check(transaction: Transaction, response: KvResponse, least: number): void {
     const { run, channel, history } = this.parts;
     const { revision } = response.header!;
@@ -127,12 +133,13 @@ export class KvClient {
     run.served();
   }
 
-  /** Reads an earlier revision, or with 0 whatever state the node has. */
+  /** Reads at an earlier revision. With revision 0, it makes a serializable read of whatever state the node has. */
   private readAt(key: string, revision: number): void {
     const { run, channel, history, shown } = this.parts;
     const fail = (text: string): void =>
       run.violated("snapshot-reads", `${key} at ${revision}: ${text}`);
-    // Responses on different connections may overtake each other, so only those before the call count.
+    // Compare only with responses that arrived before this call began, because responses on different connections may
+    // overtake each other.
     const shownBefore = new Map(shown);
     channel.call(
       METHODS.range,

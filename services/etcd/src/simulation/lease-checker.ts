@@ -1,6 +1,7 @@
 /**
- * Checks that no lease expires early. Clocks drift and jump, so the time to live must have passed on the clock of some
- * leader since the client sent the last acknowledged renewal. Only time in which that node had a leader counts.
+ * Checks that no lease expires early. Clocks drift and jump, so the rule is that the TTL must have passed on some
+ * leader's clock since the client sent the last acknowledged renewal. Only the time during which that node had a leader
+ * counts.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -10,26 +11,29 @@ import type { EtcdStore } from "../state/store.ts";
 import type { EtcdRun } from "./frames.ts";
 
 export const TTL_SECONDS = 3;
-/** Gateways sample whether there is a leader, so the interval in which one appears counts completely. */
+/**
+ * Gateways check for a leader only at intervals. The whole interval in which a leader appears therefore counts as time
+ * with a leader.
+ */
 const SAMPLE_MS = 60;
 
-/** The counted milliseconds of each node. */
+/** A point in time, given as the milliseconds that each node has counted so far. */
 type Moment = readonly number[];
 
 class NodeTime {
   countedMs = 0;
-  /** Its value when the node last was the leader. */
+  /** The value of `countedMs` when this node last was the leader. */
   ledMs = 0;
   private lastMs: number | undefined;
   /** Start and end of the last long interval between two steps. */
   private gapMs: readonly [number, number] = [0, 0];
-  /** Time until here is counted or skipped. */
+  /** All time up to this point has been either counted or skipped. */
   private untilMs = 0;
   private hadLeader = false;
 
   onStep(nowMs: number, hasLeader: boolean): void {
     if (this.lastMs === undefined) this.untilMs = nowMs;
-    // A pause or a jump makes the interval of a sample longer.
+    // A pause of the node or a jump of its clock stretches the sampling interval.
     else if (nowMs - this.lastMs > SAMPLE_MS) this.gapMs = [this.lastMs, nowMs];
     this.lastMs = nowMs;
     if (hasLeader && !this.hadLeader) {
@@ -72,7 +76,7 @@ export class LeaseChecker {
     if (group.isLeader) time.ledMs = time.countedMs;
   }
 
-  /** A client sends a grant or a renewal. Returns the function that checks the TTL in the response. */
+  /** Records that a client sends a grant or a renewal. Returns a function that checks the TTL in the response. */
   onRenewal(id: string): (ttl: number) => void {
     const sent = this.moment("countedMs");
     const hadEnded = this.hasEnded(id);

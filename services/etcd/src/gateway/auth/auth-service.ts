@@ -38,7 +38,7 @@ import { logIn } from "./log-in.ts";
 import { type Passwords } from "./passwords.ts";
 import { type Tokens } from "./tokens.ts";
 
-/** In the order of `Permission.permType`. */
+/** The kinds of permission, indexed by `Permission.permType`. */
 const ALLOWS = ["read", "write", "readWrite"] as const;
 
 export class AuthService {
@@ -210,7 +210,7 @@ export class AuthService {
     });
   }
 
-  /** Requests a change. Its response contains only a header. */
+  /** Submits a change of users or roles to the replicated log, and answers the call with only a header. */
   private change(call: ServerCall, change: AuthChange): void {
     this.calls.execute(call, authCommand(change), (result) => {
       if (result.type !== "auth") return;

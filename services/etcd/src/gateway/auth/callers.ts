@@ -1,6 +1,6 @@
 /**
- * The users of calls: by a token, or by the common name of the client's certificate. While authentication is disabled,
- * calls have no user, and nothing is checked.
+ * Identifies the user behind a call, by its token or by the common name in the client's certificate. While
+ * authentication is disabled, calls have no user, and nothing is checked.
  */
 
 import type { Socket } from "node:net";
@@ -13,7 +13,10 @@ import { type Failure, FAILURES } from "../../state/errors.ts";
 import { type EtcdStore } from "../../state/store.ts";
 import { type Tokens } from "./tokens.ts";
 
-/** A permission that a call needs. Returns why it is rejected. */
+/**
+ * A permission that a call needs, as a check. It returns the reason for rejecting the call, or undefined if the call is
+ * allowed.
+ */
 export type Need = (access: Access) => Failure | undefined;
 
 export const needsRoot: Need = (access) => access.root();
@@ -25,8 +28,8 @@ export class Callers {
   private readonly tokens: Pick<Tokens, "callerOf">;
   private readonly certificatesNameUsers: boolean;
   /**
-   * Common names of client certificates by connection. A closed connection has no certificate, but the removal of its
-   * calls from a queue needs the user.
+   * The common names of client certificates by connection. They are cached because a closed connection no longer
+   * provides its certificate, but we still need the user to remove its calls from a lock's queue.
    */
   private readonly names = new WeakMap<Socket, string>();
 
@@ -41,8 +44,9 @@ export class Callers {
   }
 
   /**
-   * The user of a call, as this member knows the users now.
-   * @param isRenewal - Of a lease. An expired token is enough, since clients do not log in again for it.
+   * Returns the user of a call, according to the users that this member knows now.
+   * @param isRenewal - Whether the call renews a lease. An expired token is enough for that, since clients do not log
+   *   in again for renewals.
    */
   of(call: Client, isRenewal: boolean = false): Caller | Failure {
     const { enabled, revision } = this.store.accounts;
@@ -58,7 +62,10 @@ export class Callers {
     return user === undefined ? ANONYMOUS : { user, authRevision: revision };
   }
 
-  /** Why a call is rejected, according to the users that this member has applied. */
+  /**
+   * Returns the reason for rejecting a call, or undefined if it is allowed. The check uses the users and roles that
+   * this member has applied so far.
+   */
   denialOf(call: Client, need: Need): Failure | undefined {
     if (!this.store.accounts.enabled) return undefined;
     const caller = this.of(call);
@@ -69,7 +76,7 @@ export class Callers {
 /** The common name in a certificate that the port has accepted. */
 function commonNameOf(socket: Socket): string | undefined {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
-  // Null once the connection is closed. A name that occurs twice is an array.
+  // The certificate is null once the connection is closed. `CN` is an array if the subject has several common names.
   const certificate = socket.getPeerCertificate() as {
     readonly subject?: { readonly CN?: unknown };
   } | null;

@@ -1,9 +1,10 @@
 /**
- * JSON Web Tokens (RFC 7519) with etcd's claims: `username`, `revision` and `exp`. Any member of a cluster with the same
- * keys can check them, and so can an etcd. They are valid until they expire or a user or role changes.
+ * JSON Web Tokens (RFC 7519) with etcd's claims: `username`, `revision` and `exp`. Any member of a cluster with the
+ * same keys can verify them, and so can a real etcd server. A token is valid until it expires or until a user or role
+ * changes.
  *
- * This file does not use `jose`, which is asynchronous: a token is checked within the step that handles its call. `jose` also
- * requires a PSS salt as long as the hash, and etcd signs with longer ones.
+ * This file does not use the `jose` library, because that is asynchronous and a token must be checked within the step
+ * that handles its call. `jose` also requires a PSS salt as long as the hash, while etcd signs with longer salts.
  */
 
 import {
@@ -23,7 +24,7 @@ import { type Accounts, type User } from "../../state/auth/auth-table.ts";
 import { type Failure } from "../../state/errors.ts";
 import { type Tokens } from "./tokens.ts";
 
-/** The names of RFC 7518, §3.1, and RFC 8037. */
+/** The supported signature algorithms, by their names in RFC 7518, §3.1, and RFC 8037. */
 export const SIGN_METHODS = [
   "HS256",
   "HS384",
@@ -44,7 +45,7 @@ export type SignMethod = (typeof SIGN_METHODS)[number];
 
 export interface JwtOptions {
   readonly method: SignMethod;
-  /** A private or secret key; with a public key, tokens are only checked. */
+  /** A private or secret key. With a public key, the member can verify tokens but not issue them. */
   readonly key: KeyObject;
   readonly ttlMs: number;
 }
@@ -52,11 +53,11 @@ export interface JwtOptions {
 interface Claims {
   readonly username: string;
   readonly revision: number;
-  /** In seconds since 1970. */
+  /** The token's expiry time in seconds since 1970. */
   readonly exp: number;
 }
 
-/** Checking a signature takes longer than most requests. */
+/** Number of verified tokens to cache, because verifying a signature takes longer than most requests. */
 const REMEMBERED = 10_000;
 const VERIFY_ONLY: Failure = {
   type: "error",
@@ -100,7 +101,7 @@ export class JsonWebTokens implements Tokens {
   private read(token: string): Claims | undefined {
     const [header = "", payload = "", signature = ""] = token.split(".");
     const { method } = this.options;
-    // The key belongs to one method only.
+    // Reject a token that names another algorithm, because the key must be used with the configured algorithm only.
     if (parse(header)?.["alg"] !== method) return undefined;
     const given = Buffer.from(signature, "base64url");
     if (!isSigned(`${header}.${payload}`, given, this.options)) return undefined;
@@ -122,7 +123,7 @@ function parse(part: string): Readonly<Record<string, unknown>> | undefined {
   }
 }
 
-/** How `node:crypto` names a method. */
+/** Translates a signature algorithm into the parameters of `node:crypto`. */
 function schemeOf(method: SignMethod, saltLength: number) {
   const { RSA_PKCS1_PSS_PADDING: padding } = constants;
   const hash = method === "EdDSA" ? undefined : `sha${method.slice(2)}`;
@@ -141,7 +142,7 @@ function isSigned(text: string, signature: Buffer, options: JwtOptions): boolean
     const expected = signatureOf(text, options);
     return expected.length === signature.length && timingSafeEqual(expected, signature);
   }
-  // etcd uses the longest salt.
+  // Accept any salt length, because etcd signs with the longest possible salt.
   const { hash, more } = schemeOf(options.method, constants.RSA_PSS_SALTLEN_AUTO);
   const key = options.key.type === "public" ? options.key : createPublicKey(options.key);
   return verify(hash, Buffer.from(text), { ...more, key }, signature);

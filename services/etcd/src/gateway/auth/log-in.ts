@@ -13,7 +13,10 @@ export interface LoginParts {
   readonly passwords: Passwords;
 }
 
-/** Call it after a linearizable read. Resolves to undefined if too many logins wait, or the call has ended. */
+/**
+ * Checks a password and issues a token. Call it after a linearizable read, so that the users are up to date. Resolves
+ * to undefined if too many logins are waiting, or if the call has ended.
+ */
 export async function logIn(
   { store, tokens, passwords }: LoginParts,
   call: Pick<ServerCall, "done">,
@@ -26,7 +29,7 @@ export async function logIn(
   if (matches === undefined) return undefined;
   const { accounts } = store;
   const user = accounts.user(name);
-  // The password may have been changed meanwhile.
+  // Compare the hash again, because the password may have been changed while bcrypt was running.
   if (!matches || user?.password !== hash) return FAILURES.wrongPassword;
   return accounts.enabled ? tokens.issue(user) : FAILURES.authDisabled;
 }

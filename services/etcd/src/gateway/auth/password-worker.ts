@@ -6,7 +6,7 @@ import { compareSync, hashSync } from "bcryptjs";
 
 export interface PasswordTask {
   readonly password: string;
-  /** The hash with which the password is checked, or the cost of a new one. */
+  /** The bcrypt hash to check the password against. A number instead requests a new hash with that cost. */
   readonly hash: string | number;
 }
 

@@ -1,4 +1,7 @@
-/** Hashes and checks passwords in a thread, so that the node stays responsive. Each takes some 50 ms. */
+/**
+ * Hashes and checks passwords in a worker thread, so that the node stays responsive. Each bcrypt computation takes
+ * about 50 ms.
+ */
 
 import { createHmac, randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -9,43 +12,56 @@ import { BoundedMap } from "@quorate/kernel";
 
 import type { PasswordTask } from "./password-worker.ts";
 
-/** Memory for waiting calls: each counts as its password and {@link CALL_BYTES}. */
+/**
+ * Memory limit for the calls that wait for the worker. Each counts as the length of its password plus {@link
+ * CALL_BYTES}.
+ */
 const WAITING_BYTES = 128 << 20;
 const CALL_BYTES = 1024;
-/** Checked for unknown users, so that the response takes as long as for known ones. */
+/** A dummy hash that is checked for unknown users, so that the response takes as long as for known users. */
 const NO_PASSWORD = "$2b$10$UJ3oeQyWb8I9ARtYH1dFaONYzKx0UgfY0HZc3cOS2gusHYkcUjaGm";
 
 type Call = Pick<ServerCall, "done">;
 
 export class Passwords {
-  /** Correct passwords, since etcdctl logs in for each command. They are hashed with a key that only this process has. */
+  /**
+   * Cache of passwords that have been verified, because etcdctl logs in again for every command. It holds only HMACs,
+   * with a key that only this process has.
+   */
   private readonly proven = new BoundedMap<string, true>(1000);
   private readonly secret = randomBytes(32);
   private worker: Worker | undefined;
-  /** Resolves when all waiting calls have had their turn. */
+  /** The tail of the task queue. It resolves when all waiting calls have been served. */
   private queue: Promise<unknown> = Promise.resolve();
   private waitingBytes = 0;
   private isClosed = false;
   private readonly cost: number;
 
-  /** @param cost - Of bcrypt, for new hashes. */
+  /** @param cost - The bcrypt cost for new hashes. */
   constructor(cost: number) {
     this.cost = cost;
   }
 
-  /** The bcrypt hash of a password; undefined if too many calls wait, or this one has ended. */
+  /**
+   * Computes a password's bcrypt hash. Resolves to undefined if too many calls are waiting, or if this call has ended.
+   */
   hash(call: Call, password: string): Promise<string | undefined> {
     return this.inTurn(call, password, async () =>
       String(await this.ask({ password, hash: this.cost })),
     );
   }
 
-  /** @param hash - "" for none, which no password matches. Undefined as for {@link hash}. */
+  /**
+   * Checks a password against a bcrypt hash. Resolves to undefined if too many calls are waiting, or if this call has
+   * ended.
+   * @param hash - The stored hash, or "" if there is none. No password matches "".
+   */
   async matches(call: Call, password: string, hash: string): Promise<boolean | undefined> {
     const proof = hash + createHmac("sha256", this.secret).update(password).digest("base64");
     if (this.proven.has(proof)) return true;
     return this.inTurn(call, password, async () => {
-      // After a restart, all clients of a user log in at once.
+      // Check the cache again, because an earlier call in the queue may have verified this password. After a restart,
+      // all of a user's clients log in at once.
       if (this.proven.has(proof)) return true;
       const isEqual = await this.ask({ password, hash: hash === "" ? NO_PASSWORD : hash });
       const matches = isEqual === true && hash !== "";

@@ -1,6 +1,6 @@
 /**
- * The user of a stream, which may stay open longer than the token that it was opened with is valid. The stream loses its
- * user when that is deleted or gets another password.
+ * Remembers the user of a stream, because a stream may outlive the token with which it was opened. The stream loses its
+ * access when the user is deleted or gets another password.
  */
 
 import type { ServerCall } from "@quorate/grpc";
@@ -14,7 +14,7 @@ export class StreamUser {
   private readonly call: ServerCall;
   private readonly callers: Callers;
   private readonly store: EtcdStore;
-  /** Undefined until the first check that has found one. */
+  /** The stream's user. It is undefined until a check has identified a valid user. */
   private user: User | undefined;
 
   constructor(call: ServerCall, callers: Callers, store: EtcdStore) {
@@ -23,7 +23,7 @@ export class StreamUser {
     this.store = store;
   }
 
-  /** Why something is not allowed on the stream now. */
+  /** Returns the reason why the stream's user does not have a permission now, or undefined if the user has it. */
   denialOf(need: Need): Failure | undefined {
     const { accounts } = this.store;
     if (!accounts.enabled) return undefined;

@@ -1,4 +1,4 @@
-/** Which tokens clients get, by etcd's flag `--auth-token`. */
+/** Selects the kind of token that clients get, according to etcd's `--auth-token` flag. */
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -24,7 +24,10 @@ const MINUTES = 60_000;
 const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: MINUTES, h: 60 * MINUTES };
 const SIMPLE: TokenOptions = { type: "simple", ttlMs: 5 * MINUTES };
 
-/** @param wallMs - The time of day, on which all members must agree. */
+/**
+ * Creates the configured kind of tokens.
+ * @param wallMs - Returns the wall-clock time, on which all members must agree.
+ */
 export function tokensFor(
   store: EtcdStore,
   wallMs: () => number,
@@ -62,7 +65,7 @@ export function readTokenOptions(text: string): TokenOptions {
   return { type, method, key: keyFor(method, given), ttlMs };
 }
 
-/** A duration as Go writes it: `90s`, `1h30m`. */
+/** Parses a duration in Go's syntax, such as `90s` or `1h30m`, to milliseconds. */
 function durationOf(text: string): number {
   if (!/^(?:\d+(?:ms|s|m|h))+$/.test(text)) throw new Error("ttl must be a duration, such as 5m");
   const parts = text.matchAll(/(\d+)(ms|s|m|h)/g);

@@ -1,6 +1,6 @@
 /**
- * etcd's simple tokens: valid for five minutes after each use. Unlike in etcd, every member can check them without
- * having stored them, also after a restart, since they are signed with a key in the replicated state.
+ * etcd's simple tokens, which stay valid for five minutes after each use. Unlike in etcd, they are signed with a key
+ * from the replicated state. So every member can verify a token without having stored it, even after a restart.
  */
 
 import { createHmac, timingSafeEqual } from "node:crypto";
@@ -11,7 +11,9 @@ import { type Failure } from "../../state/errors.ts";
 
 export interface Tokens {
   issue(user: User): string | Failure;
-  /** The user of a token; undefined if it is invalid, or has expired and must not be old. */
+  /**
+   * Returns a token's user, or undefined if the token is invalid. An expired token is accepted only with `mayBeOld`.
+   */
   callerOf(token: string, mayBeOld?: boolean): Caller | undefined;
   close(): void;
 }
@@ -22,7 +24,7 @@ interface Login {
   /** {@link User.since} when the token was issued. */
   readonly since: number;
   readonly secret: string;
-  /** Milliseconds since 1970. */
+  /** When the token was last used, in milliseconds since 1970. */
   usedMs: number;
 }
 
@@ -55,7 +57,8 @@ export class SimpleTokens implements Tokens {
     const now = this.wallMs();
     const { name, since, secret, usedMs } = login;
     const isCurrent = secret === accounts.secret && accounts.user(name)?.since === since;
-    // A token from a clock that was ahead would otherwise be valid until that time.
+    // Compare the absolute difference. Otherwise a token that was issued by a clock far ahead would stay valid until
+    // that future time.
     if (!isCurrent || Math.abs(now - usedMs) > this.ttlMs) {
       this.logins.delete(token);
       return isCurrent && mayBeOld ? { user: name, authRevision: accounts.revision } : undefined;

@@ -1,6 +1,6 @@
 /**
- * A call through the JSON gateway, for the same handlers as calls over gRPC. The response to a stream is one JSON object
- * per line.
+ * A call that arrived through the JSON gateway. It implements `ServerCall`, so the same handlers serve it as calls over
+ * gRPC. A streaming response has one JSON object per line.
  */
 
 import type { Socket } from "node:net";
@@ -44,7 +44,7 @@ const HTTP_STATUS: Readonly<Record<StatusCode, number>> = {
 
 const JSON_TYPE = { "content-type": "application/json" };
 
-/** Headers that are metadata without the prefix `grpc-metadata-`. */
+/** HTTP headers that count as gRPC metadata even without the prefix `grpc-metadata-`. */
 const PASSED = new Set(["authorization", OPERATOR_HEADER]);
 
 export class JsonCall implements ServerCall {
@@ -62,7 +62,7 @@ export class JsonCall implements ServerCall {
   private held: Promise<void> | undefined;
   private onRelease: (() => void) | undefined;
 
-  /** @param memory - For responses of all calls that clients have not read. */
+  /** @param memory - The budget for unread responses, which all calls share. */
   constructor(
     request: HttpRequest,
     response: HttpResponse,
@@ -181,7 +181,7 @@ export class JsonCall implements ServerCall {
     if (this.done) return;
     this.settle(code);
     const { response, isStream } = this;
-    // No error can follow a part of an object.
+    // An error object cannot follow half of a JSON object, so the response is cut off instead.
     if (this.parts !== undefined) return void response.destroy();
     if (response.headersSent && code === Status.ok) return void response.end();
     const status = HTTP_STATUS[code];

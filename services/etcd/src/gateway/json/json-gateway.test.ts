@@ -168,7 +168,7 @@ test("deep and wide JSON is rejected before it is converted, and the member cont
     assert.equal(status, 400);
     assert.match(JSON.stringify(body), expected);
   }
-  // Characters within a string are no values.
+  // Brackets and commas inside a string must not be counted as JSON values.
   const comment = '\\"{[,'.repeat(100_000);
   assert.equal((await post("kv/put", { key: base64("after"), comment })).status, 200);
 });

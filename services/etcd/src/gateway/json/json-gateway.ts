@@ -25,11 +25,17 @@ import { STREAMS } from "../method-types.ts";
 import { allowsOrigin } from "../web-access.ts";
 
 const PREFIX = /^\/v3(?:beta)?\//;
-/** Requests of a stream that are handled in one step. */
+/** Number of requests of one stream that are handled before yielding to the event loop. */
 const STEP_REQUESTS = 1000;
-/** Maximum number of JSON values in a request. They are parsed and converted in one step, which delays heartbeats. */
+/**
+ * Maximum number of JSON values in a request. Parsing and converting them blocks the event loop, which delays
+ * heartbeats.
+ */
 const MOST_VALUES = 50_000;
-/** Raises that maximum with the operations of a transaction: a comparison and a request in each branch, with all fields. */
+/**
+ * JSON values to allow for each operation of a transaction, if that gives more than `MOST_VALUES`. It covers a
+ * comparison and a request in each branch, with all their fields.
+ */
 const VALUES_PER_OPERATION = 40;
 
 export interface JsonLimits {
@@ -37,7 +43,9 @@ export interface JsonLimits {
   readonly requestBytes: number;
   /** Maximum number of operations in a transaction. */
   readonly maxTxnOps: number;
-  /** Further calls wait. As in etcd, all calls in JSON count as those of one connection. */
+  /**
+   * Maximum number of running calls; further calls wait. As in etcd, all JSON calls together count as one connection.
+   */
   readonly maxConcurrentStreams: number;
 }
 
@@ -47,7 +55,9 @@ export class JsonGateway {
   private readonly mostValues: number;
   private readonly observer: CallObserver;
   private readonly origins: readonly string[];
-  /** Number of calls that may still begin, and the calls that wait for that, in order. */
+  /**
+   * Number of further calls that may begin now. Once it is 0, calls queue in `waiting` in the order of their arrival.
+   */
   private free: number;
   private readonly waiting = new Set<() => void>();
 
@@ -80,7 +90,7 @@ export class JsonGateway {
       stream !== undefined,
       this.server.queuedResponses,
     );
-    // A web page could otherwise write to a node on its visitor's machine.
+    // Refuse foreign origins, because any web page could otherwise write to a node on its visitor's machine.
     const { origin } = request.headers;
     if (origin !== undefined && !allowsOrigin(this.origins, origin)) {
       return call.finish(Status.permissionDenied, "web pages cannot use this port");
@@ -93,11 +103,13 @@ export class JsonGateway {
       if (!(error instanceof SyntaxError || error instanceof ProtobufError)) throw error;
       call.abort(Status.invalidArgument, error.message);
     }
-    // Some clients read the response only after they have sent everything.
+    // Drain the rest of the body, because some clients read the response only after they have sent everything.
     request.resume();
   }
 
-  /** Resolves when a call may begin; never, if its client leaves before. */
+  /**
+   * Resolves when the call may begin under the concurrency limit. It never resolves if the client disconnects first.
+   */
   private admit(response: HttpResponse): Promise<void> {
     return new Promise((begin) => {
       response.once("close", () => {
@@ -113,7 +125,10 @@ export class JsonGateway {
     });
   }
 
-  /** @throws SyntaxError, ProtobufError */
+  /**
+   * Converts each JSON request in the body to protobuf, and passes it to the method's gRPC handler.
+   * @throws SyntaxError or ProtobufError if a request is malformed.
+   */
   private async serve(method: JsonMethod, call: JsonCall, body: HttpRequest): Promise<void> {
     const { path } = method;
     const { unary, stream } = this.server.routeAt(path)!;
@@ -129,7 +144,7 @@ export class JsonGateway {
     for await (const text of texts) {
       const message = this.convert(method, text);
       if (!isOpen()) return;
-      // As in etcd, a request that cannot be converted is not counted.
+      // The call is reported to the metrics only now, because etcd does not count a request that cannot be converted.
       if (count++ === 0) call.reportTo(this.observer, path);
       if (unary !== undefined) return unary(call, message);
       handler ??= stream!(call);

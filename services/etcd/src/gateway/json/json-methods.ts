@@ -89,7 +89,8 @@ function method<Q extends object, R extends object>(
   response: MessageCodec<R>,
   protoPackage: string = "etcdserverpb",
 ): JsonMethod {
-  // The gateway only passes on what the codecs have created.
+  // Dropping the message types is safe, because the gateway passes each codec only messages that this codec has
+  // created.
   return {
     path: `/${protoPackage}.${path}`,
     request: request as unknown as MessageCodec<object>,
@@ -193,7 +194,7 @@ export const JSON_METHODS: ReadonlyMap<string, JsonMethod> = new Map([
   ...LOCKS,
 ]);
 
-/** Names in etcd's .proto files that are not in snake_case. */
+/** The field names in etcd's .proto files that are not in snake_case, keyed by our names for them. */
 const IRREGULAR: Readonly<Record<string, string>> = {
   id: "ID",
   ttl: "TTL",
@@ -229,7 +230,7 @@ const ENUMS: ReadonlyMap<string, readonly string[]> = new Map([
   ["authpb.Permission.permType", ["READ", "WRITE", "READWRITE"]],
 ]);
 
-/** All methods, for reflection. */
+/** The descriptions of all of etcd's methods, for gRPC server reflection. */
 export const ETCD_METHODS: readonly DescribedMethod[] = Array.from(
   new Map(Array.from(JSON_METHODS.values(), (each) => [each.path, each])).values(),
   (each) => {

@@ -4,19 +4,19 @@ import type { Readable } from "node:stream";
 
 import type { SharedBudget } from "@quorate/net";
 
-/** Time for the rest of a request. */
+/** Timeout for the rest of a request that has begun to arrive. */
 export const REQUEST_MS = 60_000;
-/** Up to this length there is no deadline: these may be blanks between requests. */
+/** Up to this many buffered bytes there is no timeout, because they may be only whitespace between requests. */
 const SHORT_BYTES = 1024;
 
 const [QUOTE, BACKSLASH, OPEN, CLOSE] = Buffer.from('"\\{}');
 
 /**
  * Yields the text of each request as soon as it has arrived. The texts are not validated.
- *
- * @param isStream - Whether a request ends with its outermost object. Otherwise the whole body is one.
- * @param memory - For incomplete requests of all calls.
- * @throws SyntaxError if a request is longer than `limit` bytes, or than the memory allows.
+ * @param isStream - Whether each top-level JSON object is a request of its own. Otherwise the whole body is one
+ *   request.
+ * @param memory - The budget for incomplete requests, which all calls share.
+ * @throws SyntaxError if a request is longer than `limit` bytes, or than the budget allows.
  */
 export async function* requestsIn(
   body: Readable,
@@ -44,7 +44,7 @@ export async function* requestsIn(
     return Buffer.concat(parts.splice(0)).toString();
   };
   try {
-    // The response can still be sent if the rest is not read.
+    // Do not destroy the body when the loop exits early, so that the response can still be sent.
     for await (const chunk of body.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
       let start = 0;
       for (const end of isStream ? objects.in(chunk) : []) {

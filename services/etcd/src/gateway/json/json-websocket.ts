@@ -1,6 +1,7 @@
 /**
- * A call of the JSON gateway over a WebSocket, as in etcd: each message of the client is a request, each line of the
- * response is a message, and the connection closes with the call. Clients use it to send further requests on a watch.
+ * A call of the JSON gateway over a WebSocket, as in etcd. Each message from the client is a request, each line of the
+ * response is a message, and the connection closes when the call ends. Clients use this to send further requests on an
+ * open watch.
  */
 
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
@@ -15,8 +16,8 @@ const NORMAL_CLOSURE = 1000;
 const NEWLINE = 0x0a;
 
 /**
- * The call as a request and a response of HTTP.
- * @param isStream - Otherwise the request ends with the first message.
+ * Presents a WebSocket connection as an HTTP request and response, so that the JSON gateway can serve it.
+ * @param isStream - Whether the call takes several requests. Otherwise the body ends after the first message.
  */
 export function exchangeOver(
   client: ClientSocket,
@@ -45,7 +46,8 @@ function headersOf(upgrade: IncomingMessage): IncomingHttpHeaders {
   const { origin, ...headers } = upgrade.headers;
   // Clients that cannot set headers send their token as a subprotocol.
   const token = /^Bearer, *(\S+)$/.exec(headers["sec-websocket-protocol"] ?? "")?.[1];
-  // Libraries name the server itself as their origin. It has no pages.
+  // WebSocket libraries send the server's own address as their origin. This server has no pages, so only a foreign
+  // origin indicates a web page.
   const isPage = foreignOrigin(upgrade, () => []) !== undefined;
   return { ...headers, ...(token && { authorization: token }), ...(isPage && { origin }) };
 }
@@ -63,7 +65,9 @@ class Messages extends Writable implements HttpResponse {
     this.socket = socket;
   }
 
-  /** An error is described by its message. */
+  /**
+   * Sends nothing, because a WebSocket has no status or headers. The client learns of an error from the JSON message.
+   */
   writeHead(): this {
     this.headersSent = true;
     return this;

@@ -88,7 +88,7 @@ export class ElectionService {
     });
   }
 
-  /** Changes the key of a leader, if it still is one. */
+  /** Applies an operation to a leader's key, provided that the key still exists with the same create revision. */
   private change(
     call: ServerCall,
     { key, rev }: LeaderKey,
@@ -110,7 +110,9 @@ export class ElectionService {
     });
   }
 
-  /** Sends the leader now and after each change. A client that reads slowly may miss some of them. */
+  /**
+   * Streams the election's leader, now and after each change. A client that reads slowly may miss intermediate leaders.
+   */
   private observe(call: ServerCall): StreamHandler {
     const user = new StreamUser(call, this.callers, this.store);
     let listener: KeyListener | undefined;

@@ -1,4 +1,7 @@
-/** Reports changes of a key or a range, from the next one on, without their content. */
+/**
+ * An internal watcher that calls back whenever a key or a range changes from now on. It does not report what has
+ * changed.
+ */
 
 import { type EtcdStore } from "../../state/store.ts";
 import { type Watcher, type WatchTarget } from "../watch/watch-cohort.ts";
@@ -32,7 +35,10 @@ export class KeyListener implements Watcher {
     if (!this.closed) this.onChange();
   }
 
-  /** The changes are not available any more, so only the current state matters. */
+  /**
+   * Called when the history that this listener needs is gone. Only the current state matters to it, so it resumes from
+   * now and reports a change.
+   */
   lost(): void {
     this.next = this.store.revision + 1;
     this.hub.add(this);

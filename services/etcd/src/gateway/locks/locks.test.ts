@@ -188,7 +188,7 @@ test("a cancelled call that was executed after its retry does not free the lock 
   const { id: lease } = await one.grant(600);
   const retry = lock(other, "late", lease);
   await keysBelow("late", 2);
-  // The two commands of the cancelled call: it puts the key, and deletes it after the retry has got the lock.
+  // Replay the two commands of a cancelled call: it puts the key, and deletes it after the retry has acquired the lock.
   const key = `late/${lease}`;
   const { header } = await one.put(key, "", { lease });
   await unlock(one, first.key);

@@ -1,7 +1,8 @@
 /**
- * The queue of a lock or an election, as etcd's client library has it: each participant puts a key `NAME/LEASE` under its
- * lease, and the oldest key is the owner. A participant waits until the next older key is deleted, so one deletion wakes
- * only one of them. Participants of the library and of this service exclude each other.
+ * The queue of a lock or an election, built in the same way as in etcd's client library. Each participant puts a key
+ * `NAME/LEASE` under its lease, and the oldest key is the owner. A participant waits until the next older key is
+ * deleted, so a deletion wakes only one waiter. Because the keys are the same, clients of that library and clients of
+ * this service exclude each other.
  */
 
 import { type ServerCall, Status } from "@quorate/grpc";
@@ -32,12 +33,12 @@ import { KeyListener } from "./key-listener.ts";
 
 export interface Participant {
   readonly name: Uint8Array;
-  /** "" requests a new lease, which nothing renews. */
+  /** The id of the participant's lease. "" requests a new lease, which nothing renews. */
   readonly lease: string;
   readonly value: Uint8Array;
 }
 
-/** The key of a participant, and the revision at which it was created: a fencing token. */
+/** A participant's key, and the revision at which the key was created. That revision is the fencing token. */
 export interface LockTicket {
   readonly key: Binary;
   readonly revision: number;
@@ -46,7 +47,7 @@ export interface LockTicket {
   readonly lease: string;
 }
 
-/** In seconds, as in etcd. */
+/** TTL in seconds of the lease that is granted for a participant that brings none, as in etcd. */
 const LEASE_TTL = 60;
 const ALL = readRange(new Uint8Array(0), 0, 0);
 
@@ -63,12 +64,15 @@ export class Queue {
     this.capacity = capacity;
   }
 
-  /** The owner of a lock, or the leader. */
+  /** Returns the key of a lock's owner, or of an election's leader. */
   ownerOf(name: Uint8Array): KeyValue | undefined {
     return this.first(binaryOf(name), { sortOrder: SORT_ORDER.ascend });
   }
 
-  /** Takes part until the call is cancelled. `onOwner` is called when no older key is left. */
+  /**
+   * Adds a participant to the queue. `onOwner` is called when no older key is left. If the call is cancelled first, the
+   * participant leaves the queue.
+   */
   join(call: ServerCall, participant: Participant, onOwner: (place: LockTicket) => void): void {
     if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     if (participant.lease !== "") return this.enter(call, participant, onOwner);
@@ -81,7 +85,11 @@ export class Queue {
     });
   }
 
-  /** @param withdraw - Undoes the participation; default: deletes the key, if this call has put it. */
+  /**
+   * Puts the participant's key, and then waits for its turn.
+   * @param withdraw - Undoes the participation if the call is cancelled. By default, the key is deleted if this call
+   *   has put it.
+   */
   private enter(
     call: ServerCall,
     { name, lease, value }: Participant,
@@ -97,13 +105,14 @@ export class Queue {
     const onResult = (result: EtcdResult): void => {
       if (result.type !== "txn") return;
       const place = placeOf(result);
-      // A call that finds the key and need not wait may belong to the owner.
+      // If the key already existed and the call did not have to wait, the same lease may already own the lock, so a
+      // cancellation must not delete the key.
       const leave = (isWaiting: boolean): void => {
         if (result.succeeded || isWaiting) this.leave(call, place);
       };
       this.wait(call, prefix, place, onOwner, withdraw ?? leave);
     };
-    // The call was cancelled before the key was put.
+    // If the call was cancelled before its put was applied, delete the key that the put has created.
     const onLate = (result: EtcdResult): void => {
       const isOwn = withdraw === undefined && result.type === "txn" && result.succeeded;
       if (isOwn) this.leave(call, placeOf(result));
@@ -111,7 +120,10 @@ export class Queue {
     this.calls.execute(call, command, onResult, 0, onLate);
   }
 
-  /** Waits for the next older key, and for the participant's own, which the end of its lease deletes. */
+  /**
+   * Waits until the next older key is deleted, and then checks the queue again. It also watches the participant's own
+   * key, which is deleted when its lease expires.
+   */
   private wait(
     call: ServerCall,
     prefix: Binary,
@@ -124,7 +136,7 @@ export class Queue {
     const before = { sortOrder: SORT_ORDER.descend, maxCreateRevision: revision - 1 };
     const older = this.first(prefix, before);
     if (older === undefined || this.keyOf(place) === undefined) {
-      // The lease may have expired, which this member need not have applied yet.
+      // Do a linearizable read first, because the lease may have expired without this member having applied that yet.
       return this.calls.whenReadable(call, undefined, () => this.grant(call, place, onOwner));
     }
     const listeners: KeyListener[] = [];
@@ -146,8 +158,9 @@ export class Queue {
   }
 
   /**
-   * Answers the call with the oldest key. If another call of the same lease has put the key since, that one may have been
-   * cancelled, with its deletion still on the way. So the key is put once more, which makes the deletion fail.
+   * Grants ownership to the call whose key is now the oldest. If another call with the same lease has put the key
+   * since, that call may have been cancelled, and its deletion may still be in flight. In that case the key is put once
+   * more, which makes the deletion's condition fail.
    */
   private grant(call: ServerCall, place: LockTicket, onOwner: (place: LockTicket) => void): void {
     const answer = (exists: boolean): void => {
@@ -164,7 +177,7 @@ export class Queue {
     );
   }
 
-  /** Deletes the key of a participant that does not wait any more, unless a later call has put it again. */
+  /** Deletes the key of a participant that has stopped waiting, unless a later call has put the key again. */
   private leave(call: ServerCall, { key, putAt }: LockTicket): void {
     const target = COMPARE_TARGET.mod;
     const targetUnion = { type: "modRevision", value: putAt } as const;
@@ -186,7 +199,10 @@ export class Queue {
       : undefined;
   }
 
-  /** The first of the participants' keys by the order of their creation. */
+  /**
+   * Returns the first of the participants' keys when sorted by create revision. `more` sets the direction and any
+   * filter.
+   */
   private first(name: Binary, more: Partial<typeof ALL>): KeyValue | undefined {
     const prefix = `${name}/`;
     const range = { key: prefix, rangeEnd: prefixEnd(prefix) };
@@ -196,7 +212,10 @@ export class Queue {
   }
 }
 
-/** Puts the key, also if it exists: so an earlier call of the same lease does not delete it when it ends. */
+/**
+ * Encodes the transaction that puts a participant's key. It puts the key even if it exists, so that an earlier call
+ * with the same lease does not delete it on cancellation.
+ */
 function entryOf(key: Uint8Array, lease: string, value: Uint8Array): Uint8Array {
   const put = opOf("requestPut", putRequestMessage.create({ key, value, lease }));
   const read = opOf("requestRange", rangeRequestMessage.create({ key }));
@@ -207,7 +226,7 @@ function entryOf(key: Uint8Array, lease: string, value: Uint8Array): Uint8Array 
   });
 }
 
-/** An operation on a key that was created at this revision. */
+/** Encodes a transaction that performs `op` only if the key's create revision is still `revision`. */
 export function changeOf(key: Uint8Array, revision: number, op: RequestOpMessage): Uint8Array {
   return txnRequestMessage.toBytes({
     compare: [createdAt(key, revision)],
@@ -226,7 +245,7 @@ function opOf<T extends Request["type"]>(
   type: T,
   value: Extract<Request, { type: T }>["value"],
 ): RequestOpMessage {
-  // The parameters belong to the same member of the union.
+  // The cast is safe because `type` and `value` belong to the same member of the union.
   return { request: { type, value } as Request };
 }
 

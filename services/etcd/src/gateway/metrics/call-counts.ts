@@ -13,11 +13,11 @@ export interface MethodCounts {
   started: number;
   /** Calls that have ended, by status code. */
   readonly handled: number[];
-  /** The same calls by their duration in seconds. */
+  /** Histogram of the durations of the calls that have ended, in seconds. */
   readonly durations: Buckets;
 }
 
-/** Upper bounds in seconds, as in etcd. */
+/** Upper bounds of the duration histogram's buckets in seconds, as in etcd. */
 const DURATION_BOUNDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 /** Names of status codes by number, as in gRPC for Go and in etcd's metrics. */

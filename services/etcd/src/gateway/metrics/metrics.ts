@@ -21,9 +21,9 @@ export interface MetricSources extends MemberSources {
   readonly quotaBytes: () => number;
   /** Number of calls that wait for the group. */
   readonly pending: () => number;
-  /** Number of commands without a result. */
+  /** Number of commands that the group rejected, or whose outcome is unknown. */
   readonly failed: () => number;
-  /** Number of watchers, of lagging ones, and of their streams. */
+  /** Numbers of all watchers, of lagging watchers, and of watch streams. */
   readonly watching: () => {
     readonly watchers: number;
     readonly slow: number;
@@ -33,7 +33,10 @@ export interface MetricSources extends MemberSources {
   readonly traffic: () => { readonly received: number; readonly sent: number };
 }
 
-/** These calls wait for other clients, so their durations would raise etcd's alert about slow requests. */
+/**
+ * Methods that are left out of the duration histogram. Their calls wait for other clients, which would trigger etcd's
+ * alert about slow requests.
+ */
 const WAITING_METHODS: ReadonlySet<string> = new Set(["Lock", "Campaign"]);
 
 export class GatewayMetrics {
@@ -183,7 +186,9 @@ export class GatewayMetrics {
   }
 }
 
-/** In alphabetical order, as in etcd: scripts search the text. */
+/**
+ * Returns a method's labels in alphabetical order, as etcd prints them, because scripts search the text of the metrics.
+ */
 function labelsOf({ type, service, method }: MethodCounts): Readonly<Record<string, string>> {
   return { grpc_method: method, grpc_service: service, grpc_type: type };
 }

@@ -1,6 +1,6 @@
 /**
- * Measurements of the node under etcd's names, for its published alerts and dashboard. A store in memory has no backend
- * of its own, so both durations are those of durable writes of the log.
+ * The node's disk and network metrics under etcd's names, for etcd's published alerts and dashboard. This store has no
+ * separate backend database, so the WAL fsync and the backend commit histograms both report durable writes of the log.
  */
 
 import { type Node } from "@quorate/host";
@@ -15,13 +15,13 @@ const DURATIONS = [
     "Duration of backend commits. Equal to that of durable writes of the log, since there is no other backend.",
   ],
 ] as const;
-/** Those of etcd: from 1 ms, doubled 13 times. */
+/** etcd's histogram buckets for disk writes: from 1 ms, doubled 13 times. */
 const BUCKETS = Array.from({ length: 14 }, (_, exponent) => 2 ** exponent / 1000);
 const ROUND_TRIP = "etcd_network_peer_round_trip_time_seconds";
-/** Those of etcd: from 0.1 ms, doubled 15 times. */
+/** etcd's histogram buckets for round trips: from 0.1 ms, doubled 15 times. */
 const ROUND_TRIP_BUCKETS = Array.from({ length: 16 }, (_, exponent) => 2 ** exponent / 10_000);
 
-/** Returns a function that ends the measurements. */
+/** Registers the node's metrics. Returns a function that stops the measurements. */
 export function observeNode(
   sampled: SampledMetrics,
   node: Pick<Measured, "syncListeners" | "traffic" | "roundTripListeners">,

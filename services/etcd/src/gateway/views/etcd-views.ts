@@ -1,4 +1,7 @@
-/** The views of a store. A client is the user of its token or its certificate, as at the port of etcd. */
+/**
+ * The endpoints through which the status page browses a store's keys and locks. As on etcd's own port, a client is
+ * identified by its token or its certificate.
+ */
 
 import type { Group } from "@quorate/host";
 import {

@@ -1,4 +1,7 @@
-/** Keys as texts that people can read and type: a byte that is no visible character is `\xNN`, and a backslash is doubled. */
+/**
+ * Converts binary keys to text that people can read and type. A byte that is not a visible character becomes `\xNN`,
+ * and a backslash is doubled.
+ */
 
 import { isUtf8 } from "node:buffer";
 
@@ -14,7 +17,7 @@ export function textOf(key: Binary): string {
   return bytes.toString().replaceAll(/[\p{C}\\]+/gu, (characters) => escaped(utf8Of(characters)));
 }
 
-/** The reverse of {@link textOf}. Other backslashes stand for themselves. */
+/** The reverse of {@link textOf}. A backslash that does not begin an escape stands for itself. */
 export function keyOf(text: string): Binary {
   return utf8Of(text).replaceAll(/\\(?:\\|x([\da-f]{2}))/gi, (_, hex: string = "5c") =>
     String.fromCharCode(Number.parseInt(hex, 16)),

@@ -53,7 +53,7 @@ function protect(store: EtcdStore, ...permissions: readonly KeyPermission[]): vo
   for (const change of changes) assert.equal(run(store, authCommand(change)).type, "auth");
 }
 
-/** The keys on all pages, and in all folded prefixes. */
+/** Collects all keys that browsing reaches, following every page and every folded prefix. */
 function browsed(keys: VisibleKeys, prefix: string, from: string = ""): readonly string[] {
   const { entries, next } = keys.list(prefix, from);
   const found = entries.flatMap(({ path, children }) => {
@@ -168,7 +168,7 @@ test("the work of a page does not grow with the keys, be they deleted, folded or
     spy.mock.restore();
     return calls;
   };
-  // The work depends on where a leaf of the tree ends.
+  // The bound is loose because the work depends on where the tree's leaves end.
   const [few, many] = [workWith(120), workWith(6000)];
   assert.ok(many < 2 * few, `${few} and ${many} keys were visited`);
 });

@@ -1,4 +1,7 @@
-/** The present keys that one user may read, for the status page. Each method takes one step, whatever the number of keys. */
+/**
+ * The current keys that one user may read, for the status page. Each method does a bounded amount of work, however many
+ * keys the store has.
+ */
 
 import { lockPage, type LockQuery, NAME_LENGTH, PAGE, previewOf } from "@quorate/service";
 import type {
@@ -19,9 +22,11 @@ import { isWithin, type View } from "../../state/view.ts";
 import { type Binary, endOf, prefixEnd } from "../../wire/binary.ts";
 import { textOf } from "./key-text.ts";
 
-/** If more keys than these are equal up to their next slash, a list has one entry for them. */
+/**
+ * If more than this many keys are equal up to their next slash, a listing folds them into one entry, like a directory.
+ */
 const UNFOLDED = 10;
-/** Changes to any keys that one line of a watch examines. */
+/** Maximum number of changes that one update of a watch examines, counting changes to all keys. */
 const EXAMINED = 50_000;
 const SHARED = /\/quorate-lock-shared-[^/]*$/;
 
@@ -30,7 +35,7 @@ export class VisibleKeys {
   private readonly keyspace: Keyspace;
   private readonly access: Access | undefined;
 
-  /** @param access - Undefined while authentication is disabled. */
+  /** @param access - The user's permissions, or undefined while authentication is disabled. */
   constructor(view: View, access: Access | undefined) {
     this.view = view;
     this.keyspace = view.keyspace;
@@ -45,7 +50,10 @@ export class VisibleKeys {
     return this.access?.read(key, rangeEnd) === undefined;
   }
 
-  /** The page of the keys with a prefix that begins at the key `from`. The beginning of a long key is listed as a prefix. */
+  /**
+   * Lists one page of the keys with a prefix, starting at the key `from`. A very long key is truncated and listed as if
+   * it were a prefix.
+   */
   list(prefix: Binary, from: Binary): Listing {
     const spans = this.spansOf(prefix);
     const entries: Entry[] = [];
@@ -66,7 +74,9 @@ export class VisibleKeys {
     return { entries, total: this.count(spans), isSorted: true, next: put && textOf(startOf(put)) };
   }
 
-  /** Undefined if the key does not exist, or is not visible. */
+  /**
+   * Returns the position of a key's current value, or undefined if the key does not exist or the user may not read it.
+   */
   find(key: Binary): LogPosition | undefined {
     return this.mayRead(key) ? this.view.get(key) : undefined;
   }
@@ -87,7 +97,7 @@ export class VisibleKeys {
     return this.keyspace.valueAt(put);
   }
 
-  /** The first changes of the keys with a prefix after a revision. */
+  /** Returns up to one page of the changes after a revision to the keys with a prefix. */
   changes(prefix: Binary, after: number): Changes {
     const changes: Change[] = [];
     const end = endOf(prefixEnd(prefix));
@@ -106,7 +116,7 @@ export class VisibleKeys {
     return { changes, isIncomplete: after < this.keyspace.compactRevision };
   }
 
-  /** As in etcd's call `Leader`, the user must be allowed to read the whole queue. */
+  /** Lists the locks. As with etcd's `Leader` call, a lock is visible only if the user may read its whole queue. */
   locks(query: LockQuery): LockListing {
     const { locks } = this.keyspace.leases;
     const participantOf = (key: Binary) => {
@@ -120,7 +130,10 @@ export class VisibleKeys {
     });
   }
 
-  /** A key up to its next slash after the prefix, if many keys begin so. */
+  /**
+   * Returns the key up to its next slash after the prefix, if so many keys begin that way that they are folded into one
+   * entry.
+   */
   private folderOf(key: Binary, prefix: Binary): Binary | undefined {
     const folder = key.slice(0, key.indexOf("/", prefix.length + 1) + 1);
     return folder !== "" && this.count(this.spansOf(folder)) > UNFOLDED ? folder : undefined;

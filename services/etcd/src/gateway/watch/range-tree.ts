@@ -1,6 +1,6 @@
 /**
- * Ranges of keys, of which those around one key are found in logarithmic time each: an interval tree (Cormen and others,
- * "Introduction to Algorithms", §14.3), balanced as a treap (Seidel and Aragon 1996).
+ * A set of key ranges that finds all ranges containing a given key, in logarithmic time for each. It is an interval
+ * tree (Cormen and others, "Introduction to Algorithms", §14.3), balanced as a treap (Seidel and Aragon 1996).
  */
 
 import type { Binary } from "../../wire/binary.ts";
@@ -9,15 +9,17 @@ export interface Interval {
   readonly key: Binary;
   /** The first key after the range. */
   readonly end: Binary;
-  /** Different for all in a tree. */
+  /** An id that is unique within the tree. It orders ranges that have the same start. */
   readonly id: string;
 }
 
 interface Node<T> {
   readonly item: T;
-  /** At least that of its children. Nothing but the shape of the tree depends on it. */
+  /**
+   * The treap's random priority, which is at least as high as the children's. It affects only the shape of the tree.
+   */
   readonly priority: number;
-  /** The highest end in this subtree. */
+  /** The highest `end` of any range in this subtree. */
   highest: Binary;
   left: Tree<T>;
   right: Tree<T>;
@@ -62,7 +64,7 @@ function precedes(a: Interval, b: Interval): boolean {
   return a.key === b.key ? a.id < b.id : a.key < b.key;
 }
 
-/** The ranges before `item`, and the others. */
+/** Splits a tree into the ranges that precede `item` and the rest. */
 function split<T extends Interval>(node: Tree<T>, item: T): readonly [Tree<T>, Tree<T>] {
   if (node === undefined) return [undefined, undefined];
   if (precedes(node.item, item)) {

@@ -1,6 +1,7 @@
 /**
- * Watchers at the same position in the history. Each change is read once for all of them, and costs nothing for those of
- * other keys. Watchers with the same target share one list of events.
+ * A cohort is a group of watchers at the same position in the history. It reads each change once for all of them, and a
+ * change costs nothing for watchers of other keys. Watchers with the same target (key range and options) share one list
+ * of events.
  */
 
 import type { Work } from "@quorate/consensus";
@@ -21,13 +22,24 @@ export interface WatchTarget extends KeyRange {
 
 export interface Watcher {
   readonly target: WatchTarget;
-  /** No event before this revision is missing, nor any before the position of its cohort. Only the hub changes this. */
+  /**
+   * The first revision that this watcher may still need. It has all events before this revision, and also all before
+   * its cohort's position. Only the hub changes this field.
+   */
   next: number;
-  /** Delivers complete revisions up to `revision`. A watcher that reads them after this call needs a copy of their pin. */
+  /**
+   * Receives the events of complete revisions up to `revision`. To read them after this call has returned, the watcher
+   * must copy their pin.
+   */
   deliver(events: Events, revision: number): void;
-  /** Events for this watcher were compacted before they were delivered. Called once, after its removal. */
+  /**
+   * Called if events for this watcher were compacted before they could be delivered. It is called once, after the
+   * watcher has been removed.
+   */
   lost(compactRevision: number): void;
-  /** Whether the watcher can accept more events now. If not, `WatchHub.resume` must follow. */
+  /**
+   * Whether the watcher can accept more events now. If it cannot, its owner must call `WatchHub.resume` once it can.
+   */
   readonly ready: boolean;
 }
 
@@ -37,36 +49,48 @@ interface Audience extends Interval {
   readonly watchers: Set<Watcher>;
 }
 
-/** A batch ends at the next end of a revision after so many changes, or when one list of events is a step of work. */
+/**
+ * A batch ends at the next revision boundary after this many changes, or after one list of events has grown to a full
+ * step of work.
+ */
 const BATCH_CHANGES = 4096;
-/** The work of one step. Examining a change is 1, and so is sending a kilobyte. */
+/** The budget of one step, in units of work. Examining a change costs 1, and so does sending a kilobyte. */
 const STEP_WORK = 1024;
-/** Each delivery may cause a write to a socket at the end of the turn. */
+/**
+ * The cost of one delivery to a watcher. It is high because each delivery may cause a write to a socket at the end of
+ * the turn.
+ */
 const DELIVERY_WORK = 8;
-/** Follows all keys, since their characters are bytes. */
+/** A string that sorts after every key, since the characters of keys are bytes. */
 const LAST = "\u0100";
 
 export class Cohort {
-  /** The position: all earlier events are delivered. */
+  /** The cohort's position: the first revision whose events have not been delivered yet. */
   next: number;
-  /** The first revision after the current batch. A watcher can join if it needs no earlier one. */
+  /**
+   * The first revision after the batch that is being delivered. A watcher can join the cohort if it needs no earlier
+   * revision.
+   */
   limit: number;
   private readonly store: EtcdStore;
   private readonly onStalled: (watcher: Watcher) => void;
-  /** Keeps the changes from {@link next} on, so the watchers receive them although they are compacted meanwhile. */
+  /**
+   * Keeps the changes from {@link next} on readable, so that the watchers receive them even if they are compacted
+   * meanwhile.
+   */
   private pin: Pin;
   private readonly members = new Map<Watcher, Audience>();
   private readonly audiences = new Map<string, Audience>();
   private readonly tree = new RangeTree<Audience>();
   private batch: Work<void> | undefined;
-  /** Of the current step. */
+  /** Units of work done in the current step. */
   private work = 0;
-  /** The last compacted revision that the cohort has noticed. */
+  /** The store's compacted revision at the cohort's last step. */
   private compacted: number;
 
   /**
-   * @param next - Must not be compacted.
-   * @param onStalled - Receives a watcher that has left because it could not accept its events.
+   * @param next - The first revision to deliver, which must not be compacted.
+   * @param onStalled - Receives a watcher that has left the cohort because it could not accept its events.
    */
   constructor(store: EtcdStore, next: number, onStalled: (watcher: Watcher) => void) {
     this.store = store;
@@ -86,8 +110,8 @@ export class Cohort {
   }
 
   /**
-   * Whether the changes that it needs next are gone: a snapshot has replaced them, or a second compaction has overtaken the
-   * cohort, which must not keep history for ever.
+   * Whether the cohort has lost the changes that it needs next. Either a snapshot has replaced them, or a second
+   * compaction has overtaken the cohort, which may not hold on to history for ever.
    */
   get isLost(): boolean {
     const { compactRevision } = this.store;
@@ -113,7 +137,7 @@ export class Cohort {
     this.members.set(watcher, audience);
   }
 
-  /** Returns whether the watcher was a member. */
+  /** Removes a watcher, and returns whether it was in this cohort. */
   remove(watcher: Watcher): boolean {
     const audience = this.members.get(watcher);
     if (audience === undefined) return false;
@@ -126,7 +150,7 @@ export class Cohort {
     return true;
   }
 
-  /** Does a bounded part of the work that is due, and returns how much. The cohort must not be lost. */
+  /** Does a bounded part of the pending deliveries, and returns the units of work done. The cohort must not be lost. */
   step(): number {
     const { store } = this;
     this.work = 1;
@@ -134,7 +158,8 @@ export class Cohort {
     if (this.size === 0) this.next = store.revision + 1;
     if (this.size === 0 || this.pin.isLost) this.batch = undefined;
     if (this.pin.isLost) this.renewPin();
-    // A batch that has thrown is repeated, without what it has delivered.
+    // `this.batch` is cleared while the batch runs. If it throws, the next step starts a new batch, which skips what
+    // was already delivered.
     const batch = this.batch ?? (this.isBehind ? this.deliverBatch() : undefined);
     this.batch = undefined;
     if (batch?.next().done === false) this.batch = batch;
@@ -145,7 +170,7 @@ export class Cohort {
     return this.work;
   }
 
-  /** Ends the cohort, and returns its watchers with their positions. */
+  /** Ends the cohort and returns its watchers, each with its `next` brought up to the cohort's position. */
   dissolve(): readonly Watcher[] {
     const watchers = [...this.members.keys()];
     for (const watcher of watchers) watcher.next = Math.max(watcher.next, this.next);
@@ -178,7 +203,10 @@ export class Cohort {
     this.next = this.limit;
   }
 
-  /** The events of the next batch. Sets {@link limit} to its end. */
+  /**
+   * Reads the next batch of changes, and collects the events for each target. Sets {@link limit} to the end of the
+   * batch.
+   */
   private *collect(): Work<ReadonlyMap<Audience, Events>> {
     const lists = new Map<Audience, Events>();
     this.limit = this.store.revision + 1;
@@ -217,7 +245,7 @@ export class Cohort {
     }
   }
 
-  /** Returns whether the step must end. */
+  /** Counts work against the step's budget, and returns whether the step must end. */
   private spend(work: number): boolean {
     this.work += work;
     return this.work >= STEP_WORK;

@@ -19,9 +19,12 @@ export interface Recipient {
   readonly fragmentBytes: number;
 }
 
-/** Reused for all responses, since the bytes are copied when sent. */
+/** The writer for all responses. It can be reused because sending copies the bytes. */
 const writer = new Writer();
-/** The events that were sent last. Watchers with the same ones follow each other, so these are encoded once. */
+/**
+ * The encoding of the events that were sent last. Watchers that share a list of events are served one after another, so
+ * the list is encoded only once.
+ */
 const encoded = new Writer();
 let encodedEvents: WeakRef<Events> | undefined;
 
@@ -39,7 +42,7 @@ export function sendEvents(to: Recipient, events: Events): void {
   to.call.send(writer.bytes, 0, writer.length);
 }
 
-/** Sends a list of any size. */
+/** Sends a list of events of any size, in steps. */
 export function* sendInSteps(to: Recipient, events: Events): Steps {
   const { call } = to;
   let [count, length] = [0, 0];
@@ -61,7 +64,10 @@ export function* sendInSteps(to: Recipient, events: Events): Steps {
   yield* sendPages(call, events.pages(), writeEvent);
 }
 
-/** Sends the fragments that are full, each with at least one event. Returns the rest, which is not empty. */
+/**
+ * Sends as many full fragments as the events fill, each with at least one event. Returns the remaining events, of which
+ * there is at least one.
+ */
 function sendFragments(to: Recipient, events: readonly Event[]): readonly Event[] {
   let [start, bytes] = [0, 0];
   for (const [at, event] of events.entries()) {

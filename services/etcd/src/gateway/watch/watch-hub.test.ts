@@ -20,7 +20,7 @@ class FakeWatcher implements Watcher {
   readonly target: WatchTarget;
   next: number;
   ready = true;
-  /** `key@revision`, with `-` before deletions. */
+  /** The received events as `key@revision`, with `-` before deletions. */
   readonly seen: string[] = [];
   readonly batches: number[] = [];
   last: Events | undefined;

@@ -1,9 +1,11 @@
 /**
- * Delivers changes of the store to watchers, in rounds of a few milliseconds.
+ * Delivers the store's changes to watchers, in rounds of a few milliseconds. Watchers at the same position in the
+ * history are served together, as a cohort.
  *
- * Most watchers are *synced*: they form the cohort that follows the store. Watchers that started at an earlier revision or
- * read slowly are *lagging*: their cohorts read the history until they have caught up. A watcher that cannot accept more is
- * *stalled*, and in no cohort until it is ready again. So no watcher delays another, and the server buffers no events.
+ * Most watchers are *synced*: they form the cohort that follows the store. Watchers that started at an earlier revision
+ * or read slowly are *lagging*: their cohorts read the history until they have caught up. A watcher that cannot accept
+ * more is *stalled*, and is in no cohort until it is ready again. So no watcher delays another, and the server buffers
+ * no events.
  */
 
 import type { Clock } from "@quorate/service";
@@ -11,12 +13,18 @@ import type { Clock } from "@quorate/service";
 import { type EtcdStore } from "../../state/store.ts";
 import { Cohort, type Watcher } from "./watch-cohort.ts";
 
-/** A round ends after this time, or this work, which has a limit of its own since sockets are written later. */
+/**
+ * A round ends after this time, or after this much work. Work has its own limit because the sockets are written later,
+ * so their cost does not show in the round's time.
+ */
 const ROUND_MS = 5;
 const ROUND_WORK = 8192;
-/** Watchers that are behind get as much time as the rest of a busy turn has taken, up to so many rounds. */
+/**
+ * On a busy node, watchers that are behind get as much time as the rest of the event-loop turn has taken, but at most
+ * this many rounds.
+ */
 const MOST_ROUNDS = 8;
-/** A lagging watcher joins a cohort that is at most so many revisions behind it. */
+/** A lagging watcher joins an existing cohort if that is at most this many revisions behind the watcher. */
 const NEAR_REVISIONS = 16_384;
 
 export class WatchHub {
@@ -24,7 +32,7 @@ export class WatchHub {
   private readonly onSettled: () => void;
   private readonly clock: Clock;
   private synced: Cohort;
-  /** In the order of their turns. */
+  /** The lagging cohorts, in round-robin order. */
   private readonly lagging = new Set<Cohort>();
   private readonly stalled = new Set<Watcher>();
   private cancelRound: (() => void) | undefined;
@@ -40,7 +48,7 @@ export class WatchHub {
     this.synced = this.cohortAt(store.revision + 1);
   }
 
-  /** All watchers. */
+  /** Number of all watchers. */
   get size(): number {
     return this.synced.size + this.slow;
   }
@@ -73,7 +81,7 @@ export class WatchHub {
     return !isFuture && !this.synced.isBehind && this.synced.has(watcher);
   }
 
-  /** A stalled watcher is ready again. */
+  /** Resumes deliveries to a stalled watcher that is ready again. */
   resume(watcher: Watcher): void {
     if (this.stalled.delete(watcher)) this.add(watcher);
   }
@@ -137,7 +145,7 @@ export class WatchHub {
       const [cohort] = this.lagging;
       if (cohort === undefined) return Infinity;
       const work = cohort.isLost ? 1 : cohort.step();
-      // It moves to the end of the queue, so that all have a turn.
+      // Move the cohort to the end of the queue, so that every cohort gets its turn.
       this.lagging.delete(cohort);
       const hasArrived = cohort.next >= this.synced.limit;
       if (!hasArrived && !cohort.isLost) this.lagging.add(cohort);
@@ -147,7 +155,10 @@ export class WatchHub {
     if (this.lagging.size > 0) this.scheduleRound();
   }
 
-  /** @param step - Returns its work; Infinity if there was none left. */
+  /**
+   * Repeats `step` until the time or the work of this many rounds is used up.
+   * @param step - Returns the work that it has done, or Infinity if there was none left.
+   */
   private repeat(rounds: number, step: () => number): void {
     const end = this.clock.now() + rounds * ROUND_MS;
     let left = rounds * ROUND_WORK;

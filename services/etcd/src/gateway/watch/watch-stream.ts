@@ -1,8 +1,8 @@
 /**
- * One stream of the Watch service: it carries many watchers, created and
- * cancelled by the client. Events of one revision stay together.
+ * One stream of the Watch service. It carries many watchers, which the client creates and cancels. The events of one
+ * revision stay together.
  *
- * While a client does not read, its watchers are paused, and no further requests of it are handled.
+ * While the client does not read, its watchers are paused, and its further requests are not handled.
  */
 
 import { ValueLost } from "@quorate/consensus";
@@ -35,7 +35,7 @@ export interface WatchStreamOptions {
   readonly hub: WatchHub;
   readonly headers: Headers;
   readonly responder: Responder;
-  /** For the watchers of all streams. */
+  /** The heap budget that the watchers of all streams share. */
   readonly heap: SharedBudget;
   /** Size in bytes at which responses are split, for clients that requested it. */
   readonly fragmentBytes: number;
@@ -43,9 +43,12 @@ export interface WatchStreamOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** Receives events of a stream: the service that it belongs to. */
+/** The service to which a stream belongs, and which the stream notifies. */
 export interface StreamOwner {
-  /** A progress request must be answered once all watchers of the stream are up to date. */
+  /**
+   * Called when a progress request has to wait. The owner must have it answered once all of the stream's watchers are
+   * up to date.
+   */
   onProgressWanted(stream: WatchStream): void;
   onClosed(stream: WatchStream): void;
 }
@@ -108,9 +111,12 @@ export class WatchStream implements StreamHandler {
   private readonly user: StreamUser;
   private readonly watchers = new Map<number, StreamWatcher>();
   private heldBytes = 0;
-  /** Lower ids are in use, or were chosen by the client. */
+  /**
+   * The next watch id to try when the client does not choose one. Lower ids have been assigned already, by us or by the
+   * client.
+   */
   private nextId = 0;
-  /** Defined while a large list of events is being sent: the responses that follow it. */
+  /** Responses that wait behind a large list of events. It is undefined unless such a list is being sent. */
   private queued: Uint8Array[] | undefined;
   private closed = false;
 
@@ -132,7 +138,7 @@ export class WatchStream implements StreamHandler {
     try {
       this.onRequest(message);
     } catch (error) {
-      // The call is ended because of it.
+      // The exception will end the call, so remove the stream's watchers now.
       this.close();
       throw error;
     }
@@ -178,7 +184,8 @@ export class WatchStream implements StreamHandler {
     const next = request.startRevision === 0 ? store.revision + 1 : request.startRevision;
     const watcher = new StreamWatcher(this, id, request, next);
     this.watchers.set(id, watcher);
-    // npm etcd3 resumes after the revision of the confirmation, so that must precede the unsent events. Revision 1 has none.
+    // The npm client etcd3 resumes after the revision in this confirmation, so that revision must precede all unsent
+    // events. Revision 1 never has events, so it is a safe minimum.
     const header = this.options.headers.at(Math.min(store.revision, Math.max(1, next - 1)));
     this.send({ header, watchId: id, created: true });
     hub.add(watcher);
@@ -188,7 +195,9 @@ export class WatchStream implements StreamHandler {
     this.send({ watchId: -1, created: true, canceled: true, cancelReason });
   }
 
-  /** Why the keys of a watcher must not be read, as etcd's clients expect it. */
+  /**
+   * Returns why the user may not read a watcher's keys, worded as etcd's clients expect, or undefined if the user may.
+   */
   private denialOf({ key, rangeEnd }: Pick<WatchTarget, "key" | "rangeEnd">): string | undefined {
     const denial = this.user.denialOf((access) => access.read(key, rangeEnd));
     return denial && `rpc error: code = ${CODE_NAMES[denial.code]} desc = ${denial.message}`;
@@ -229,7 +238,8 @@ export class WatchStream implements StreamHandler {
     try {
       if (events.isSmall) return sendEvents(to, events);
     } catch (error) {
-      // Nothing was sent yet, and the steps below wait for the repair of a damaged value.
+      // A damaged value is not fatal here: nothing was sent yet, and the stepwise path below waits for the value's
+      // repair.
       if (!(error instanceof ValueLost)) {
         this.options.onError(error);
         return this.end("etcdserver: events could not be sent");
@@ -239,7 +249,10 @@ export class WatchStream implements StreamHandler {
     responder.start(call, events.pin.copy(), sendInSteps(to, events), () => this.onSent());
   }
 
-  /** A large list is sent, or the call has ended. */
+  /**
+   * Called when a large list of events has been sent, or when the call has ended during it. Sends the responses that
+   * were queued behind the list.
+   */
   private onSent(): void {
     if (this.call.done) return this.close();
     for (const response of this.queued ?? []) this.call.send(response);
@@ -259,7 +272,7 @@ export class WatchStream implements StreamHandler {
     return true;
   }
 
-  /** Cancels the watchers of keys that the user must not read any more. */
+  /** Cancels the watchers whose keys the user may no longer read. */
   checkAccess(): void {
     for (const watcher of this.watchers.values()) {
       const cancelReason = this.denialOf(watcher.target);
@@ -302,12 +315,12 @@ export class WatchStream implements StreamHandler {
   }
 }
 
-/** The index of watchers has the keys once more. */
+/** Estimates a watcher's heap size. Its keys count twice, because the cohort's index holds a second copy. */
 function heapBytesOf({ key, rangeEnd }: Pick<WatchTarget, "key" | "rangeEnd">): number {
   return WATCHER_BYTES + 2 * (key.length + rangeEnd.length);
 }
 
-/** An empty key stands for the lowest one. */
+/** Returns the key of a watch request. An empty key stands for the lowest possible key. */
 function keyOf({ key }: WatchCreateRequest): string {
   return key.length === 0 ? "\0" : binaryOf(key);
 }

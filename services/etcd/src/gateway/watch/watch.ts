@@ -22,7 +22,7 @@ export class WatchService implements StreamOwner {
   /** Streams with an unanswered progress request. */
   private readonly owing = new Set<WatchStream>();
   private readonly stopNotifying: () => void;
-  /** The revision of users and roles for which the permissions of watchers were checked; 0 while they are not. */
+  /** The auth revision at which the watchers' permissions were last checked, or 0 while authentication is disabled. */
   private checkedFor = 0;
 
   constructor(
@@ -33,7 +33,7 @@ export class WatchService implements StreamOwner {
     const { store } = parts;
     this.store = store;
     this.hub = new WatchHub(store, () => this.onSettled(), clock);
-    // One stream can take four fifths.
+    // Watchers may use a quarter of the heap, and a single stream can take four fifths of that.
     const heap = new SharedBudget(heapPart(1 / 4), 4);
     this.options = { ...limits, ...parts, hub: this.hub, heap };
     this.stopNotifying = clock.every(limits.watchProgressMs, () => {
@@ -70,7 +70,10 @@ export class WatchService implements StreamOwner {
     this.owing.delete(stream);
   }
 
-  /** @param message - The reason for the clients. */
+  /**
+   * Ends all watch streams.
+   * @param message - The reason that the clients are given.
+   */
   close(message: string): void {
     this.stopNotifying();
     for (const stream of this.streams) stream.end(message);
