@@ -1,4 +1,4 @@
-/** A table in Markdown, aligned as oxfmt does. */
+/** Formats a Markdown table, with the columns aligned as oxfmt would align them. */
 export function markdownTable(
   heading: readonly string[],
   rows: readonly (readonly string[])[],

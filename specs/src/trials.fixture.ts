@@ -1,11 +1,17 @@
-/** Tests that every subject has: random runs keep its invariants, and its planted bugs are found. */
+/**
+ * The tests that every simulated protocol has: random runs must keep its invariants, and its planted bugs must be
+ * found.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { bugProblem, seedsProblem, type Subject } from "@quorate/lab";
 
-/** Number of random runs: `QUORATE_SEEDS`, or `usual`, which reaches every mark of the subject. */
+/**
+ * Tests that random runs keep a protocol's invariants. The number of runs is `QUORATE_SEEDS`, or else `usual`, which
+ * must be enough to reach every coverage point (mark).
+ */
 export function testInvariants(subject: Subject, usual: number): void {
   const seeds = Number(process.env["QUORATE_SEEDS"] ?? usual);
   test(`${subject.name} keeps its invariants in ${seeds} runs (QUORATE_SEEDS=${seeds})`, () => {
@@ -14,9 +20,10 @@ export function testInvariants(subject: Subject, usual: number): void {
 }
 
 /**
- * @param firstSeeds - The first seeds that find bugs which a search from seed 1 finds late. After a change of the
- * protocol they may no longer find them. The search continues from there, and the seeds should be updated (`quorate
- * exam NAME --no-shrink` prints them).
+ * Tests that the simulator finds each of a protocol's planted bugs.
+ * @param firstSeeds - The seed at which to begin, for bugs that a search from seed 1 finds late. After a change to the
+ *   protocol, such a seed may no longer find its bug. The search then continues from there, and you should update the
+ *   seed (`quorate exam NAME --no-shrink` prints them).
  */
 export function testPlantedBugs(
   subject: Subject,

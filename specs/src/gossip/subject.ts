@@ -1,4 +1,6 @@
-/** Gossip for the lab: Serf nodes, each with a snapshot that lists the others. */
+/**
+ * Describes gossip to the simulator. The nodes run Serf, and each starts with a snapshot that lists the other nodes.
+ */
 
 import {
   aliveMembers,
@@ -63,7 +65,8 @@ function open(settings: Settings, bug: string | undefined): Cluster<SerfVocabula
   const make = (config: SerfConfig) => planted?.make(config) ?? new Serf(config);
   return {
     nodes,
-    // Membership has no quorum: a single node serves. It uses clocks for timeouts only.
+    // All but one node may be lost, because membership needs no quorum. Clocks only drive timeouts, so they may drift
+    // and jump.
     tolerates: { lost: nodes.length - 1, driftPermille: 100, clockSteps: true, wipe: true },
     releases: 1,
     recoveryMs: 300_000,

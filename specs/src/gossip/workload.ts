@@ -1,4 +1,7 @@
-/** Observes a cluster of Serf nodes: checks the invariants, sends events and tags, compares the member lists. */
+/**
+ * The workload for a cluster of Serf nodes. It sends events and tags, checks the invariants, and compares the nodes'
+ * member lists.
+ */
 
 import {
   gossipInvariants,
@@ -15,7 +18,7 @@ const EVENTS_ONCE: Invariant<Serf> = {
   sentence: "a node delivers an event at most once between two restarts",
 };
 
-/** Created for each run. */
+/** Creates the gossip invariants. They keep state, so each run needs its own. */
 export function invariants(): readonly Invariant<Serf>[] {
   return [...gossipInvariants(), EVENTS_ONCE];
 }
@@ -29,7 +32,10 @@ export const MARKS: readonly Mark[] = [
   { name: "event", text: "an event is delivered" },
 ];
 
-/** Number of events per node that are compared: more than a node keeps, which rejects older ones. */
+/**
+ * Number of delivered events that are remembered per node to detect duplicates. It is more than a node keeps itself,
+ * and a node rejects older events.
+ */
 const EVENTS_MAX = 4096;
 
 export class GossipWorkload implements Workload<SerfVocabulary, Serf> {

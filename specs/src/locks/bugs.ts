@@ -1,4 +1,7 @@
-/** Planted bugs of the lock service: a production class with one rule of docs/internals/protocols/locks.md left out. */
+/**
+ * Planted bugs for the lock service. Each is a production class with one rule of docs/internals/protocols/locks.md left
+ * out.
+ */
 
 import {
   CachedFiles,
@@ -14,7 +17,7 @@ import {
 
 import { type Planted, planted } from "../log/planted.ts";
 
-/** The classes of a cluster. */
+/** The classes from which a simulated lock service is built. A planted bug replaces one of them. */
 export interface CellClasses {
   readonly Cell: typeof Cell;
   readonly CellServer: typeof CellServer;
@@ -23,7 +26,7 @@ export interface CellClasses {
 
 export const PRODUCTION: CellClasses = Object.freeze({ Cell, CellServer, Session });
 
-/** A server with another master. */
+/** Returns a server class that uses `Mutant` in place of the production `Master`. */
 function serverWith(Mutant: typeof Master): Partial<CellClasses> {
   return {
     CellServer: class extends CellServer {

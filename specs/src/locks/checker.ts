@@ -1,4 +1,7 @@
-/** Compares what clients with valid leases rely on with the state of the cell, which is that of the most advanced replica. */
+/**
+ * Checks that what clients with valid leases rely on matches the true state of the cell (the lock service's cluster).
+ * The most advanced replica supplies that state.
+ */
 
 import type { Broken, NodeId } from "@quorate/kernel";
 import type { Cell } from "@quorate/locks";
@@ -12,7 +15,7 @@ export const FILES: readonly string[] = ["/a", "/b", "/ephemeral"];
 interface CellState {
   readonly revision: number;
   readonly sessions: ReadonlySet<string>;
-  /** Content generations; 0 for a file that does not exist. */
+  /** The content generation (version) of each file, or 0 if the file does not exist. */
   readonly files: ReadonlyMap<string, number>;
   /** The session that holds the lock. */
   readonly holder: string | undefined;
@@ -26,7 +29,7 @@ export class Checker {
     files: new Map(),
     holder: undefined,
   };
-  /** Sessions by lock generation. */
+  /** The session that held the lock in each lock generation. */
   private readonly generations: Map<number, string> = new Map();
 
   /** @param isBounded - Whether clocks drift only as much as leases allow for. */
@@ -34,12 +37,12 @@ export class Checker {
     this.isBounded = isBounded;
   }
 
-  /** A replica has taken a step. */
+  /** Called after a replica's step. Adopts its state if it is the most advanced so far. */
   observe(cell: Cell): void {
     if (cell.revision > this.cell.revision) this.cell = cellStateOf(cell);
   }
 
-  /** A client has taken a step. */
+  /** Called after a client's step. Checks its session, lock and cache against the cell's state. */
   check(node: NodeId, { session, now, lock }: ClientNode): Broken | undefined {
     if (session?.state(now) !== "valid") return undefined;
     const { name } = session;

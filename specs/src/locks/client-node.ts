@@ -1,4 +1,7 @@
-/** A client of a cell with the production session and cache. It executes one operation at a time. */
+/**
+ * A simulated client of the lock service, which uses the production session and cache. It executes one operation at a
+ * time.
+ */
 
 import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
 import type { Answer, Call, Session, SessionSettings, SessionState } from "@quorate/locks";
@@ -14,22 +17,22 @@ export interface ClientConfig {
 
 interface Sent {
   readonly number: string;
-  /** Index of the server. */
+  /** Index of the server to which the call was sent. */
   readonly server: number;
   readonly call: Call;
-  /** When it was sent last. */
+  /** The time at which the call was last sent. */
   readonly at: number;
 }
 
 interface Task {
   readonly id: RequestId;
   readonly operation: Operation;
-  /** Of the cache, for a read. */
+  /** For a read, the number that the cache gave it. The client passes it back when it caches the answer. */
   readonly read: number;
   readonly begunAt: number;
 }
 
-/** A call without an answer is sent again, to the next server. */
+/** How long the client waits for an answer before it sends the call again, to the next server. */
 const RETRY_MS = 300;
 const TASK_MS = 3000;
 
@@ -44,7 +47,7 @@ export class ClientNode implements Process<CellVocabulary> {
   private server = 0;
   private incarnation = 0;
   private numbers = 0;
-  /** How often an `open` was repeated. */
+  /** Counts how often this client has repeated an `open` call. */
   private retries = 0;
   private state: SessionState = "expired";
   private sessionCall: Sent | undefined;
@@ -61,12 +64,12 @@ export class ClientNode implements Process<CellVocabulary> {
     this.keepAlive(ctx);
   }
 
-  /** A number that no other run of a client has. */
+  /** Draws a random id for this start of the client, so that its session names differ from all others. */
   protected draw(ctx: Ctx): number {
     return ctx.choose(1 << 30);
   }
 
-  /** Whether it can begin an operation. */
+  /** Whether the client can begin an operation: its session is valid and no other operation is running. */
   get isReady(): boolean {
     return this.state === "valid" && this.task === undefined;
   }
@@ -138,7 +141,7 @@ export class ClientNode implements Process<CellVocabulary> {
     this.keepAlive(ctx);
   }
 
-  /** Notes changes of the session's state. */
+  /** Detects a change of the session's state and reports it as a note. On expiry, it drops the lock and the handles. */
   private observe(ctx: Ctx): void {
     const state = this.session?.state(ctx.now) ?? "expired";
     // A session may have expired before the client learned of it.
@@ -160,7 +163,10 @@ export class ClientNode implements Process<CellVocabulary> {
 
   // Operations.
 
-  /** Sends the next call for the task: a file must be open before it is changed. */
+  /**
+   * Sends the current operation's next call. A file must be opened before it can be changed, so that may take two
+   * calls.
+   */
   private continueTask(ctx: Ctx): void {
     const { session, task } = this;
     if (session === undefined || task === undefined) return;
@@ -181,7 +187,7 @@ export class ClientNode implements Process<CellVocabulary> {
         case "lock":
           return { type: "acquire", ...on, mode: "exclusive", isPatient: false };
         case "unlock":
-          // From now on another client may get the lock.
+          // Stop relying on the lock now, because another client may get it as soon as the release is sent.
           this.lock = undefined;
           return { type: "release", ...on };
       }
@@ -241,7 +247,7 @@ export class ClientNode implements Process<CellVocabulary> {
       case "notMaster":
       case "unavailable":
       case "unknown":
-        // The timer sends the call to the next server.
+        // Do nothing here. The retry timer will send the call to the next server.
         return;
       default:
         if (type === "close" || type === "remove") this.handles.delete(path);
@@ -264,7 +270,10 @@ export class ClientNode implements Process<CellVocabulary> {
     return { number, server, call, at: ctx.now };
   }
 
-  /** The server does not answer, or is not the master. Another call may have left it meanwhile. */
+  /**
+   * Switches to the next server, because the one that got `sent` does not answer or is not the master. It does nothing
+   * if another call has already switched.
+   */
   private useNextServer(sent: Sent | undefined): void {
     if (sent?.server === this.server) this.server++;
   }

@@ -1,18 +1,22 @@
 /**
- * Checks that a closed handle stays closed (locks-H1). Otherwise the cell has forgotten its changes, and executes a delayed
- * copy of one again.
+ * Checks that a closed handle stays closed (locks-H1). If it were reopened, the cell would have forgotten the changes
+ * made through it, and would execute a delayed duplicate of one again.
  *
- * Clients repeat calls, but connections do not duplicate them. The network of a simulation does, so only models check this.
+ * Real clients repeat calls, but real connections do not duplicate them. The simulator's network does, so only the
+ * model checker's models use this check.
  */
 
 import type { Broken } from "@quorate/kernel";
 import type { Cell } from "@quorate/locks";
 
 export class ClosedHandles {
-  /** Whether each handle of a living session is open, by session and number. */
+  /** For each live session, whether each of its handles is open, by handle number. */
   private readonly sessions: Map<string, Map<number, boolean>> = new Map();
 
-  /** @param cell - Of the most advanced replica, after each command. */
+  /**
+   * Checks the handles after each command.
+   * @param cell - The state of the most advanced replica.
+   */
   observe({ sessions, handles }: Cell): Broken | undefined {
     for (const name of this.sessions.keys()) if (!sessions.has(name)) this.sessions.delete(name);
     for (const name of sessions.keys()) {

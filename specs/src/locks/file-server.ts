@@ -1,6 +1,6 @@
 /**
- * A server with data that the lock protects (Burrows 2006, §2.4). It has no session: it compares the sequencer of each write
- * with the most recent one that it has received.
+ * A server whose data the lock protects (Burrows 2006, §2.4). It has no session with the lock service. Instead it
+ * compares each write's sequencer (fencing token) with the most recent one that it has received.
  */
 
 import type { Context, NodeId, Process, RequestId } from "@quorate/kernel";
@@ -50,7 +50,7 @@ export const IGNORES_SEQUENCERS: Bug = {
   settings: { fileServer: 1 },
 };
 
-/** The file server of {@link IGNORES_SEQUENCERS}. */
+/** The file server with the planted bug {@link IGNORES_SEQUENCERS}: it accepts every write. */
 export class Unfenced extends FileServer {
   protected override accepts(): boolean {
     return true;

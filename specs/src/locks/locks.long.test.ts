@@ -16,7 +16,7 @@ testPlantedBugs(chubby, {
 
 test("sequencers keep the writes of successive holders in order", () => {
   assert.equal(seedsProblem(chubby, 4, false, { fileServer: 1 }), undefined);
-  // This run finds the bug `ignores-sequencers`.
+  // With the bug `ignores-sequencers` planted, this run fails. Without it, the run must pass.
   const line = "chubby@2,clients=3,drifting=1,fileServer=1,seed=99,scenario=pause-lease-holder";
   assert.equal(play(chubby, decodeRun(line, chubby)).finding, undefined);
 });

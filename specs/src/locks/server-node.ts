@@ -1,4 +1,7 @@
-/** A server of a cell: the production classes of the replica, the state machine and the master, on a simulated node. */
+/**
+ * A simulated server of the lock service. It combines the production classes of the replica, the state machine and the
+ * master in one process.
+ */
 
 import type { Replica } from "@quorate/consensus";
 import type { MultiPaxosVocabulary } from "@quorate/consensus/paxos";
@@ -24,13 +27,13 @@ export class ServerNode implements Process<CellVocabulary>, Embedding<CellVocabu
   readonly server: CellServer;
   /** Time of the last step. */
   now = 0;
-  /** Calls of clients without an answer. */
+  /** The clients' calls that have not been answered yet. */
   private readonly calls: Map<number, { readonly client: NodeId; readonly number: string }> =
     new Map();
   private lastCall = 0;
-  /** Requests to the replica that are reads. */
+  /** Ids of the pending requests to the replica that are reads. */
   private readonly reads: Set<RequestId> = new Set();
-  /** Outputs of the replica in this step. */
+  /** The replica's outputs in this step, which `finish` processes after the replica's handler has returned. */
   private outputs: CellReplica["Output"][] = [];
   private responses: { readonly id: RequestId; readonly response: CellReplica["Response"] }[] = [];
 
@@ -40,7 +43,7 @@ export class ServerNode implements Process<CellVocabulary>, Embedding<CellVocabu
   }
 
   get cell(): Cell {
-    // The subject creates the replica with a cell.
+    // The cast is safe because the simulation always creates the replica with a `Cell` as its state machine.
     return this.replica.machine as Cell;
   }
 
@@ -73,7 +76,7 @@ export class ServerNode implements Process<CellVocabulary>, Embedding<CellVocabu
       this.perform(ctx, step.effects);
       ctx.setTimer("tick", TICK_MS);
     } else {
-      // All timers of a server belong to its replica.
+      // The cast is safe because every timer of a server except `tick` belongs to its replica.
       const inner = timer.slice("replica:".length) as CellReplica["Timer"];
       this.replica.onTimer(new Embedded(ctx, this), inner);
     }
@@ -95,7 +98,8 @@ export class ServerNode implements Process<CellVocabulary>, Embedding<CellVocabu
   }
 
   onIdle(ctx: Ctx): void {
-    // Requests of the master are part of the same turn.
+    // Repeat until nothing new happens, so that the requests that the master makes in response are handled in the same
+    // batch.
     do this.replica.onIdle(new Embedded(ctx, this));
     while (this.finish(ctx));
   }
@@ -148,7 +152,7 @@ export class ServerNode implements Process<CellVocabulary>, Embedding<CellVocabu
     return new Step(ctx.now, this.cell);
   }
 
-  // Of the replica.
+  // The methods of `Embedding`, which translate the replica's effects.
 
   message(message: CellReplica["Message"]): CellVocabulary["Message"] {
     return { type: "replica", message };

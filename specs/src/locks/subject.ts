@@ -1,4 +1,7 @@
-/** A cell with its clients for the lab: production classes on Multi-Paxos, with short leases. */
+/**
+ * Describes the lock service to the simulator: a cell of servers and its clients. It runs the production classes on
+ * Multi-Paxos, with short leases.
+ */
 
 import { Replica, REPLICA_DEFAULTS, replicaFormat, type StateMachine } from "@quorate/consensus";
 import {

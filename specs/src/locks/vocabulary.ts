@@ -1,14 +1,14 @@
-/** The messages and requests of a simulated cell: its replicas, its clients, and a file server. */
+/** The messages and requests of the simulated lock service, which consists of replicas, clients and a file server. */
 
 import type { ReplicaVocabulary } from "@quorate/consensus";
 import type { MultiPaxosVocabulary } from "@quorate/consensus/paxos";
 import type { NodeId, VocabularyOf } from "@quorate/kernel";
 import type { Answer, Call, CellResult } from "@quorate/locks";
 
-/** The vocabulary of the replica on a server. */
+/** The message, request and other types of the replica that runs on each server. */
 export type CellReplica = ReplicaVocabulary<MultiPaxosVocabulary, CellResult>;
 
-/** An operation that a user of a client requests. */
+/** An operation that the workload asks a client to perform. */
 export interface Operation {
   readonly type: "read" | "write" | "remove" | "close" | "lock" | "unlock";
   readonly path: string;
@@ -18,7 +18,7 @@ export type ClientNote = {
   readonly type: "cached" | "stale" | "failover" | "jeopardy" | "safe" | "expired" | "held";
 };
 
-/** The file server has received a write with a sequencer of this lock generation. */
+/** Reports that the file server has received a write whose sequencer (fencing token) has this lock generation. */
 export interface WriteNote {
   readonly type: "write";
   readonly client: NodeId;
@@ -26,7 +26,7 @@ export interface WriteNote {
   readonly isAccepted: boolean;
 }
 
-/** The file server has accepted a write with a sequencer of this lock generation. */
+/** Records that the file server has accepted a write whose sequencer (fencing token) has this lock generation. */
 export interface Written {
   readonly type: "written";
   readonly generation: number;

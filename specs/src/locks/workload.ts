@@ -1,4 +1,4 @@
-/** The operations of clients in a simulation, and the check of each step. */
+/** The workload for the lock service. It creates the clients' operations, and checks the invariants after each step. */
 
 import type { Broken, Invariant, NodeId, Random } from "@quorate/kernel";
 import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
@@ -63,7 +63,7 @@ export class CellWorkload implements Workload<CellVocabulary, CellNode> {
     this.checker = new Checker(isBounded);
   }
 
-  /** A crash of the file server may have undone its last writes. */
+  /** Resets the last known write when the file server restarts, because its crash may have undone its last writes. */
   started(_node: NodeId, process: CellNode): void {
     if (process instanceof FileServer) this.written = process.generation;
   }
@@ -100,7 +100,7 @@ export class CellWorkload implements Workload<CellVocabulary, CellNode> {
     return { type: "refused", elsewhere: clients[this.world.now % clients.length] };
   }
 
-  /** The masters. */
+  /** Returns the servers that act as master. */
   leaders(): readonly NodeId[] {
     return this.nodes.filter((node) => {
       const process = this.world.process(node);
@@ -108,7 +108,7 @@ export class CellWorkload implements Workload<CellVocabulary, CellNode> {
     });
   }
 
-  /** Clients with a lock, or else those with a session. */
+  /** Returns the clients that hold a lock, or all running clients if none does. */
   leaseHolders(): readonly NodeId[] {
     const clients = this.nodes.flatMap((node) => {
       const process = this.world.process(node);

@@ -1,6 +1,6 @@
 /**
- * A client that uses its lock: it checks its lease, works for a while, writes to the file server, and begins again. A pause
- * between the check and the write may outlast the lease, and no check of the client can prevent that.
+ * A client that uses its lock: it checks its lease, works for a while, writes to the file server, and begins again. A
+ * pause between the check and the write may outlast the lease, and nothing that the client checks can prevent that.
  */
 
 import type { Context, NodeId, RequestId } from "@quorate/kernel";
@@ -16,7 +16,7 @@ type Ctx = Context<CellVocabulary>;
 const WORK_MS = 700;
 
 export class Writer extends ClientNode {
-  /** The sequencer of the work in progress. */
+  /** The sequencer (fencing token) that the write at the end of the current work will carry. */
   private sequencer: string | undefined;
 
   override onRequest(ctx: Ctx, id: RequestId, operation: Operation): void {

@@ -1,4 +1,4 @@
-/** Invariants for the clients of any log, and marks that all logs share. */
+/** The invariants that clients of any replicated log rely on, and the coverage points (marks) that all logs share. */
 
 import type { Invariant } from "@quorate/kernel";
 import type { Mark } from "@quorate/lab";
@@ -22,7 +22,7 @@ export const CLIENT_MARKS: readonly Mark[] = [
   { name: "lost-writes", text: "a crash loses records that were not synced" },
 ];
 
-/** Marks for disks that lose sectors. */
+/** The coverage points for runs in which disks lose sectors. */
 export const DAMAGE_MARKS: readonly Mark[] = [
   { name: "sectors-lost", text: "a node starts without the content of some entries" },
   { name: "repaired", text: "a node receives entries again that its disk had lost" },

@@ -1,8 +1,8 @@
 /**
- * Replaces the layer above a log, for runs of a log without a replica: compacts the log up to the
- * entries that all members have, and delivers snapshots to lagging members (log-D7 and log-D8 in
- * protocols/consensus/PROTOCOL.md). So the memory of a run is bounded. There is no state machine,
- * so a snapshot consists of its metadata only, and is delivered without the simulated network.
+ * Stands in for the layer above a log, in runs that simulate a log without a replica. It compacts the log, so that a
+ * run's memory is bounded, and delivers snapshots to lagging members (log-D7 and log-D8 in
+ * protocols/consensus/PROTOCOL.md). There is no state machine, so a snapshot consists only of its metadata, and it
+ * bypasses the simulated network.
  */
 
 import type { LogOutput, LogVocabulary, OrderedLog, SnapshotMeta } from "@quorate/consensus";
@@ -36,9 +36,9 @@ export class LogMaintenance<W extends LogVocabulary, P extends OrderedLog<W>> {
   }
 
   /**
-   * Records that replace everything a node has persisted, if its log has grown long.
-   *
-   * @param base - The last index to compact.
+   * Compacts a node's log if it has grown long, and returns the records that replace everything that the node has
+   * persisted.
+   * @param base - The index up to which the log has already been compacted.
    */
   checkpoint(process: P, base: number): readonly W["Record"][] | undefined {
     if (this.transfers.size > 0) this.expireTransfers();
@@ -54,7 +54,7 @@ export class LogMaintenance<W extends LogVocabulary, P extends OrderedLog<W>> {
     if (output.type === "installed") this.onInstalled(node, output.meta);
   }
 
-  /** Delivers a snapshot of the first source that is running and recent enough. */
+  /** Delivers a snapshot from the first of `sources` that is running and recent enough. */
   private transferSnapshot(by: NodeId, { to, atLeast, sources }: Wanted): void {
     for (const source of sources) {
       const process = this.simulation.process(source);
@@ -66,7 +66,7 @@ export class LogMaintenance<W extends LogVocabulary, P extends OrderedLog<W>> {
     this.transfers.set(to, { by, until: this.simulation.now + DEADLINE_MS });
   }
 
-  /** The snapshot is on the receiver's disk. */
+  /** Tells the node that requested a snapshot that it is now on the receiver's disk. */
   private onInstalled(to: NodeId, { index }: SnapshotMeta): void {
     const transfer = this.transfers.get(to);
     if (transfer === undefined) return;
@@ -74,7 +74,10 @@ export class LogMaintenance<W extends LogVocabulary, P extends OrderedLog<W>> {
     this.simulation.request(transfer.by, { type: "snapshotSent", to, index });
   }
 
-  /** The snapshot was lost in a crash or is outdated. The node requests another if needed. */
+  /**
+   * Reports timed-out transfers as failed. Their snapshot was lost in a crash or is outdated, and the node requests
+   * another if it still needs one.
+   */
   private expireTransfers(): void {
     for (const [to, { by, until }] of this.transfers) {
       if (until > this.simulation.now) continue;

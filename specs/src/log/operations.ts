@@ -1,10 +1,9 @@
 /**
- * Requests of clients to an ordered log, and checks of the responses. The log holds a small
- * key-value store: proposals write a key, and a read returns the value at the index that it was
- * given.
+ * Creates the clients' requests to an ordered log, and checks the responses. The log holds a small key-value store: a
+ * proposal writes a key, and a read returns the key's value as of the log index in its response.
  *
- * Every response contains an index of the log, so linearizability is checked without a search: an
- * operation must have a higher index than all that were answered before it was requested.
+ * Every response contains a log index, so linearizability can be checked without a search. An operation must come later
+ * in the log than all operations that were answered before it was requested.
  */
 
 import type { Entry, LogRequest, LogResponse } from "@quorate/consensus";
@@ -14,11 +13,11 @@ import { Recorder, type Token } from "@quorate/lab/judge";
 
 import type { BoundedHistory } from "../bounded-history.ts";
 
-/** The parts of a run that operations need, for any subject. */
+/** The part of a run's view that this file needs. It does not depend on the protocol's types. */
 type OperationsView = Pick<RunView, "now" | "mark" | "wantsHistory">;
 
 const KEYS = 4;
-/** Number of rejected proposals that are kept: more than a log can hold at once. */
+/** Number of rejected proposals that are remembered. It is more than a log can hold at once. */
 const REFUSED = 1 << 15;
 
 type Kind = "write" | "read" | "leaseRead" | "transfer" | "replace";
@@ -29,7 +28,7 @@ interface Pending {
   readonly key: number;
   /** The written bytes, which are unique to this operation. */
   readonly data: Uint8Array | undefined;
-  /** Operations up to this index were answered before this one was requested. */
+  /** The highest log index of any operation that was answered before this one was requested. */
   readonly floor: number;
   readonly token: Token | undefined;
 }
@@ -38,10 +37,10 @@ export class Operations {
   private readonly simulation: OperationsView;
   private readonly nodes: readonly NodeId[];
   private readonly leases: boolean;
-  /** The voters that clients request instead of the initial ones; undefined if those stay. */
+  /** The voters to which clients try to reconfigure the cluster, or `undefined` if the initial voters stay. */
   private readonly successors: readonly NodeId[] | undefined;
   private readonly pending: Map<number, Pending> = new Map();
-  /** Writes that were definitely rejected. */
+  /** The numbers of the writes that were definitely rejected. None of them may ever be committed. */
   private readonly refused: BoundedMap<number, true> = new BoundedMap(REFUSED);
   /** Committed values by key. Kept only if a history is recorded, since it grows without limit. */
   private readonly versions: Map<string, { readonly index: number; readonly value: string }[]> =
@@ -105,7 +104,7 @@ export class Operations {
     return this.recorder.invoke(`c${op}`, request, this.simulation.now);
   }
 
-  /** An entry is committed for the first time. */
+  /** Called when an entry is committed for the first time. Checks that its write was not rejected earlier. */
   committed(index: number, { kind, data }: Entry): Broken | undefined {
     if (kind !== "command" || data.length === 0) return undefined;
     const op = opOf(data);
@@ -201,7 +200,7 @@ export class Operations {
 const ZERO = 0x30;
 const EQUALS = 0x3d;
 
-/** The bytes of `k2=17`: operation 17 writes its number to key 2. */
+/** Encodes a write as text such as `k2=17`, which means that operation 17 writes its own number to key 2. */
 function writeOf(key: number, op: number): Uint8Array {
   const digits = `${op}`;
   const data = new Uint8Array(3 + digits.length);
@@ -212,7 +211,7 @@ function writeOf(key: number, op: number): Uint8Array {
   return data;
 }
 
-/** The operation that wrote these bytes. */
+/** Returns the number of the operation that wrote these bytes. */
 function opOf(data: Uint8Array): number {
   let op = 0;
   for (let i = 3; i < data.length; i++) op = op * 10 + data[i]! - ZERO;

@@ -3,13 +3,16 @@
 import { InvariantViolation, MalformedInput, type Process, type Vocabulary } from "@quorate/kernel";
 import type { Bug, Settings } from "@quorate/lab";
 
-/** @typeParam C - The configuration of the class. */
+/**
+ * A planted bug, with a function that creates the process that has the bug.
+ * @typeParam C - The configuration of the process's class.
+ */
 export interface Planted<C, P> {
   readonly bug: Bug;
   make(this: void, config: C): P;
 }
 
-/** See {@link Bug} for all parameters except `make`. */
+/** Defines a planted bug. `make` creates the faulty process, and {@link Bug} explains the other parameters. */
 export function planted<C, P>(
   name: string,
   sentence: string,
@@ -22,10 +25,9 @@ export function planted<C, P>(
 }
 
 /**
- * A driver without the rule that rejects nodes on an older copy of their disk (kernel K21). The bug is the same for
- * every log.
- *
- * @param breaks - Invariants of the log; one of them must be reported.
+ * A planted bug in the driver, which is the same for every log: it omits the rule that rejects nodes whose disk was
+ * rolled back to an older copy (kernel K21).
+ * @param breaks - The log's invariants, one of which must be reported as violated.
  */
 export function acceptsOldCopies(...breaks: readonly string[]): Bug {
   return {
@@ -37,8 +39,8 @@ export function acceptsOldCopies(...breaks: readonly string[]): Bug {
 }
 
 /**
- * One bug for each rule about messages of correct nodes (kernel K20): a node stops when it receives a message that
- * violates the rule, instead of rejecting it.
+ * Creates one planted bug for each rule that the messages of correct nodes obey (kernel K20). With the bug, a node
+ * stops when it receives a message that violates the rule, instead of rejecting the message.
  */
 export function stopping<C, V extends Vocabulary, P extends Process<V>>(
   rules: readonly string[],

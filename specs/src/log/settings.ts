@@ -1,4 +1,4 @@
-/** Settings that all logs with a leader have, and the configuration that follows from them. */
+/** The simulation parameters that all leader-based logs share, and the configuration that follows from them. */
 
 import type { LeaderSettings } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
@@ -55,7 +55,7 @@ export const LEADER_PARAMETERS: Parameters = {
   },
 };
 
-/** A log is compacted to this many entries: more than most runs produce. */
+/** The parameter for how many entries a log keeps when it is compacted. The default is more than most runs produce. */
 export const KEEP_ENTRIES: Parameters = {
   keepEntries: {
     summary:
@@ -88,12 +88,15 @@ export function leaderSettings(
   };
 }
 
-/** @param lost - How many nodes may fail at the same time. */
+/**
+ * Describes the faults that a log tolerates. Clocks may only jump if reads do not rely on leases.
+ * @param lost - How many nodes may fail at the same time.
+ */
 export function tolerance(lost: number, { leaseReads }: LeaderSettings): Tolerance {
   return { lost, driftPermille: DRIFT_PERMILLE, clockSteps: !leaseReads, wipe: false };
 }
 
-/** Maximum time until a quorum serves again. */
+/** Returns how long a quorum may take to serve again after the faults have ended. */
 export function recoveryMs({ electionMs }: LeaderSettings): number {
   return 60 * electionMs;
 }

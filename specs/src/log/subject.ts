@@ -1,4 +1,7 @@
-/** The common part of the lab's subjects for Raft, Multi-Paxos and Zab. */
+/**
+ * Builds the simulator's description (`Subject`) of a replicated log. This file has the part that Raft, Multi-Paxos and
+ * Zab share.
+ */
 
 import type {
   Engine,
@@ -33,18 +36,21 @@ import { LogWorkload } from "./workload.ts";
 export interface LogSpec<W extends LogVocabulary, P, C extends LeaderSettings> {
   readonly name: string;
   readonly summary: string;
-  /** Parameters besides those of all logs with a leader. */
+  /** The protocol's own parameters, in addition to those that all leader-based logs have. */
   readonly parameters?: Parameters;
   readonly marks: readonly Mark[];
   readonly bugs: readonly Planted<C, P>[];
-  /** Rules about messages of correct nodes. A message that violates one is rejected. */
+  /** The ids of the rules that correct nodes' messages obey. A node must reject a message that violates one. */
   readonly messageRules: readonly string[];
-  /** Invariants one of which is violated if nodes accept one on an older copy of its disk. */
+  /** The invariants of which one breaks if nodes accept a peer whose disk was rolled back to an older copy. */
   readonly oldCopyBreaks: readonly string[];
   readonly format: Format<W, P & OrderedLog<W>>;
   readonly engine: Pick<Engine<W>, "messages" | "placeholderOf">;
   invariants(this: void): readonly Invariant<P>[];
-  /** The configuration, from the common part of the settings and all of them. */
+  /**
+   * Builds the protocol's configuration. `common` has the settings that all logs share, and `settings` all of the run's
+   * parameters.
+   */
   configure(
     nodes: readonly NodeId[],
     common: ReturnType<typeof leaderSettings>,
@@ -59,7 +65,7 @@ export interface LogSpec<W extends LogVocabulary, P, C extends LeaderSettings> {
   /** Size of the largest quorum; default: a majority. */
   largestQuorum?(this: void, config: C): number | undefined;
   create(this: void, config: C): P;
-  /** The name of the mark that a note counts for. */
+  /** Returns the name of the coverage point (mark) that a note reaches, if any. */
   markOf(this: void, note: W["Note"]): string | undefined;
 }
 
@@ -86,7 +92,8 @@ export function logSubject<
       const config = spec.configure(nodes, leaderSettings(settings), settings);
       const successors = spec.successors?.(nodes, settings);
       const majority = (nodes.length >> 1) + 1;
-      // While the voters are replaced, a decision may need nodes of both groups, and so any node.
+      // While the voters are being replaced, a decision may need nodes of both the old and the new set, so no node may
+      // be lost.
       const quorum =
         successors === undefined ? (spec.largestQuorum?.(config) ?? majority) : nodes.length;
       const create = bugs.find((each) => each.bug.name === bug)?.make ?? spec.create;

@@ -22,13 +22,18 @@ import { testInvariants, testPlantedBugs } from "../trials.fixture.ts";
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 60);
 
 export interface Trials {
-  /** As in {@link testPlantedBugs}. */
+  /** For each rare planted bug, a seed that finds it early; see {@link testPlantedBugs}. */
   readonly examSeeds?: { readonly [bug: string]: number };
-  /** As in {@link testShrinking}. */
+  /**
+   * The planted bugs whose long failing runs must shrink, each with a seed that finds it; see {@link testShrinking}.
+   */
   readonly longSeeds?: { readonly [bug: string]: number };
 }
 
-/** @param folder - Directory of the subject below `src`. */
+/**
+ * Registers the standard simulation tests for a replicated log.
+ * @param folder - The protocol's directory below `src`.
+ */
 export function testLog(
   name: string,
   subject: Subject,
@@ -51,12 +56,16 @@ export function testLog(
   );
   testSnapshots(name, subject);
   testPlantedBugs(subject, examSeeds);
-  // Each takes seconds. The command `exam` shows shrunk runs in any case.
+  // Skip the shrinking tests when few seeds are requested, because each takes seconds. `quorate exam` shows shrunk runs
+  // in any case.
   if (SEEDS >= 60) testShrinking(subject, longSeeds);
   testRecordedRuns(name, subject, folder);
 }
 
-/** For logs that have placeholders for damaged records. */
+/**
+ * Tests that all nodes repair their logs after sectors were lost. It needs a log that has placeholders for damaged
+ * records.
+ */
 function testRepair(name: string, subject: Subject): void {
   test(`after any faults and lost sectors, all nodes of ${name} have repaired their logs`, () => {
     const tally = new Tally();
@@ -70,7 +79,7 @@ function testRepair(name: string, subject: Subject): void {
   });
 }
 
-/** Plays a scenario that consists of one action above all, which most runs have to reach. */
+/** Tests a scenario that is built around one kind of action, which most of its runs must reach. */
 function testAction(
   title: string,
   subject: Subject,
@@ -106,12 +115,15 @@ function testSnapshots(name: string, subject: Subject): void {
   });
 }
 
-/** Maximum length of a run that people can read. */
+/** The maximum number of decisions in a shrunk run, so that people can still read it. */
 const LEGIBLE = 30;
-/** A tenth of the limit of `quorate exam`. */
+/** The budget of steps for shrinking a run. It is a tenth of what `quorate exam` allows. */
 const SHRINK_BUDGET = 1_000_000;
 
-/** @param firstSeeds - Seeds that find rare bugs early. Rare bugs need long runs. */
+/**
+ * Tests that long failing runs are shrunk to a readable length. It uses rare bugs, because those need long runs.
+ * @param firstSeeds - For each bug, a seed that finds it early.
+ */
 function testShrinking(subject: Subject, firstSeeds: { readonly [bug: string]: number }): void {
   for (const [name, firstSeed] of Object.entries(firstSeeds)) {
     test(`a run with thousands of choices that shows ${name} is shrunk to one that people can read`, () => {
@@ -130,7 +142,10 @@ function testShrinking(subject: Subject, firstSeeds: { readonly [bug: string]: n
   }
 }
 
-/** @param folder - Directory of the subject below `src`. */
+/**
+ * Tests that the runs of a few seeds still have the digests stored in `golden.txt`.
+ * @param folder - The protocol's directory below `src`.
+ */
 function testRecordedRuns(name: string, subject: Subject, folder: string): void {
   const golden = new URL(`../../src/${folder}/golden.txt`, import.meta.url);
   test(`runs of ${name} have their recorded digests (QUORATE_GOLDEN=write updates them)`, () => {

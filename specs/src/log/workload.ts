@@ -1,6 +1,6 @@
 /**
- * Clients of an ordered log of any engine: their requests, and checks of the responses against the
- * committed entries. The engine's own invariants are checked in the same run. The cost of a step
+ * The workload for a replicated log of any consensus engine. It creates the clients' requests, and checks the responses
+ * against the committed entries. The engine's own invariants are checked in the same run. The cost of checking a step
  * depends only on what has changed since the node's last step.
  */
 
@@ -13,7 +13,8 @@ import type {
   ObservedLog,
   OrderedLog,
 } from "@quorate/consensus";
-// The package's index would put the replica and all three logs into the first screen of the lab's page.
+// Not imported from the package's index, which would make the lab's web page load the replica and all three logs for
+// its first screen.
 import { members } from "@quorate/consensus/quorum";
 import type { Broken, NodeId, Random } from "@quorate/kernel";
 import type { Settled, Workload, RunView } from "@quorate/lab";
@@ -22,16 +23,19 @@ import { BoundedHistory } from "../bounded-history.ts";
 import { Operations } from "./operations.ts";
 import { LogMaintenance } from "./maintenance.ts";
 
-/** More entries than can be committed while a client waits for a response. */
+/**
+ * Extra committed entries that are remembered to check responses. It is more than can be committed while a client waits
+ * for a response.
+ */
 const ANSWERED_ENTRIES = 4_096;
 
 export interface LogWorkloadOptions<W extends LogVocabulary> {
-  /** Leaders serve reads under leases. */
+  /** Whether leaders serve reads under leases. */
   readonly leases: boolean;
   readonly keepEntries: number;
-  /** See {@link Operations}. */
+  /** The voters to which clients try to reconfigure the cluster; see {@link Operations}. */
   readonly successors?: readonly NodeId[] | undefined;
-  /** The mark for a note of the engine, if there is one. */
+  /** Returns the name of the coverage point (mark) that one of the engine's notes reaches, if any. */
   markOf(note: W["Note"]): string | undefined;
 }
 
@@ -53,7 +57,8 @@ export class LogWorkload<
     const { keepEntries, leases, successors } = options;
     this.simulation = simulation;
     this.options = options;
-    // A node restarts from the checkpoint before the last if a crash prevented the last one.
+    // Remember enough entries for two checkpoints, because a node restarts from the earlier one if a crash interrupted
+    // the last.
     this.committed = new BoundedHistory(4 * keepEntries + ANSWERED_ENTRIES);
     this.maintenance = new LogMaintenance(simulation, keepEntries);
     this.operations = new Operations(simulation, nodes, leases, successors);
@@ -93,7 +98,7 @@ export class LogWorkload<
     return log.commitIndex > this.committed.last ? this.advanced(log) : undefined;
   }
 
-  /** A node is the first to report these entries as committed. */
+  /** Records the entries that this node is the first to report as committed. */
   private advanced({ term, commitIndex, log }: P): Broken | undefined {
     while (this.committed.last < commitIndex) {
       const entry = log.at(this.committed.last + 1);

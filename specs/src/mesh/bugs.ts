@@ -1,4 +1,4 @@
-/** The mesh with one bug at a time: the production classes with one method changed. */
+/** Planted bugs for the mesh. Each is a subclass of a production class with one method changed. */
 
 import type { Actor, Dot } from "@quorate/clocks";
 import type { Context } from "@quorate/kernel";

@@ -1,4 +1,4 @@
-/** A large mesh in the simulator with the settings of production, and the bytes that its members send. */
+/** Simulates a large mesh with production settings, and measures the bytes that its members send. */
 
 import { type NodeId, Writer } from "@quorate/kernel";
 import { Simulation } from "@quorate/lab";
@@ -15,10 +15,10 @@ const SET = collectionOf("set", "users");
 export class MeshCrowd {
   readonly nodes: readonly NodeId[];
   readonly simulation: Simulation<MeshVocabulary, MeshNode>;
-  /** Bytes of the messages so far, by their type, while {@link measure} runs. */
+  /** The bytes sent so far, by message type. It is only defined while {@link measure} runs. */
   private sent: Map<string, number> | undefined;
 
-  /** Starts the members within 10 s. Each joins through one of three seeds. */
+  /** Starts `size` members within 10 s. Each joins through one of three seed nodes. */
   constructor(size: number, pruneAfterMs: number = 86_400_000) {
     const nodes = Array.from(
       { length: size },
@@ -75,7 +75,7 @@ export class MeshCrowd {
     this.request(node, { type: "write", collection: SET, key, value: "" });
   }
 
-  /** The number of elements of {@link add} that have reached a member. */
+  /** Returns how many of the elements from {@link add} have reached a member. */
   elementsAt({ replica }: MeshNode): number {
     return replica.store.keys(SET).size;
   }
@@ -89,7 +89,7 @@ export class MeshCrowd {
     throw new Error(`not within five minutes: ${what}`);
   }
 
-  /** Bytes that a member sends on average during `run`, by the type of message. */
+  /** Calls `run`, and returns the bytes that a member sent on average meanwhile, by message type. */
   measure(run: () => void): ReadonlyMap<string, number> {
     const sent = new Map<string, number>();
     this.sent = sent;

@@ -1,12 +1,12 @@
 /**
- * What the values of the mesh must be, computed from all writes of a run. The model prunes nothing: it has each single
- * increment, and for each write those that replaced it.
+ * A reference model that computes the values that the mesh must have from all writes of a run. The model prunes
+ * nothing: it keeps every single increment, and for each write the writes that replaced it.
  */
 
 import type { Actor, Dot } from "@quorate/clocks";
 import { type Generation, isPruned, type MeshRequest, type Replica, typeOf } from "@quorate/mesh";
 
-/** The number of changes of each actor that count at a replica, those of pruned actors included. */
+/** For each actor, how many of its changes a replica has applied. Pruned actors are included. */
 export type History = ReadonlyMap<Actor, number>;
 
 interface Written {
@@ -22,13 +22,15 @@ interface KeyHistory {
   readonly writes: Written[];
 }
 
-/** Only the keys that were first written last are checked, so that the cost of a check is bounded in a long run. */
+/**
+ * Number of keys that are checked. Only the newest keys are, so that the cost of a check stays bounded in a long run.
+ */
 const PLACES = 40;
 
 export class MeshModel {
   private readonly places: Map<string, KeyHistory> = new Map();
   private readonly unchecked: Set<string> = new Set();
-  /** The changes of all pruned actors that each generation keeps, by its id. */
+  /** For each generation (a round of pruning), by id, how many changes of each pruned actor it keeps. */
   private readonly generations: Map<number, History> = new Map([[0, new Map()]]);
 
   onPrune({ id, parent, pruned }: Generation): void {
@@ -43,7 +45,7 @@ export class MeshModel {
     return history;
   }
 
-  /** Several writes in a row may have the same dot. */
+  /** Records a write or an increment. Several writes in a row may have the same dot (change id). */
   onWrite(replica: Replica, dot: Dot, request: MeshRequest): void {
     if (request.type !== "write" && request.type !== "increment") return;
     const { collection } = request;
@@ -63,7 +65,10 @@ export class MeshModel {
     else written.amount += request.amount;
   }
 
-  /** Describes the first value of a replica that its history does not explain. */
+  /**
+   * Compares a replica's values with those that its applied changes should give. Returns a description of the first
+   * difference, if any.
+   */
   difference(replica: Replica): string | undefined {
     const history = this.historyOf(replica);
     for (const place of this.places.values()) {
@@ -118,13 +123,13 @@ function listText(writes: readonly Pick<Written, "value">[]): string {
     .join(" ")}]`;
 }
 
-/** An actor of which `history` has fewer changes than `other`. */
+/** Returns an actor for which `history` has fewer changes than `other`, if there is one. */
 export function lacks(history: History, other: History): Actor | undefined {
   for (const [actor, counter] of other) if ((history.get(actor) ?? 0) < counter) return actor;
   return undefined;
 }
 
-/** The changes that any of the histories has. */
+/** Returns the changes that at least one of the histories has. */
 export function union(histories: Iterable<History>): History {
   const all = new Map<Actor, number>();
   for (const history of histories) {
@@ -133,7 +138,7 @@ export function union(histories: Iterable<History>): History {
   return all;
 }
 
-/** The changes that both have. */
+/** Returns the changes that both histories have. */
 export function intersection(a: History, b: History): History {
   return new Map([...a].map(([actor, counter]) => [actor, Math.min(counter, b.get(actor) ?? 0)]));
 }

@@ -1,4 +1,7 @@
-/** The mesh for the lab. Its pruning period is as short as the faults, so that members are pruned and return. */
+/**
+ * Describes the mesh to the simulator. The pruning period is about as short as the faults, so that members get pruned
+ * and then return.
+ */
 
 import { type Format, plainText } from "@quorate/kernel";
 import type { Cluster, Settings, Subject } from "@quorate/lab";

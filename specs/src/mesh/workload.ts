@@ -1,4 +1,7 @@
-/** Writes to all four types at random, and compares each replica with the model and with its own past. */
+/**
+ * The workload for the mesh. It writes to all four data types at random, and compares each replica with the reference
+ * model and with its own earlier states.
+ */
 
 import type { Actor } from "@quorate/clocks";
 import type { Broken, Invariant, NodeId, Position, Random } from "@quorate/kernel";
@@ -40,26 +43,26 @@ export const MARKS: readonly Mark[] = [
 ];
 
 const KEYS = ["a", "b", "c", "d"];
-/** Every 4,096 operations the names change, since the model has all writes of a name. */
+/** The collections get new names every 2^12 = 4,096 operations, because the model keeps all writes to a name. */
 const NAME_BITS = 12;
-/** Values are compared after this number of changes, and whenever a replica joins a state or prunes. */
+/** A replica's values are checked after this many changes, and whenever it merges another replica's state or prunes. */
 const CHECK_EVERY = 16;
-/** Lag is sampled this number of times within its limit. */
+/** Number of times that the replicas' lag is sampled within the maximum allowed lag. */
 const SAMPLES = 8;
 
-/** What is known of a node. */
+/** What the workload has observed of one node. */
 interface Observed {
   history: History;
   digest: number;
   changes: number;
-  /** The step has merged a state or changed the generation. */
+  /** Whether the current step has merged a state or changed the generation, so that the values must be checked. */
   isCheckDue: boolean;
   hasReportedPruning: boolean;
-  /** The last record of the step. */
+  /** Position of the last record that the current step has persisted. */
   persisted: Position | undefined;
   unsynced: { readonly position: Position; readonly history: History }[];
   durable: History;
-  /** All changes that its disks have had. */
+  /** All changes that have ever been on this node's disk, including disks that were wiped since. */
   stored: History;
 }
 
@@ -68,16 +71,22 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
   private readonly model: MeshModel = new MeshModel();
   private readonly nodes: Map<NodeId, Observed> = new Map();
   private readonly lagMs: number;
-  /** All changes at the last samples, oldest first. */
+  /** The changes that existed anywhere in the mesh at each of the latest samples, the oldest first. */
   private readonly samples: History[] = [];
   private hasLagged = false;
   private broken: Broken | undefined;
-  /** The last write of the node before each request to replicate. */
+  /**
+   * For each pending request to replicate, the node's last write before the request, and how many replicas must confirm
+   * it.
+   */
   private readonly waits: Map<
     number,
     { node: NodeId; actor: Actor; counter: number; replicas: number }
   > = new Map();
-  /** When the faults had stopped: all changes, and the actors that no longer ran. */
+  /**
+   * The goal for convergence, set when the faults have stopped: all changes until then, and the actors that were no
+   * longer running.
+   */
   private target: { readonly history: History; readonly ended: readonly Actor[] } | undefined;
 
   constructor(run: RunView<MeshVocabulary, MeshNode>, pruneAfterMs: number) {
@@ -90,7 +99,7 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     const before = this.nodes.get(node);
     const history = this.model.historyOf(replica);
     const actor = before && lacks(history, before.durable);
-    // A later record may have discarded it.
+    // A missing change is no violation once a replica has lagged, because a later record may then have discarded it.
     if (actor !== undefined && !this.hasLagged)
       this.report("mesh-I5", `${node} lost changes of ${actor}`);
     this.nodes.set(node, {
@@ -204,7 +213,10 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     return { type: "broken", broken: { invariant: "mesh-I4", text } };
   }
 
-  /** All members know each other, have the earlier changes, and have pruned the actors that ended. */
+  /**
+   * Checks convergence: all members must know each other, have the changes from before the faults stopped, and have
+   * pruned the actors that are no longer running.
+   */
   missing(core: readonly NodeId[]): string | undefined {
     const processes = core.map((node) => this.run.process(node)!);
     const actors = processes.map(({ actor }) => actor);
@@ -236,7 +248,10 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     if (!this.hasLagged) this.run.after(Math.ceil(this.lagMs / SAMPLES), () => this.sample());
   }
 
-  /** A running replica lags if another one has a change that it lacks, and that is as old as the oldest sample. */
+  /**
+   * Detects whether a running replica lags. It does if it lacks a change that another running replica has, and that
+   * change is at least as old as the oldest sample.
+   */
   private detectLag(): void {
     const running = [...this.nodes].filter(([node]) => this.run.process(node) !== undefined);
     const histories = running.map(([, { history }]) => history);

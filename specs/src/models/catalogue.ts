@@ -18,7 +18,10 @@ import { electedRival, establishedLeader, zabModel } from "./zab.ts";
 const raft = logRows("raft", raftModel);
 const paxos = logRows("paxos", paxosModel);
 
-/** Invariants that the models of all engines check; each engine implements them for its own class. */
+/**
+ * The models of Raft. The models of all engines check the same invariants, which each engine implements for its own
+ * class.
+ */
 export const RAFT_MODELS: readonly LogRow<Raft, RaftConfig>[] = [
   raft("elections", "a term has at most one leader, while nodes crash and disks are slow", {
     crashes: 1,
@@ -125,7 +128,7 @@ export const ZAB_MODELS: readonly LogRow<Zab, ZabConfig>[] = [
     slowDisk: 1,
     inFlight: 2,
   }),
-  // A single voter that has crashed leads without an election.
+  // No election timeouts are needed, because a single voter that has crashed leads again without an election.
   zab("growing", GROWING.summary, { ...GROWING.settings, elections: 0, finalize: 0 }),
   zab("replacing", REPLACING.summary, { ...REPLACING.settings, elections: 0, terms: 3 }),
   zab("exchanging", EXCHANGING.summary, {
@@ -138,7 +141,7 @@ export const ZAB_MODELS: readonly LogRow<Zab, ZabConfig>[] = [
   }),
 ];
 
-/** Rows of Zab, with the timers of its elections. */
+/** Defines a model of Zab, with budgets for the timers that Zab's elections have. */
 function zab(model: string, summary: string, own: Settings): LogRow<Zab, ZabConfig> {
   const row = logRows<ZabVocabulary, Zab, ZabConfig>("zab", zabModel, [
     establishedLeader,

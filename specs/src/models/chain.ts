@@ -1,6 +1,6 @@
 /**
- * Proof of stake to be checked: one height, two correct validators, and a faulty one that can vote for any block
- * towards any of them at any time.
+ * The model checker's model of proof of stake. It has one height, two correct validators, and a Byzantine validator
+ * that can send either of them a vote for any block at any time.
  */
 
 import {
@@ -25,11 +25,11 @@ import { EPOCH_S, FIRST } from "../blockchain/workload.ts";
 import type { StakeSettings } from "../blockchain/settings.ts";
 
 export interface StakeParameters {
-  /** Power of the faulty validator. The correct ones have 2 each. */
+  /** Voting power of the Byzantine validator. The correct validators have 2 each. */
   readonly faultyPower: number;
-  /** Number of actions of the faulty validator. */
+  /** How many times the Byzantine validator may act. */
   readonly acts: number;
-  /** The highest round. */
+  /** The highest round that the search explores. */
   readonly rounds: number;
   readonly crashes: number;
 }
@@ -40,11 +40,11 @@ type Message = EngineVocabulary["Message"];
 const FAULTY = "a";
 const CORRECT: readonly NodeId[] = Object.freeze(["b", "c"]);
 
-/** At each timeout it proposes a block to one validator and votes for it. */
+/** The Byzantine validator. At each timeout it proposes a block to one correct validator, and votes for that block. */
 class FaultyValidator extends ProofOfStake {
   private readonly rounds: number;
   private left: number;
-  /** Blocks that it has proposed or received. */
+  /** The blocks that this validator has created or received, from which it picks one to propose. */
   private readonly blocks: Block[];
 
   constructor(config: StakeSettings, { acts, rounds }: StakeParameters) {
@@ -99,7 +99,10 @@ class FaultyValidator extends ProofOfStake {
   }
 }
 
-/** @param make - Creates a correct validator, or one with a planted bug. */
+/**
+ * Builds the model of proof of stake.
+ * @param make - Creates a correct validator, or one with a planted bug.
+ */
 export function stakeModel(
   parameters: StakeParameters,
   make: (config: StakeSettings) => ProofOfStake = (config) => new ProofOfStake(config),
@@ -111,7 +114,7 @@ export function stakeModel(
     ...CORRECT.map((address) => ({ address, power: 2 })),
   ];
   const nodes = validators.map(({ address }) => address);
-  // Created once, since the checker distinguishes states by their functions.
+  // Create the signers only once, because the checker would treat states with different function objects as different.
   const signers = new Map(nodes.map((node) => [node, fakeSigner(node)]));
   const genesis = stakeGenesis(fakeCrypto, validators, FIRST);
   return {
@@ -127,7 +130,7 @@ export function stakeModel(
     network: "merging",
     disk: "instant",
     format: ledgerFormat,
-    // Each correct validator begins one height. No message is lost, so none is sent again.
+    // Each correct validator begins only one height. Resend timers never fire, because no message is lost.
     budgets: {
       crashes,
       timeoutsOf: {

@@ -22,7 +22,10 @@ const USUAL = {
 
 type Row = (model: string, summary: string, own: Settings, breaks?: string) => CheckableModel;
 
-/** @param create - Creates a node of the protocol with the settings. */
+/**
+ * Returns a function that defines models of one commit protocol.
+ * @param create - Creates a node of the protocol from the model's settings.
+ */
 function rows(
   protocol: string,
   usual: Settings,
@@ -71,7 +74,10 @@ const threePhase = rows(
   true,
 );
 
-/** The acceptors are the coordinator and two participants, or only the coordinator. */
+/**
+ * Defines models of Paxos Commit. The acceptors are the coordinator and two participants, or only the coordinator if
+ * `faults` is 0.
+ */
 const paxosCommit = rows(
   "paxos-commit",
   { faults: 1, fast: 0 },

@@ -1,4 +1,7 @@
-/** Models of commit protocols: they check commit-AC1 with crashes and arbitrary delays. */
+/**
+ * The model checker's models of commit protocols. They check that no two nodes reach different outcomes (commit-AC1),
+ * with crashes and arbitrary delays.
+ */
 
 import { Agreement, type CommitNode } from "@quorate/commit";
 import { copy, type NodeId } from "@quorate/kernel";
@@ -12,15 +15,15 @@ export interface CommitParameters {
   /** Number of transactions, all with the same coordinator. */
   readonly transactions: number;
   readonly votes?: Votes | undefined;
-  /** Messages arrive in time, and crashed nodes stay down. Only then does a missing response mean a crash. */
+  /** Whether messages arrive in time and crashed nodes stay down. Only then does a missing response mean a crash. */
   readonly synchronous?: boolean;
-  /** After the votes, a partition separates the coordinator and the first participant from the others. */
+  /** Whether a partition separates the coordinator and the first participant from the others after the votes. */
   readonly partition?: boolean;
   /** Maximum number of timeouts on all nodes together; 0: no bound. */
   readonly timeouts?: number;
-  /** Messages of the first transaction are not retransmitted. */
+  /** Whether to suppress retransmissions of the first transaction's messages. */
   readonly sendsOnce?: boolean;
-  /** Writes become durable in steps of their own. Default: true. */
+  /** Whether writes become durable in separate steps. Default: true, unless the model is synchronous. */
   readonly slowDisk?: boolean;
   /** Maximum number of messages in flight; 0: no bound. */
   readonly inFlight?: number;
@@ -48,8 +51,10 @@ function isCut({ from, to, message }: Envelope<SiteVocabulary>): boolean {
 }
 
 /**
+ * Builds the model of a commit protocol.
  * @param create - Creates the process of a node.
- * @param isSymmetric - The protocol never compares participants by name or place.
+ * @param isSymmetric - Whether participants are interchangeable, because the protocol never compares them by name or
+ *   position.
  */
 export function commitModel(
   {

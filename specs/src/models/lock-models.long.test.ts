@@ -9,10 +9,10 @@ import { Cell, type CellResult, commandCodec } from "@quorate/locks";
 import { cellBugs } from "../locks/bugs.ts";
 import { LOCK_MODELS } from "./lock-rows.ts";
 
-/** With few seeds (`QUORATE_SEEDS`) few states of each model as well. */
+/** Limit on the states searched per model. It shrinks with `QUORATE_SEEDS`, so that a quick test run stays quick. */
 const MAX_STATES = Number(process.env["QUORATE_SEEDS"] ?? 60) * 2_500;
 
-/** Planted bugs by the model that finds them. */
+/** For each model, the name of the planted bug that it must find. */
 const BUGS: Readonly<Record<string, string>> = {
   caches: "caches-during-changes",
   removal: "deletes-locked-files",
@@ -37,7 +37,7 @@ for (const row of LOCK_MODELS) {
   });
 }
 
-/** Receives each `open` as from a client that does not count its repetitions. */
+/** Planted bug: treats each `open` as if its client did not count its retries. */
 class WithoutRetries extends Cell {
   override apply(command: Uint8Array): CellResult {
     const { epoch, op } = decode(commandCodec, command);

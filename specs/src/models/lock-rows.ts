@@ -8,7 +8,7 @@ import type { Operation } from "../locks/vocabulary.ts";
 import type { CheckableModel, RunOptions, Settings } from "./checkable.ts";
 import { lockModel, type LockParameters, type Operations, preparedBy } from "./locks.ts";
 
-/** A model in which classes with a planted bug can be substituted. */
+/** A model of the lock service. `plant` checks it with classes that have a planted bug. */
 export interface LockRow extends CheckableModel {
   plant(make: (config: void) => Partial<CellClasses>, options: RunOptions): Verdict<Vocabulary>;
 }
@@ -21,7 +21,10 @@ const close: Operation = { type: "close", path: "/a" };
 const lock: Operation = { type: "lock", path: "/lock" };
 const remove: Operation = { type: "remove", path: "/lock" };
 
-/** @param before - Operations that clients perform before the search begins. */
+/**
+ * Defines a model of the lock service.
+ * @param before - Operations that clients perform before the search begins.
+ */
 function row(
   model: string,
   summary: string,

@@ -1,6 +1,6 @@
 /**
- * Sessions, locks and caches to be checked: production classes of the master, the cell and the clients, around an ideal log. The
- * models of Multi-Paxos check the real one.
+ * The model checker's model of sessions, locks and caches. It runs the production classes of the master, the cell and
+ * the clients on top of an ideal log. The models of Multi-Paxos check the real log.
  */
 
 import { type Context, copy, type NodeId, type Process } from "@quorate/kernel";
@@ -19,30 +19,30 @@ import { ClosedHandles } from "../locks/closed-handles.ts";
 import type { CellVocabulary, ClientNote, Operation } from "../locks/vocabulary.ts";
 import { Checker } from "../locks/checker.ts";
 
-/** Operations of each client, in their order. */
+/** For each client, the operations that it performs, in order. */
 export type Operations = readonly (readonly Operation[])[];
 
 export interface LockParameters {
-  /** Performed before the search begins. */
+  /** The operations that the clients perform before the search begins. */
   readonly before: Operations;
   readonly operations: Operations;
-  /** Steps of the clock: after two, a lease is over. */
+  /** Maximum number of clock ticks. A lease expires after two. */
   readonly ticks: number;
-  /** How often another server becomes the master. */
+  /** Maximum number of times that another server becomes the master. */
   readonly elections: number;
-  /** How often each client renews its lease without an answer to the last KeepAlive, or after it has asked the wrong server. */
+  /** How often each client may send a new KeepAlive because the last one got no answer or went to the wrong server. */
   readonly renewals: number;
-  /** How often each client repeats another call. */
+  /** How often each client may repeat a call other than KeepAlive. */
   readonly retries: number;
   /** Maximum number of messages in flight; 0: no limit. */
   readonly inFlight: number;
-  /** What some run must reach. */
+  /** The coverage points (marks) that some run must reach. */
   readonly marks: readonly ClientNote["type"][];
 }
 
 type Ctx = Context<CellVocabulary>;
 
-/** What a server has asked of the log. */
+/** A request that a server has made to the log, and that the log has not served yet. */
 type Pending = { readonly server: number } & Exclude<Effect, { readonly type: "answer" }>;
 
 interface Member {
@@ -55,7 +55,10 @@ interface Member {
 
 const SERVERS = "s";
 const TICK_MS = 1000;
-/** A lease lasts almost two ticks. The clocks of servers are faster than those of clients, as much as leases allow for. */
+/**
+ * Session settings with which a lease lasts almost two ticks. The servers' clocks run faster than the clients', by as
+ * much as leases allow for.
+ */
 const SESSIONS: SessionSettings = Object.freeze({
   leaseMs: 2100,
   holdMs: 1000,
@@ -63,7 +66,7 @@ const SESSIONS: SessionSettings = Object.freeze({
   graceMs: 1000,
 });
 
-/** All servers, and a log that executes the commands of each in their order. */
+/** All servers in one process, with an ideal log that executes each server's commands in order. */
 class IdealServers implements Process<CellVocabulary> {
   private readonly members: Member[];
   private pending: Pending[] = [];
@@ -82,7 +85,7 @@ class IdealServers implements Process<CellVocabulary> {
     });
   }
 
-  /** That of the most advanced replica. */
+  /** The cell state of the most advanced replica. */
   get cell(): Cell {
     return this.members.reduce((a, b) => (b.late.length < a.late.length ? b : a)).cell;
   }
@@ -101,7 +104,7 @@ class IdealServers implements Process<CellVocabulary> {
     this.run(ctx, member, (step) => member.server.onCall(step, id, message.call));
   }
 
-  /** One of the events that are possible now. */
+  /** Performs one of the events that are possible now. The model checker tries each of them. */
   onTimer(ctx: Ctx): void {
     ctx.setTimer("tick", 0);
     const events = this.members.flatMap((member) => this.eventsOf(ctx, member));
@@ -119,14 +122,15 @@ class IdealServers implements Process<CellVocabulary> {
   private eventsOf(ctx: Ctx, member: Member): readonly (() => void)[] {
     const events: (() => void)[] = [];
     const isFormer = member.isLeader && member !== this.newest;
-    // A former leader could only ask to be the master again.
+    // Skip ticks for a former leader that is no longer the master, because all it could do is ask to be the master
+    // again.
     if (!isFormer || member.server.master !== undefined) {
       events.push(() => this.run(ctx, member, (step) => member.server.onTick(step)));
     }
     const request = this.pending.find(({ server }) => this.members[server] === member);
     if (request !== undefined) events.unshift(() => this.serve(ctx, request));
     else if (member.late.length > 0) events.push(() => this.catchUp(ctx, member));
-    // A former leader learns of the next one at any time.
+    // A former leader may learn of its successor at any time.
     if (isFormer) events.push(() => this.setRole(ctx, member, false));
     if (!member.isLeader && this.elections > 0) {
       events.push(() => {
@@ -179,7 +183,7 @@ class IdealServers implements Process<CellVocabulary> {
   }
 }
 
-/** The names of its sessions are the same in each run. */
+/** A client whose session names are the same in every run, instead of random. */
 class NamedClient extends ClientNode {
   protected override draw(ctx: Ctx): number {
     return Number(ctx.self.slice(1));
@@ -211,7 +215,10 @@ const HISTORY: History<CellVocabulary, LockNode, Seen> = {
 
 export type LockModel = Model<CellVocabulary, LockNode, Seen>;
 
-/** @param planted - Classes with a bug. */
+/**
+ * Builds the model of the lock service.
+ * @param planted - Classes with a planted bug, which replace the production ones.
+ */
 export function lockModel(
   { before, operations, ticks, elections, renewals, retries, inFlight, marks }: LockParameters,
   planted: Partial<CellClasses> = {},
@@ -244,7 +251,10 @@ export function lockModel(
   };
 }
 
-/** The steps by which a server becomes the master, and each client gets a session and performs its first operations. */
+/**
+ * Returns the steps that precede the search: a server becomes the master, and each client gets a session and performs
+ * its `before` operations.
+ */
 export function preparedBy(
   model: LockModel,
   { before }: LockParameters,

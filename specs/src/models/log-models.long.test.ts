@@ -16,7 +16,7 @@ import { zabBugs } from "../zab/bugs.ts";
 import { PAXOS_MODELS, RAFT_MODELS, ZAB_MODELS } from "./catalogue.ts";
 import type { LogRow } from "./log-rows.ts";
 
-/** Counts only the new voters while a configuration is joint (breaks raft-R28). */
+/** Planted bug: counts only the new voters while a configuration is joint (breaks raft-R28). */
 class CountsNewVotersOnly extends Raft {
   protected override advanceCommitIndex(ctx: Context<RaftVocabulary>): void {
     const { voters } = this.configuration;
@@ -28,7 +28,7 @@ class CountsNewVotersOnly extends Raft {
   }
 }
 
-/** Proposes under a configuration without the promises of its voters (breaks paxos-M15). */
+/** Planted bug: proposes under a configuration without the promises of its voters (breaks paxos-M15). */
 class ProposesUnpromised extends MultiPaxos {
   protected override checkPromises(): void {
     const was = this.promises.isPrepared;
@@ -37,14 +37,17 @@ class ProposesUnpromised extends MultiPaxos {
   }
 }
 
-/** Enters an epoch without any promise for it (breaks zab-B6). */
+/** Planted bug: enters an epoch without any promise for it (breaks zab-B6). */
 class NeedsNoQuorum extends Zab {
   protected override isQuorum(): boolean {
     return true;
   }
 }
 
-/** Commits entries held by a quorum of the new members while the old quorum is still needed (breaks zab-B22). */
+/**
+ * Planted bug: commits entries that a quorum of the new members holds while the old quorum is still needed (breaks
+ * zab-B22).
+ */
 class CommitsWithNewVotersOnly extends Zab {
   protected override advanceCommitIndex(ctx: Context<ZabVocabulary>): void {
     const { voters } = this.configuration;
@@ -56,10 +59,13 @@ class CommitsWithNewVotersOnly extends Zab {
   }
 }
 
-/** With few seeds (`QUORATE_SEEDS`) few states of each model as well. */
+/** Limit on the states searched per model. It shrinks with `QUORATE_SEEDS`, so that a quick test run stays quick. */
 const MAX_STATES = Number(process.env["QUORATE_SEEDS"] ?? 60) * 2_500;
 
-/** Buggy classes by the name of the model that finds them. */
+/**
+ * For each model, the bug that it must find: either a planted bug's name, or a function that creates the faulty
+ * process.
+ */
 type Bugs<P, C> = Readonly<Record<string, string | ((config: C) => P)>>;
 
 const RAFT_BUGS: Bugs<Raft, RaftConfig> = {
@@ -104,7 +110,7 @@ function examine<P extends OrderedLog<LogVocabulary>, C>(
   for (const row of rows) {
     const name = `${row.protocol} ${row.model}`;
     test(`${name}: ${row.summary}`, () => {
-      // `quorate check` searches the largest models completely.
+      // This test may stop early on the largest models. `quorate check` searches them completely.
       const { coverage, violation, unreached } = row.run(row.settings, { maxStates: MAX_STATES });
       assert.equal(violation, undefined);
       if (coverage !== "stopped") assert.deepEqual(unreached, []);

@@ -1,4 +1,7 @@
-/** Models of ordered logs with settings, and the membership changes that every engine is checked with. */
+/**
+ * Defines models of replicated logs from their settings. It also has the membership changes with which every engine is
+ * checked.
+ */
 
 import type { LogVocabulary, OrderedLog } from "@quorate/consensus";
 import type { Vocabulary } from "@quorate/kernel";
@@ -7,7 +10,7 @@ import { type Action, check, type Verdict } from "@quorate/lab/checker";
 import type { CheckableModel, RunOptions, Settings } from "./checkable.ts";
 import { firstLeader, type LogModel, type LogParameters } from "./log.ts";
 
-/** A model of an engine's log. Variants of the class with a planted bug can be substituted. */
+/** A model of one engine's log. `plant` checks it with a variant of the class that has a planted bug. */
 export interface LogRow<P, C> extends CheckableModel {
   plant(make: (config: C) => P, options: RunOptions): Verdict<Vocabulary>;
 }
@@ -24,12 +27,12 @@ const USUAL: Settings = {
   inFlight: 0,
   slowDisk: 0,
   electionsOnly: 0,
-  // State at which the search begins. 0: all nodes have just started; 1: a leader is elected; 2 and
-  // more: defined by the engine.
+  // Selects the state in which the search begins. With 0, all nodes have just started, and with 1, a leader has been
+  // elected. Each engine defines what higher values mean.
   led: 1,
 };
 
-/** Timers that only some engines have. Each fires at most as often as the setting of its name allows. */
+/** Timers that only some engines have. The setting with the same name limits how often each fires. */
 const OWN_TIMERS = ["finalize", "stand", "transfer"] as const;
 
 /** Steps that lead to the state at which a search begins. */
@@ -37,7 +40,7 @@ export type Opening<L extends LogVocabulary, P extends OrderedLog<L>> = (
   model: LogModel<L, P>,
 ) => readonly Action<L>[];
 
-/** A group of one voter becomes a group of two. */
+/** A membership change in which a group of one voter grows to two. */
 export const GROWING = {
   summary:
     "a second voter joins while entries of the first are uncommitted, and one of them crashes",
@@ -53,7 +56,7 @@ export const GROWING = {
   },
 } as const;
 
-/** The old and the new configuration have no member in common. */
+/** A membership change in which the old and the new configuration have no member in common. */
 export const REPLACING = {
   summary: "the only voter is replaced by another, and committed entries of both survive",
   settings: {
@@ -69,7 +72,7 @@ export const REPLACING = {
   },
 } as const;
 
-/** One of two voters is replaced. */
+/** A membership change in which one of two voters is replaced. */
 export const EXCHANGING = {
   summary: "one of two voters is replaced, and each leader has all committed entries",
   settings: {
@@ -82,9 +85,8 @@ export const EXCHANGING = {
 } as const;
 
 /**
- * Creates the models of one engine.
- *
- * @param openings - Steps to the states that the setting `led` selects with 1, 2 and so on.
+ * Returns a function that defines models of one engine.
+ * @param openings - The ways to reach the search's first state. The `led` setting selects one, counting from 1.
  */
 export function logRows<L extends LogVocabulary, P extends OrderedLog<L>, C>(
   protocol: string,

@@ -1,7 +1,7 @@
 /**
- * Models of an ordered log, for any engine: the production class on a few nodes, with bounds on
- * elections, entries and changes of membership, and with disks that may be slow. The engine brings
- * its invariants in a {@link LogEngine}.
+ * The model checker's model of a replicated log, for any engine. It runs the production class on a few nodes, with
+ * bounds on elections, entries and membership changes, and with disks that may be slow. A {@link LogEngine} supplies
+ * the engine's invariants.
  */
 
 import type {
@@ -16,9 +16,9 @@ import { type Action, type Ask, type Model, Path, type View } from "@quorate/lab
 
 export interface LogParameters {
   readonly nodes: number;
-  /** The first nodes that vote at the start; the others are learners. Default: all. */
+  /** How many nodes are voters at the start, counted from the first. The others are learners. Default: all. */
   readonly voters?: number;
-  /** The first nodes that may lead; the others have priority 0. Default: all. */
+  /** How many nodes may lead, counted from the first. The others have priority 0. Default: all. */
   readonly candidates?: number;
   /** Maximum number of election timeouts on all nodes together. */
   readonly elections: number;
@@ -29,24 +29,24 @@ export interface LogParameters {
   /** Maximum number of timeouts of the engine's own timers, by name. */
   readonly timers?: Readonly<Record<string, number>>;
   readonly proposals: number;
-  /** Learners that one change of membership promotes; proposed at each leader before the commands. */
+  /** Number of learners that a membership change promotes. Each leader is asked for that change before any command. */
   readonly joins?: number;
-  /** Number of initial voters that the same change removes, from the last one on. */
+  /** Number of initial voters that this membership change also removes, starting with the last. */
   readonly leaves?: number;
-  /** Nodes at which proposals are made while they lead. Default: all. */
+  /** The nodes that receive proposals while they lead. Default: all. */
   readonly proposers?: readonly NodeId[];
   readonly crashes: number;
-  /** Messages that may be duplicated. */
+  /** Maximum number of messages that are duplicated. */
   readonly duplicates?: number;
-  /** States in later terms are not explored; see {@link LogEngine.reached}. */
+  /** The highest term that the search explores; see {@link LogEngine.reached}. */
   readonly terms: number;
   /** Maximum number of messages in flight; 0: no bound. */
   readonly inFlight: number;
   /** Maximum bytes of entries in one message. Default: as in production. */
   readonly appendBytes?: number;
-  /** Messages of elected leaders are lost, so that only elections are checked. */
+  /** Whether the messages of elected leaders are lost, so that only elections are checked. */
   readonly electionsOnly: boolean;
-  /** Whether writes become durable in steps of their own: on all nodes, or on these. */
+  /** Whether writes become durable in separate steps. Give a list of nodes to make only their disks slow. */
   readonly slowDisk: boolean | readonly NodeId[];
 }
 
@@ -58,16 +58,16 @@ export interface LogEngine<L extends LogVocabulary, P extends OrderedLog<L>, C> 
   settings(initial: InitialMembers, appendBytes: number | undefined): C;
   make(settings: C): P;
   /**
-   * The highest term that a process has received, with its name (`term`, `ballot`, `epoch`), if
-   * that can exceed the process's own term.
+   * Reads the highest term that a process has heard of, and names it (`term`, `ballot`, `epoch`). Define it if that
+   * term can exceed the process's own.
    */
   readonly reached?: { readonly name: string; of(log: P): number };
   /** Types of the messages that only an elected leader sends. */
   readonly leaders: readonly string[];
   markOf(note: L["Note"]): string;
-  /** Marks that an election always reaches. */
+  /** The coverage points (marks) that every election reaches. */
   readonly marks: readonly string[];
-  /** The engine never compares names of nodes, so nodes are interchangeable. */
+  /** Whether nodes are interchangeable, because the engine never compares their names. */
   readonly isSymmetric: boolean;
 }
 
@@ -75,7 +75,10 @@ const TERM = { name: "term", of: ({ term }: { readonly term: number }): number =
 
 export type LogModel<L extends LogVocabulary, P extends OrderedLog<L>> = Model<L, P>;
 
-/** @param make - Creates the process of a node, for variants with a planted bug. */
+/**
+ * Builds the model of a replicated log.
+ * @param make - Creates a node's process. Pass it to check a variant with a planted bug.
+ */
 export function logModel<
   L extends LogVocabulary & { Message: { readonly type: string } },
   P extends OrderedLog<L>,

@@ -30,7 +30,7 @@ test("two-phase commit keeps its invariants in every run of two participants and
   );
 });
 
-/** Decides alone while it is in doubt. */
+/** Planted bug: a participant that is in doubt decides the outcome on its own. */
 class DecidesInDoubt extends TwoPhaseCommit {
   override onTimer(ctx: Context<CommitVocabulary>, timer: CommitVocabulary["Timer"]): void {
     const tx = timer.slice(timer.indexOf(":") + 1);
@@ -40,7 +40,7 @@ class DecidesInDoubt extends TwoPhaseCommit {
   }
 }
 
-/** Does not persist its decisions. */
+/** Planted bug: the coordinator does not persist its decisions. */
 class SkipsDecisionRecord extends TwoPhaseCommit {
   protected override write(
     ctx: Context<CommitVocabulary>,
@@ -80,7 +80,7 @@ test("single-decree Paxos chooses one value in every run with two proposers", ()
   );
 });
 
-/** Proposes its own value although another was accepted before (breaks P2c). */
+/** Planted bug: proposes its own value although another was accepted before (breaks P2c). */
 class IgnoresAcceptedValues extends Synod {
   override onMessage(
     ctx: Context<SynodVocabulary>,

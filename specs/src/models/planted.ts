@@ -21,19 +21,19 @@ export interface PlantedVerdict {
   readonly bug: string;
   /** The model that found the bug, or the last one that was searched. */
   readonly model: string;
-  /** Sum over all searched models. */
+  /** Total number of states in all models that were searched. */
   readonly states: number;
   readonly verdict: Verdict<Vocabulary>;
 }
 
 export interface FindOptions {
-  /** Limit for each model. */
+  /** Maximum number of states to search in each model. */
   readonly maxStates?: number | undefined;
   /** Called from time to time with the progress of the search. */
   readonly onProgress?: (model: string, progress: Progress) => void;
 }
 
-/** A model that accepts variants of the class. */
+/** A model that can be checked with a faulty variant of the protocol's class. */
 interface TargetModel<C, P> {
   readonly name: string;
   /** The bug that this model targets, if any. */
@@ -47,7 +47,7 @@ interface PlantableProtocol {
   search(bug: string, options: FindOptions): PlantedVerdict;
 }
 
-/** Invariants that no model checks: those of clients, and liveness. */
+/** The properties that no model checks: liveness, and the invariants about clients' responses. */
 const UNCHECKED: ReadonlySet<string> = new Set([
   "liveness",
   ...CLIENT_INVARIANTS.map(({ name }) => name),
@@ -55,7 +55,7 @@ const UNCHECKED: ReadonlySet<string> = new Set([
 
 /** Every model is first searched up to this many states, since most bugs need few steps. */
 const SHALLOW = 40_000;
-/** Limit of the second search, unless the model has its own. */
+/** The default limit on states for the second, deeper search of each model. */
 const MAX_STATES = 2_000_000;
 
 const PROTOCOLS: ReadonlyMap<string, PlantableProtocol> = new Map([
@@ -68,7 +68,7 @@ const PROTOCOLS: ReadonlyMap<string, PlantableProtocol> = new Map([
   ["chubby", plantableProtocol(cellBugs, LOCK_MODELS.map(targetModel))],
 ]);
 
-/** Protocols with bugs that can be planted into models. */
+/** The names of the protocols whose bugs can be planted into models. */
 export const PLANTABLE: readonly string[] = [...PROTOCOLS.keys()];
 
 /** Names of the bugs of a protocol that {@link findPlanted} can search for. */

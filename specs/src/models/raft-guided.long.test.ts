@@ -7,14 +7,14 @@ import { raftBugs } from "../raft/bugs.ts";
 import { RAFT_GUIDED, searchGuided } from "./raft-guided.ts";
 import type { CreateRaft } from "./raft.ts";
 
-/** The class with a planted bug of that name. */
+/** Returns a function that creates Raft with the named bug planted. */
 function planted(name: string): CreateRaft {
   const found = raftBugs.find(({ bug }) => bug.name === name);
   assert.ok(found, `the exam has no ${name}`);
   return (config) => found.make(config);
 }
 
-/** The exam finds the bug of this search, too, which takes longest. */
+/** The slowest guided search. Quick test runs skip it, because the simulator's mutation tests find its bug, too. */
 const LONG = "campaigns-before-durable";
 const isLong = Number(process.env["QUORATE_SEEDS"] ?? 20) >= 20;
 

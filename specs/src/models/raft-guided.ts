@@ -19,7 +19,7 @@ export interface GuidedSearch {
   readonly name: string;
   /** Name of the planted bug. */
   readonly bug: string;
-  /** Events before the search begins. */
+  /** Describes in words the state in which the search begins. */
   readonly begins: string;
   readonly model: (create: CreateRaft | undefined) => RaftModel;
   readonly from: (model: RaftModel) => readonly Action<RaftVocabulary>[];
@@ -68,8 +68,7 @@ export const RAFT_GUIDED: readonly GuidedSearch[] = [
 ];
 
 /**
- * Searches for a violated invariant.
- *
+ * Runs a guided search for a violated invariant.
  * @param create - The class to check. Default: the production class.
  */
 export function searchGuided(
@@ -86,7 +85,7 @@ function oneEntryAtATime(parameters: LogParameters, create: CreateRaft | undefin
   return raftModel({ ...parameters, appendBytes: 1 }, create);
 }
 
-/** Ongaro & Ousterhout 2014, figure 8, (a) to (c), with three servers. */
+/** Returns the steps of figure 8, (a) to (c), in the Raft paper (Ongaro & Ousterhout 2014), with three servers. */
 function figure8(model: RaftModel): readonly Action<RaftVocabulary>[] {
   const path = Path.along(model, firstLeader(model));
   // (a) The first leader appends an entry that no other server receives.
@@ -112,7 +111,10 @@ function figure8(model: RaftModel): readonly Action<RaftVocabulary>[] {
   return path.actions;
 }
 
-/** A quorum has committed an entry. The second server has received it but not persisted it. */
+/**
+ * Returns the steps to a state in which a quorum has committed an entry, and the second server has received it but not
+ * persisted it.
+ */
 function unsyncedTail(model: RaftModel): readonly Action<RaftVocabulary>[] {
   const path = Path.along(model, firstLeader(model));
   propose(path, A);
@@ -132,7 +134,7 @@ function crash(path: Run, node: string): void {
   path.perform({ type: "crash", node, kept: 0 });
 }
 
-/** A server campaigns and is elected by the vote of one other. */
+/** Makes `candidate` campaign and win the election with `voter`'s vote. */
 function lead(path: Run, candidate: string, voter: string): void {
   path.timeout(candidate, "election");
   const isLeader = (): boolean => path.process(candidate)?.role === "leader";

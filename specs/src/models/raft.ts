@@ -19,7 +19,8 @@ const RAFT: LogEngine<RaftVocabulary, Raft, RaftConfig> = {
   format: raftFormat(),
   settings(initial, appendBytes) {
     const config = raftDefaults(initial);
-    // An abandoned pre-vote is like one with lost answers, so the model has these runs, too.
+    // Tie-breaking is turned off, which loses no runs: a pre-vote that it would abandon is like one whose answers are
+    // lost.
     return { ...config, appendBytes: appendBytes ?? config.appendBytes, breaksTies: false };
   },
   make: (config) => new Raft(config),

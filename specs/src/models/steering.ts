@@ -1,4 +1,4 @@
-/** Functions that lead a run to the state at which a search begins. */
+/** Helpers that steer a run, step by step, to the state in which a search begins. */
 
 import type { LogVocabulary, OrderedLog } from "@quorate/consensus";
 import { type NodeId, utf8 } from "@quorate/kernel";
@@ -6,7 +6,7 @@ import type { Envelope, Path } from "@quorate/lab/checker";
 
 export type LogRun<L extends LogVocabulary, P extends OrderedLog<L>> = Path<L, P>;
 
-/** Proposes the first possible command at a node. */
+/** Makes a node propose the model's first command. */
 export function propose<L extends LogVocabulary, P extends OrderedLog<L>>(
   path: LogRun<L, P>,
   node: NodeId,

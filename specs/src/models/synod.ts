@@ -7,7 +7,7 @@ export interface SynodParameters {
   readonly acceptors: number;
   /** Number of nodes that propose a value of their own. */
   readonly proposers: number;
-  /** Maximum number of further rounds of all proposers together. */
+  /** Maximum number of retries with a new round, for all proposers together. */
   readonly attempts: number;
   readonly crashes: number;
   /** Maximum number of messages in flight; 0: no limit. */
@@ -15,10 +15,13 @@ export interface SynodParameters {
   readonly slowDisk: boolean;
 }
 
-/** The learned values, in this order. */
+/** The distinct values that nodes have learned, in the order in which they were first learned. */
 type Learnt = readonly string[];
 
-/** @param create - Creates a node, for variants with a planted bug. */
+/**
+ * Builds the model of single-decree Paxos.
+ * @param create - Creates a node. Pass it to check a variant with a planted bug.
+ */
 export function synodModel(
   { acceptors, proposers, attempts, crashes, inFlight, slowDisk }: SynodParameters,
   create: (acceptors: readonly string[]) => Synod = (ids) =>

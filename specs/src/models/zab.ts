@@ -28,7 +28,7 @@ const ZAB: LogEngine<ZabVocabulary, Zab, ZabConfig> = {
   },
   make: (config) => new Zab(config),
   reached: { name: "accepted epoch", of: ({ log }) => log.acceptedEpoch },
-  // Only an established leader sends these during synchronisation.
+  // These are the messages that only an established leader sends, so those of synchronisation are not among them.
   leaders: ["propose", "inform", "commit", "upToDate", "ping"],
   markOf: ({ type }) => type,
   marks: ["looking", "elected"],
@@ -39,7 +39,10 @@ export function zabModel(parameters: LogParameters, create?: CreateZab): ZabMode
   return logModel(ZAB, parameters, create);
 }
 
-/** The steps by which all nodes follow one leader. No timer is needed: they receive each other's votes as they start. */
+/**
+ * Returns the steps after which all nodes follow one leader. No timer is needed, because the nodes receive each other's
+ * votes as they start.
+ */
 export function establishedLeader(model: ZabModel): readonly Action<ZabVocabulary>[] {
   const path = new Path(model);
   path.startAll();
@@ -48,9 +51,8 @@ export function establishedLeader(model: ZabModel): readonly Action<ZabVocabular
 }
 
 /**
- * As {@link establishedLeader}; then another node is elected, but discovery has not begun. That node alone has
- * persisted an entry of the first leader.
- *
+ * Returns the steps of {@link establishedLeader}, after which another node is elected but has not begun discovery. Of
+ * the followers, only that node has persisted an entry of the first leader.
  * @throws RangeError for fewer than three nodes, or if no command can be proposed.
  */
 export function electedRival(model: ZabModel): readonly Action<ZabVocabulary>[] {
@@ -74,7 +76,7 @@ export function electedRival(model: ZabModel): readonly Action<ZabVocabulary>[] 
   return path.actions;
 }
 
-/** Two nodes abandon their leader, and one of them is elected by the other. */
+/** Makes two nodes abandon their leader, and `voter` elect `candidate`. */
 function elect(path: LogRun<ZabVocabulary, Zab>, candidate: NodeId, voter: NodeId): void {
   path.timeout(voter, "election");
   path.timeout(candidate, "election");

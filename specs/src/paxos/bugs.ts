@@ -1,4 +1,7 @@
-/** Planted bugs of Multi-Paxos: the production class with one bug each, and the rule that the bug breaks. */
+/**
+ * Planted bugs for Multi-Paxos. Each is a subclass of the production class with one bug, and is listed with the rule
+ * that it breaks.
+ */
 
 import {
   MultiPaxos,
@@ -17,7 +20,7 @@ type Message<K extends MultiPaxosVocabulary["Message"]["type"]> = Extract<
   { readonly type: K }
 >;
 
-// Phase one.
+// Bugs in phase one (prepare and promise).
 
 class ForgetsPromise extends MultiPaxos {
   override recover(record: MultiPaxosVocabulary["Record"]): void {
@@ -93,7 +96,7 @@ class ReportsChosenOnly extends MultiPaxos {
   }
 }
 
-/** Reports only values that the acceptor knows to be chosen. */
+/** A context for a planted bug: its promises report only the values that the acceptor knows to be chosen. */
 class ChosenOnly extends ForwardingContext<MultiPaxosVocabulary> {
   override send(to: NodeId, message: MultiPaxosVocabulary["Message"]): void {
     if (message.type !== "promise") return super.send(to, message);
@@ -102,7 +105,7 @@ class ChosenOnly extends ForwardingContext<MultiPaxosVocabulary> {
   }
 }
 
-// Phase two.
+// Bugs in phase two (accept).
 
 class AcceptsAnything extends MultiPaxos {
   protected override acceptLeader(
@@ -139,7 +142,7 @@ class AcknowledgesOverGaps extends MultiPaxos {
   }
 }
 
-/** Acknowledges everything up to `index`. */
+/** A context for a planted bug: it acknowledges all slots up to `index`, even if there are gaps. */
 class IgnoresGaps extends ForwardingContext<MultiPaxosVocabulary> {
   private readonly index: number;
 
@@ -168,7 +171,7 @@ class NeverRetransmits extends MultiPaxos {
   }
 }
 
-// Lost entries.
+// Bugs in the handling of entries that a disk has lost.
 
 class TreatsLostAsAbsent extends MultiPaxos {
   override recover(record: MultiPaxosVocabulary["Record"]): void {
@@ -187,7 +190,7 @@ class FillsOpenSlots extends MultiPaxos {
   protected override readonly promises: Promises = new NoOpenSlots();
 }
 
-// Election.
+// Bugs in elections.
 
 class LeadsWithoutQuorum extends MultiPaxos {
   protected override onQuorumTimeout(ctx: Ctx): void {
@@ -197,11 +200,11 @@ class LeadsWithoutQuorum extends MultiPaxos {
 
 class LeadsAfterNack extends MultiPaxos {
   protected override onNack(): void {
-    // The leader continues in its ballot.
+    // The bug: the leader ignores the rejection and continues in its ballot.
   }
 }
 
-// Reads and transfer.
+// Bugs in reads and leadership transfer.
 
 class ReadsBeforeReady extends MultiPaxos {
   protected override get isReady(): boolean {
@@ -222,7 +225,7 @@ class LongLease extends MultiPaxos {
     const before = reads?.leaseUntil ?? 0;
     super.onHeartbeatAck(ctx, from, m);
     if (reads === undefined || reads.leaseUntil <= before) return;
-    // The lease starts when the answer arrives, and lasts for the longest election timeout.
+    // The bug: the lease starts only when the answer arrives, and lasts for the longest election timeout.
     reads.leaseUntil = ctx.now + 2 * this.config.electionMs;
   }
 }
@@ -251,7 +254,7 @@ class PromisesBesideLeader extends MultiPaxos {
   }
 }
 
-/** Invariants that can be violated first when nodes disagree. */
+/** The invariants of which any may be the first to break when nodes disagree. */
 const DISAGREEMENT = [
   "paxos-J1",
   "paxos-J5",

@@ -1,4 +1,7 @@
-/** Multi-Paxos for the lab: the production class alone, with a key-value store on its log. */
+/**
+ * Describes Multi-Paxos to the simulator. It runs the production class without a replica, with a small key-value store
+ * on its log.
+ */
 
 import {
   MultiPaxos,

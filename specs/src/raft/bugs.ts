@@ -1,6 +1,6 @@
 /**
- * Planted bugs of Raft: the production class with one change each, named after the rule that it
- * breaks. Scenario ids refer to bugs of other implementations.
+ * Planted bugs for Raft. Each is a subclass of the production class with one change, and is named after the rule that
+ * it breaks. Scenario ids refer to bugs that other implementations have had.
  */
 
 import { Raft, type RaftConfig, type RaftVocabulary } from "@quorate/consensus/raft";
@@ -15,7 +15,7 @@ type Message<K extends RaftVocabulary["Message"]["type"]> = Extract<
   { readonly type: K }
 >;
 
-// Elections.
+// Bugs in elections.
 
 class LosesVoteOnRestart extends Raft {
   override recover(record: RaftVocabulary["Record"]): void {
@@ -43,7 +43,7 @@ class VotesWithoutComparingLogs extends Raft {
   }
 }
 
-/** Votes for the longer log, whatever its last term. */
+/** Planted bug: votes for the longer log, whatever its last term. */
 class LongestLogWins extends Raft {
   protected override onRequestVote(ctx: Ctx, from: NodeId, m: Message<"requestVote">): void {
     const longer = m.lastIndex >= this.log.lastIndex;
@@ -83,7 +83,7 @@ class LeadsWithoutQuorum extends Raft {
   }
 }
 
-// Replication.
+// Bugs in replication.
 
 class CommitsEarlierTerms extends Raft {
   protected override advanceCommitIndex(ctx: Ctx): void {
@@ -98,7 +98,7 @@ class CountsItselfFirst extends Raft {
   }
 }
 
-/** Treats entries of earlier terms as persisted, although some may still be in flight to the disk. */
+/** Planted bug: a new leader treats entries of earlier terms as persisted, although some may not be on its disk yet. */
 class TrustsInheritedEntries extends Raft {
   protected override becomeLeader(ctx: Ctx): void {
     super.becomeLeader(ctx);
@@ -136,7 +136,7 @@ class CommitsUnverifiedEntries extends Raft {
     if (m.term === this.term) this.commitTo(ctx, Math.min(this.leaderCommit, this.log.lastIndex));
   }
 
-  /** The commit index from the last AppendEntries, even beyond the end of this log. */
+  /** The highest commit index from any AppendEntries, even if it is beyond the end of this log. */
   private leaderCommit = 0;
 
   protected override onAppend(ctx: Ctx, from: NodeId, m: Message<"append">): void {
@@ -145,7 +145,7 @@ class CommitsUnverifiedEntries extends Raft {
   }
 }
 
-/** Sends no append on a heartbeat timeout, so a lost message is never detected. */
+/** Planted bug: sends no append on a heartbeat timeout, so a lost message is never detected. */
 class NeverProbes extends Raft {
   protected override onHeartbeatTimeout(ctx: Ctx): void {
     super.onHeartbeatTimeout(new WithoutAppends(ctx));
@@ -158,9 +158,9 @@ class WithoutAppends extends ForwardingContext<RaftVocabulary> {
   }
 }
 
-// Lost entries.
+// Bugs in the handling of entries that a disk has lost.
 
-/** Truncates its log at an entry that the disk has lost. */
+/** Planted bug: truncates its log at an entry that the disk has lost. */
 class TreatsLostAsAbsent extends Raft {
   private forgetting = false;
 
@@ -170,21 +170,21 @@ class TreatsLostAsAbsent extends Raft {
   }
 }
 
-/** Campaigns although entries of its log are lost. */
+/** Planted bug: campaigns although entries of its log are lost. */
 class LeadsWithLostEntries extends Raft {
   protected override requestLostEntry(ctx: Ctx): void {
     this.campaign(ctx, "preVote");
   }
 }
 
-/** Drops a lost entry as soon as one other node does not have it. */
+/** Planted bug: drops a lost entry as soon as one other node does not have it. */
 class BelievesOneAbsence extends Raft {
   protected override onAbsent(ctx: Ctx, _from: NodeId, m: Message<"absent">): void {
     if (m.index === this.log.firstLost) this.replace(ctx, m.index, []);
   }
 }
 
-// Reads and transfer.
+// Bugs in reads and leadership transfer.
 
 class ReadsBeforeOwnTerm extends Raft {
   protected override get isReady(): boolean {
@@ -206,7 +206,7 @@ class LongLease extends Raft {
     const before = reads?.leaseUntil ?? 0;
     super.onHeartbeatAck(ctx, from, m);
     if (reads === undefined || reads.leaseUntil <= before) return;
-    // The lease starts when the answer arrives, and lasts for the longest election timeout.
+    // The bug: the lease starts only when the answer arrives, and lasts for the longest election timeout.
     reads.leaseUntil = ctx.now + 2 * this.config.electionMs;
   }
 }

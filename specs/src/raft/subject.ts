@@ -1,4 +1,7 @@
-/** Raft for the lab: the production class alone, with a key-value store on its log. */
+/**
+ * Describes Raft to the simulator. It runs the production class without a replica, with a small key-value store on its
+ * log.
+ */
 
 import {
   Raft,

@@ -1,4 +1,4 @@
-/** Planted bugs of the replica: the production class with one change each. */
+/** Planted bugs for the replica. Each is a subclass of the production class with one change. */
 
 import { Replica, type ReplicaRequest } from "@quorate/consensus";
 import type { RaftVocabulary } from "@quorate/consensus/raft";
@@ -14,11 +14,11 @@ export interface ReplicaMutant {
   readonly Replica: new (
     ...args: ConstructorParameters<typeof Replica<RaftVocabulary, number>>
   ) => JournalReplica;
-  /** The release that has the bug; default: the first. */
+  /** The first software release that has the bug. By default, all releases have it. */
   readonly release?: number;
 }
 
-/** Uses the same epoch after every start, so that batches of different starts have the same numbers. */
+/** Planted bug: uses the same epoch after every start, so that batches of different starts have the same numbers. */
 class RepeatsItsEpoch extends Replica<RaftVocabulary, number> {
   override recover(record: JournalVocabulary["Record"]): void {
     if (record.type !== "boot") super.recover(record);
@@ -32,7 +32,9 @@ class ReadsAtOnce extends Replica<RaftVocabulary, number> {
   }
 }
 
-/** Accepts responses to reads of an earlier epoch (etcd #20418). */
+/**
+ * Planted bug: accepts responses to reads from before its last restart, which belong to an earlier epoch (etcd #20418).
+ */
 class AcceptsOldResponses extends Replica<RaftVocabulary, number> {
   override onMessage(ctx: Ctx, from: NodeId, message: JournalVocabulary["Message"]): void {
     const { epoch } = this;
@@ -40,7 +42,7 @@ class AcceptsOldResponses extends Replica<RaftVocabulary, number> {
   }
 }
 
-/** Writes checkpoints without the log entries after the state. */
+/** Planted bug: writes checkpoints that lack the log entries after the checkpointed state. */
 class CheckpointsWithoutLog extends Replica<RaftVocabulary, number> {
   override onIdle(ctx: Ctx): void {
     super.onIdle(new ShortCheckpoints(ctx));
@@ -57,7 +59,7 @@ class ShortCheckpoints extends ForwardingContext<JournalVocabulary> {
   }
 }
 
-/** Skips the entries on its disk, as if it could not read the format of an earlier release. */
+/** Planted bug: skips the entries on its disk, as if it could not read the format of an earlier release. */
 class SkipsOldEntries extends Replica<RaftVocabulary, number> {
   override recover(record: JournalVocabulary["Record"]): void {
     if (record.type !== "log" || record.record.type !== "entries") super.recover(record);

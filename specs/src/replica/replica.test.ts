@@ -12,8 +12,8 @@ const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 40);
 testInvariants(subject, 40);
 
 /**
- * Runs in which a lagging replica once never caught up: a client's checkpoint replaced the stored
- * chunks of a snapshot, or lost chunks were resent too slowly for a link that drops most of a
+ * Regression runs, in which a lagging replica used to never catch up. Either a checkpoint that a client requested
+ * replaced the stored chunks of a snapshot, or lost chunks were resent too slowly for a link that drops most of a
  * burst.
  */
 const ONCE_STUCK = [

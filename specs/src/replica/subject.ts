@@ -1,4 +1,7 @@
-/** The production replica on Raft, with a journal as its state machine. */
+/**
+ * Describes the replica to the simulator. It runs the production class on Raft, with a journal of commands as its state
+ * machine.
+ */
 
 import {
   Replica,
@@ -81,11 +84,14 @@ const parameters: Parameters = {
   },
 };
 
-/** Smaller than most snapshots here, so that transfers need several windows. */
+/**
+ * The window for snapshot transfers in bytes. It is smaller than most snapshots here, so that a transfer needs several
+ * windows.
+ */
 const TRANSFER_BYTES = 500;
 
 const COMMANDS_PER_PIECE = 20;
-/** Short, so that some transfers time out while a node is down. */
+/** The replica's retry interval. It is short, so that some snapshot transfers time out while a node is down. */
 const RETRY_MS = 100;
 
 /** Maximum bytes in one batch of the earlier release. */
@@ -115,7 +121,7 @@ function open(
   const nodes = Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
   const leases = settings["leaseReads"] === 1;
   const initial = { voters: nodes, outgoing: [], learners: [] };
-  // The runs that the tests keep from earlier faults were found without `breaksTies`.
+  // `breaksTies` stays off, because the tests' regression runs were found without it.
   const raft: RaftConfig = { ...raftDefaults(initial), leaseReads: leases, breaksTies: false };
   const config: ReplicaConfig = {
     ...REPLICA_DEFAULTS,

@@ -1,4 +1,7 @@
-/** Clients of replicas: their requests, and checks of the responses against the executed commands. */
+/**
+ * The workload for replicas. It creates the clients' requests, and checks the responses against the commands that were
+ * executed.
+ */
 
 import type {
   Once,
@@ -26,7 +29,7 @@ import { BoundedHistory } from "../bounded-history.ts";
 export type JournalVocabulary = ReplicaVocabulary<RaftVocabulary, number>;
 export type JournalReplica = Replica<RaftVocabulary, number>;
 
-/** Checked against the responses to clients. */
+/** The invariants that the workload checks on the responses to clients. */
 export const CLIENT_INVARIANTS: readonly Invariant<unknown>[] = [
   {
     name: "replica-S4",
@@ -76,7 +79,7 @@ type Pending =
 interface Session {
   readonly name: string;
   sequence: number;
-  /** The last command. */
+  /** The session's last command, which the client may submit again. */
   command: string;
 }
 
@@ -89,7 +92,7 @@ export class ReplicaWorkload implements Workload<JournalVocabulary, JournalRepli
   private readonly pending: Map<number, Pending> = new Map();
   private readonly rejected: BoundedMap<string, true> = new BoundedMap(2 * REMEMBERED_COMMANDS);
   private session: Session | undefined;
-  /** Commands up to this number were answered or seen by a read. */
+  /** Number of commands that have been answered or seen by a read. Every later read must see at least as many. */
   private seen = 0;
 
   constructor(
@@ -177,7 +180,8 @@ export class ReplicaWorkload implements Workload<JournalVocabulary, JournalRepli
         this.session = { name: response.session, sequence: 0, command: "" };
         return { type: "served" };
       case "rejected":
-        // An earlier submission of a session's command may have been executed.
+        // Only commands outside of sessions ("x…") count as never executed, because an earlier submission of a
+        // session's command may have been executed.
         if (request.type === "execute" && response.definite && request.command.startsWith("x")) {
           this.rejected.set(request.command, true);
         }
@@ -224,7 +228,7 @@ export class ReplicaWorkload implements Workload<JournalVocabulary, JournalRepli
 
   // Progress of the cluster.
 
-  /** The leader of the latest term first. */
+  /** Returns the nodes that believe they lead, the one with the latest term first. */
   leaders(): readonly NodeId[] {
     return this.nodes
       .flatMap((node) => {

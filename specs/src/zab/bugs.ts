@@ -1,6 +1,6 @@
 /**
- * Planted bugs of Zab, each with the sentence that it breaks: a rule of docs/internals/protocols/zab.md, the
- * paper (2011), or an issue of ZooKeeper.
+ * Planted bugs for Zab. Each is listed with what it breaks: a rule of docs/internals/protocols/zab.md, a sentence of
+ * the paper (2011), or an issue of ZooKeeper.
  */
 
 import type { Zab, ZabConfig } from "@quorate/consensus/zab";
@@ -8,7 +8,7 @@ import type { Zab, ZabConfig } from "@quorate/consensus/zab";
 import { type Planted, planted } from "../log/planted.ts";
 import * as mutants from "./mutants.ts";
 
-/** Invariants that can be violated first when nodes disagree. */
+/** The invariants of which any may be the first to break when nodes disagree. */
 const DISAGREEMENT: readonly string[] =
   "zab-H1 zab-H4 zab-H5 zab-H7 zab-H8 zab-H10 zab-B14 zab-B16 zab-B18 zab-B19 log-L2 log-L3 log-L4 stops".split(
     " ",

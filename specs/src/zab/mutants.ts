@@ -1,4 +1,4 @@
-/** Classes for the planted bugs of Zab: the production class with one change each. */
+/** The classes for Zab's planted bugs. Each is a subclass of the production class with one change. */
 
 import { History, Zab, type ZabVocabulary } from "@quorate/consensus/zab";
 import type { Context, NodeId, Position } from "@quorate/kernel";
@@ -10,7 +10,7 @@ type Message<K extends ZabVocabulary["Message"]["type"]> = Extract<
   { readonly type: K }
 >;
 
-// Discovery.
+// Bugs in the discovery phase.
 
 export class AcceptsEpochBeforeDurable extends Zab {
   protected override onLeaderInfo(ctx: Ctx, from: NodeId, m: Message<"leaderInfo">): void {
@@ -42,7 +42,10 @@ class NeverOlder extends History {
   }
 }
 
-/** Both election and discovery prefer the newest history, so both must be wrong for the bug to have an effect. */
+/**
+ * Planted bug: a node leads with an older history. Both election and discovery prefer the newest history, so both must
+ * be broken for the bug to have an effect.
+ */
 export class LeadsWithOlderHistory extends Zab {
   protected override onNotification(ctx: Ctx, from: NodeId, m: Message<"notification">): void {
     const own = { peerEpoch: this.log.currentEpoch, zxid: this.log.lastZxid };
@@ -59,7 +62,7 @@ export class HalfIsQuorum extends Zab {
   }
 }
 
-// Synchronisation.
+// Bugs in the synchronisation phase.
 
 export class AcksNewLeaderBeforeDurable extends Zab {
   override onIdle(ctx: Ctx): void {
@@ -82,7 +85,7 @@ class EpochFirst extends History {
   }
 }
 
-/** Persists the epoch first, and keeps the initial history in memory until NEWLEADER arrives. */
+/** Planted bug: persists the epoch first, and keeps the initial history only in memory until NEWLEADER arrives. */
 export class EpochBeforeHistory extends Zab {
   override readonly log: History = new EpochFirst(this.configuration);
 
@@ -170,7 +173,7 @@ export class TruncatesAtRestart extends Zab {
   }
 }
 
-// Broadcast.
+// Bugs in the broadcast phase.
 
 export class AcksBeforeDurable extends Zab {
   override onIdle(ctx: Ctx): void {
@@ -222,7 +225,7 @@ export class NeverLeavesLeader extends Zab {
   }
 }
 
-// Reads.
+// Bugs in reads.
 
 export class ReadsWithoutQuorum extends Zab {
   protected override onRead(...[ctx, id, level]: Parameters<Zab["onRead"]>): void {
@@ -237,7 +240,7 @@ export class LongLease extends Zab {
     const before = reads?.leaseUntil ?? 0;
     super.onPong(ctx, from, m);
     if (reads === undefined || reads.leaseUntil <= before) return;
-    // The lease starts when the answer arrives, and lasts longer than the longest election timeout.
+    // The bug: the lease starts only when the answer arrives, and lasts longer than the longest election timeout.
     reads.leaseUntil = ctx.now + 3 * this.config.electionMs;
   }
 }
@@ -255,9 +258,9 @@ export class VotesUnderLease extends Zab {
   }
 }
 
-// Lost entries.
+// Bugs in the handling of entries that a disk has lost.
 
-/** Considers its history to end at the first lost entry. */
+/** Planted bug: treats its history as ending at the first entry that the disk has lost. */
 export class LostIsAbsent extends Zab {
   private isSkipping = false;
 

@@ -1,4 +1,7 @@
-/** Zab for the lab: the production class alone, with a key-value store on its log. */
+/**
+ * Describes Zab to the simulator. It runs the production class without a replica, with a small key-value store on its
+ * log.
+ */
 
 import {
   Zab,

@@ -1,6 +1,6 @@
 /**
- * How gossip scales: dissemination, detection of crashes and load per node at
- * several cluster sizes. All nodes know each other from the start.
+ * Measures how gossip scales: dissemination speed, crash detection and load per node at several cluster sizes. All
+ * nodes know each other from the start.
  */
 
 import { aliveMembers, lan, ln, plainWire } from "@quorate/gossip";
@@ -20,26 +20,34 @@ export interface ScaleRun {
 }
 
 export interface ScaleResult extends ScaleRun {
-  /** Mean number of gossip rounds until half, 99 % and all of the nodes have received a broadcast. */
+  /**
+   * Mean number of gossip rounds until half of the nodes have received a broadcast. The next two fields are for 99 %
+   * and for all nodes.
+   */
   readonly roundsHalf: number;
   readonly roundsMost: number;
   readonly roundsAll: number;
-  /** ln n / ln(1 + f) + ln n / f: the expected rounds of push gossip with f packets per round. */
+  /**
+   * The number of rounds that theory predicts for push gossip with f packets per round: ln n / ln(1 + f) + ln n / f.
+   */
   readonly roundsBound: number;
   /** Deliveries that had not happened at the end of the measurement. */
   readonly missed: number;
-  /** Median time from a crash to the first suspicion, and until the first and the last node list the member as dead. */
+  /**
+   * Median time from a crash to the first suspicion. The next two fields are the times until the first and the last
+   * node list the member as dead.
+   */
   readonly suspectFirstMs: number;
   readonly detectFirstMs: number;
   readonly detectLastMs: number;
-  /** The minimum suspicion timeout at this size, which is part of the above. */
+  /** The minimum suspicion timeout at this cluster size. The detection times above include it. */
   readonly suspicionMinMs: number;
-  /** Load per node and second of an idle cluster. */
+  /** Packets that a node of an idle cluster sends per second. `idleBytes` is their size. */
   readonly idlePackets: number;
   readonly idleBytes: number;
-  /** Load per node and second while ten crashes are detected. */
+  /** Bytes that a node sends per second while the cluster detects ten crashes. */
   readonly busyBytes: number;
-  /** Reported failures of members that had not crashed. */
+  /** How often a member that had not crashed was declared failed. */
   readonly falsePositives: number;
 }
 
@@ -82,7 +90,7 @@ interface Detection {
   readonly last: number;
 }
 
-/** A cluster with the measured times. */
+/** A simulated cluster together with the times that have been measured in it. */
 class Measurement {
   readonly simulation: Simulation<InstrumentedSwimVocabulary, InstrumentedSwim>;
   readonly gossipIntervalMs = 200;
@@ -104,7 +112,7 @@ class Measurement {
     this.nodes = this.names.map((name) => this.simulation.process(name)!);
   }
 
-  /** Packets and bytes per node and second. */
+  /** Runs the cluster for a while, and returns the packets and bytes sent per node and second. */
   load(durationMs: number): { packets: number; bytes: number } {
     const before = this.total();
     this.simulation.runFor(durationMs);
@@ -126,7 +134,10 @@ class Measurement {
     return { packets, bytes };
   }
 
-  /** A node changes its metadata. Returns the sorted times until the other nodes receive that. */
+  /**
+   * Makes one node change its metadata. Returns how long the change took to reach each of the other nodes, in ascending
+   * order.
+   */
   broadcast(round: number): readonly number[] {
     this.changed = this.names[(round * 37) % this.names.length]!;
     this.arrivals = [];
@@ -193,7 +204,7 @@ function open(
   return simulation;
 }
 
-/** The quantile of a sorted list. */
+/** Returns the quantile `share` (from 0 to 1) of a sorted list. */
 function at(sorted: readonly number[], share: number): number {
   if (sorted.length === 0) return 0;
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)]!;
