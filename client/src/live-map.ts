@@ -12,6 +12,7 @@ export type OnChange = (name: string, value: string | undefined) => void;
 
 /**
  * Values by key, without the prefix. Changes arrive in order; while no node answers, the map keeps its last state.
+ * When it has reconnected, it loads the keys again and reports the differences, so it may skip values in between.
  * @example
  * const limits = await q.live("limits/");
  * if (limits.has("rate")) console.log(limits.get("rate"), [...limits.values()]);
