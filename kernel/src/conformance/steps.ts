@@ -35,7 +35,7 @@ export const stepScenarios: readonly Scenario[] = [
       await cluster.settle("a");
       let [step, now] = [0, 0];
       for (const report of cluster.latestRun("a")) {
-        if (report.step === 0) continue; // Reports of a whole have no step number.
+        if (report.step === 0) continue; // The outer process's reports have no step number.
         cluster.check(report.step >= step, "a step ends before the next begins");
         if (report.step === step)
           cluster.check(report.now === now, "time is constant within a step");

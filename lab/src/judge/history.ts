@@ -152,7 +152,7 @@ export function checkTiming(
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new HistoryError({ code: "notAnOperation", place, found: kindOf(value) });
   }
-  const fields = value as Fields; // A non-array object, with functions that check its fields.
+  const fields = value as Fields; // Safe: it is an object and not an array.
   const expect: Expect = (field, expected, holds) => {
     if (holds) return;
     const found = kindOf(fields[field]);

@@ -182,7 +182,8 @@ export class LinearizationSearch<State, Op> {
     if (item.unknown && this.pruning.isOutgrown(from, state)) return;
     const to = this.follow(from, item, state);
     if (this.pruning.isBlank(to)) {
-      if (to.idle) return; // No later result depends on this state.
+      // No later result depends on this state, so an operation with an unknown outcome was not needed to reach it.
+      if (to.idle) return;
       to.state = BLANK;
     }
     if (this.pruning.isDeadEnd(to, from.name)) return;

@@ -113,7 +113,7 @@ export class TextReplica implements Process<TextVocabulary> {
       items.push({
         client: store.logs[store.client[item]!]!.id,
         clock: store.clock[item]!,
-        text: store.content[item] as string, // Edits insert nothing else.
+        text: store.content[item] as string, // Edits insert only strings.
         isDeleted: store.isDeleted(item),
       });
     }

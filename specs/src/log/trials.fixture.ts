@@ -104,7 +104,7 @@ function testSnapshots(name: string, subject: Subject): void {
   test(`${name} keeps its invariants when logs are compacted all the time, and lagging nodes get snapshots`, () => {
     let installed = 0;
     const output = (_node: string, value: unknown): void => {
-      if ((value as LogOutput).type === "installed") installed++; // Marks that all logs reach.
+      if ((value as LogOutput).type === "installed") installed++; // Every log's outputs are `LogOutput`s.
     };
     for (let seed = 1; seed <= SEEDS / 2; seed++) {
       const run = runOfSeed(subject, seed, { given: { keepEntries: 5 } });

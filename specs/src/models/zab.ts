@@ -28,7 +28,7 @@ const ZAB: LogEngine<ZabVocabulary, Zab, ZabConfig> = {
   },
   make: (config) => new Zab(config),
   reached: { name: "accepted epoch", of: ({ log }) => log.acceptedEpoch },
-  // These are the messages that only an established leader sends, so those of synchronisation are not among them.
+  // The messages of synchronisation are not listed, because a leader needs them to become established.
   leaders: ["propose", "inform", "commit", "upToDate", "ping"],
   markOf: ({ type }) => type,
   marks: ["looking", "elected"],
