@@ -21,7 +21,7 @@ test("the election in the README has one leader at a time", async (t) => {
     }
     // endregion
   };
-  // Each leads twice for 100 ms, and then closes its client.
+  // Each of the two clients leads twice for 100 ms, and then closes.
   const ends = await Promise.allSettled([run(), run()]);
   assert.deepEqual(
     ends.map((end) => (end.status === "rejected" ? (end.reason as Error).message : "")),

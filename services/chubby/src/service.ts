@@ -2,7 +2,7 @@ import type { Service } from "@quorate/service";
 
 import { type ChubbySettings, settings } from "./settings.ts";
 
-/** A lock service with small files, as Chubby. */
+/** A lock service with small files, modelled on Google's Chubby. */
 export const chubby: Service<ChubbySettings> = {
   name: "chubby",
   groupId: 3,

@@ -1,4 +1,4 @@
-/** The rights at the RPC port of a node's agent. Its password is the operator token. */
+/** Who may run each command at the RPC port of a node's agent. The port's password is the operator token. */
 
 import { parseAddress } from "@quorate/net";
 import { type AccessTable, OPERATOR_TOKEN } from "@quorate/testkit/access";

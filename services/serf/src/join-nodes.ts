@@ -1,9 +1,9 @@
-/** Joins the agent of a node to those of the other nodes. */
+/** Joins a Quorate node's Serf agent to the agents of the other nodes. */
 
 import { reasonOf } from "@quorate/service/settings";
 
 const RETRY_MS = 1000;
-/** Once another node has answered. The missing ones may have been removed. */
+/** Retry interval once some node has answered. It is longer because the nodes still missing may have been removed. */
 const SLOW_RETRY_MS = 10_000;
 /** Number of attempts to join before a warning. */
 const PATIENCE = 10;
@@ -22,8 +22,8 @@ interface JoinOptions {
 }
 
 /**
- * Retries until one node has answered and the agent has listed each of them. Otherwise nodes that start during a
- * partition would remain separate clusters.
+ * Retries until at least one node has answered and the agent lists every other node. Otherwise nodes that start during
+ * a partition would remain separate clusters.
  */
 export async function joinAll(agent: JoiningAgent, options: JoinOptions): Promise<void> {
   const missing = new Map(options.addresses);
@@ -36,7 +36,7 @@ export async function joinAll(agent: JoiningAgent, options: JoinOptions): Promis
       );
       hasJoined = true;
     } catch (error) {
-      // At first, the other nodes may still be starting.
+      // Do not warn about the first attempts, because the other nodes may still be starting.
       if (!hasJoined && attempt > PATIENCE) options.warn(reasonOf(error));
     }
     const dropListed = (): void => {

@@ -25,7 +25,7 @@ test(`${AGENTS} agents agree on the members, detect a crash, and receive an even
     const names = Array.from({ length: count }, (_, i) => `n${agents.length + i}`);
     const started = await Promise.all(names.map((name) => run(t, name, PROTOCOL)));
     agents.push(...started);
-    // Each joins through another one, which spreads the load.
+    // Each batch of agents joins through a different member, which spreads the load.
     const through = agents[Math.floor((agents.length - count) / 2)]!.address;
     await Promise.all(started.map((each) => joined(each, through)));
   }
@@ -57,7 +57,7 @@ test(`${AGENTS} agents agree on the members, detect a crash, and receive an even
   );
 });
 
-/** Repeats the join: the process may be too busy to answer in time. */
+/** Joins an agent, with retries, because the test process may be too busy to answer in time. */
 async function joined({ service }: Running, through: string): Promise<void> {
   for (const deadline = performance.now() + TIMEOUT_MS; ;) {
     try {

@@ -5,13 +5,13 @@ import type { Registry } from "prom-client";
 
 import type { Agent } from "./agent/agent.ts";
 
-/** Counters of the parts beside the agent. */
+/** Counters from the agent's RPC port and event handlers. */
 interface ServiceCounters {
   readonly clients: number;
   readonly droppedEvents: number;
 }
 
-/** Returns a function that removes the metrics from the registry. */
+/** Registers an agent's metrics. Returns a function that removes them from the registry. */
 export function registerMetrics(
   registry: Registry,
   agent: Agent,

@@ -1,6 +1,6 @@
 /**
- * A serf agent on a node. It joins the agents of the other nodes, and other serf agents can join it. The node does
- * not depend on it, and continues if the agent stops.
+ * Runs a Serf agent inside a Quorate node. It joins the agents of the other nodes, and external Serf agents can join
+ * it. The node does not depend on the agent, and keeps running if it stops.
  */
 
 import { pause } from "@quorate/calls";
@@ -15,7 +15,7 @@ import { joinAll } from "./join-nodes.ts";
 import { SerfService } from "./server.ts";
 import type { SerfSettings } from "./settings.ts";
 
-/** For nodes of one site. */
+/** Protocol settings for nodes that are in one data centre. */
 const PROTOCOL = {
   // With these values leaving takes about 0.4 s, so that nodes stop quickly.
   gossipIntervalMs: 100,
@@ -41,7 +41,7 @@ export function prepare(host: ServiceHost, settings: SerfSettings): PreparedServ
   };
 }
 
-/** The stats of an agent for the status of the node. `serf info` prints all of them. */
+/** The agent's statistics that appear in the node's status. `serf info` prints all of them. */
 const MEMBER_COUNTS: ReadonlySet<string> = new Set(["members", "failed", "left"]);
 
 class NodeAgent {
@@ -60,7 +60,7 @@ class NodeAgent {
     const { logger, node, members } = host;
     const listen = host.listenAt("serf");
     const own = members.find(({ name }) => name === node.name)!;
-    // Gossip messages contain IP addresses.
+    // Resolve the host names, because gossip messages can carry only IP addresses.
     const advertised = await ipOf(own.host);
     const bind = { host: await ipOf(listen.host), port: listen.port };
     const keyringFile = settings.gossipKeyFile === "" ? undefined : settings.gossipKeyFile;
@@ -73,8 +73,8 @@ class NodeAgent {
         keyringFile,
         protocol: PROTOCOL,
       }),
-      // Serf's RPC protocol has no TLS. So the port is on loopback, and closed where it would bypass a gossip key or
-      // the certificates of clients.
+      // Serf's RPC protocol has no TLS, so the port listens only on loopback. It is not opened at all if it would
+      // bypass a gossip key or required client certificates.
       rpc:
         keyringFile !== undefined || host.clientCertificates === "required"
           ? undefined
@@ -84,7 +84,7 @@ class NodeAgent {
             },
       isOperatorKey: (key, client) =>
         host.denialOf(client, (name) => name === OPERATOR_HEADER && key) === undefined,
-      // The logger was created with one of these levels.
+      // The cast is safe because the node's logger was created with a `LogLevel`.
       logLevel: logger.level as LogLevel,
       onStopped: (reason) => {
         logger.error(
@@ -118,7 +118,7 @@ class NodeAgent {
     if (service === undefined || stopping.signal.aborted) return;
     stopping.abort();
     if (graceMs > 0) {
-      // A pending timer would delay the exit of the process.
+      // Cancel the timeout once the leave is done, because a pending timer would delay the process's exit.
       const left = new AbortController();
       await Promise.race([
         service.leave().catch(() => {}),

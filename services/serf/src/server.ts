@@ -17,18 +17,18 @@ export interface SerfServiceOptions extends Pick<SessionOptions, "isOperatorKey"
   readonly config: AgentConfig;
   /** Address for clients such as the `serf` command; `undefined` for no RPC port. */
   readonly rpc: Address | undefined;
-  /** Password of these clients, if they need one. */
+  /** The password that RPC clients must give, if any. */
   readonly rpcAuthKey?: string | undefined;
   readonly handlers?: readonly EventHandler[] | undefined;
-  /** Default: info. */
+  /** The lowest level that is logged. Default: info. */
   readonly logLevel?: LogLevel | undefined;
   /** Receives the log's JSON lines. Default: standard error. */
   readonly logSink?: ((json: string) => void) | undefined;
-  /** The agent has stopped because of an error, or without one because a client made it leave. */
+  /** Called when the agent has stopped. `reason` is the error, or undefined if a client made the agent leave. */
   readonly onStopped: (reason: Error | undefined) => void;
 }
 
-/** `gossip` is the advertised address. */
+/** The addresses of a running agent. `gossip` is the one that it advertises to other members. */
 export interface SerfAddresses {
   readonly gossip: Address;
   readonly rpc: Address | undefined;
@@ -81,7 +81,10 @@ export class SerfService {
     agent.subscribe((event) => this.handlers.handle(event));
   }
 
-  /** @throws AgentError, ListenError, or the system's error for a file. After an error nothing is running. */
+  /**
+   * Starts the agent and opens its RPC port.
+   * @throws AgentError, ListenError, or the system's error for a file. After an error nothing is running.
+   */
   async start(): Promise<SerfAddresses> {
     const gossip = await this.agent.start();
     try {
@@ -98,7 +101,7 @@ export class SerfService {
     return this.agent.leave();
   }
 
-  /** Stops without leaving. May be called twice. */
+  /** Stops the service without leaving the cluster. It is safe to call this twice. */
   stop(): void {
     this.removeMetrics?.();
     this.handlers.stop();

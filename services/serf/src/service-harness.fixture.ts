@@ -22,7 +22,7 @@ export interface RunOptions extends Partial<Omit<AgentConfig, "name">> {
   readonly onStopped?: (reason: Error | undefined) => void;
 }
 
-/** Events are delivered at once. */
+/** Settings that turn off coalescing, so that events are delivered at once. */
 const QUICK = { coalesceMs: 0, quietMs: 0, userCoalesceMs: 0, userQuietMs: 0 };
 
 function configOf(name: string, options: Partial<AgentConfig> = {}): AgentConfig {

@@ -1,6 +1,7 @@
 /**
- * Copies a directory of one cell to another, and keeps the copy current (Burrows 2006, §2.12). Events of the source name what
- * has changed. The copy is for reading: what other clients write there is replaced or removed.
+ * Mirrors a directory from one cell to another, and keeps the mirror current (Burrows 2006, §2.12). The source cell's
+ * events tell it what has changed. The mirror is only for reading: anything that other clients write there is replaced
+ * or removed.
  */
 
 import { pause } from "@quorate/calls";
@@ -15,9 +16,9 @@ export interface MirrorOptions {
   readonly target: Chubby;
   /** The directory or file in the source. */
   readonly from: string;
-  /** Where the copy is. Default: the same path. */
+  /** The path of the mirror in the target cell. Default: the same as `from`. */
   readonly to?: string;
-  /** Why a file could not be copied. It is tried again, unless an ACL forbids it. */
+  /** Called when a file could not be copied. The copy is retried, unless an ACL forbids it. */
   readonly onError?: (path: string, error: ChubbyError) => void;
 }
 
@@ -26,15 +27,15 @@ const RETRY_MS = 1000;
 export class Mirror {
   private readonly options: MirrorOptions;
   private readonly source: Chubby;
-  /** Paths in the source that are to be compared. */
+  /** Source paths that may have changed and still have to be compared with the mirror. */
   private readonly changed = new Set<string>();
-  /** Directories of the source, open for their events. */
+  /** The source directories that are held open in order to receive their events. */
   private readonly watched = new Map<string, OpenFile>();
   private wake = (): void => {};
 
   constructor(options: MirrorOptions) {
     this.options = options;
-    // Events may have been lost.
+    // After any session event, compare everything again, because file events may have been lost.
     const onEvent = (): void => this.note(options.from);
     this.source = new Chubby({ ...options.source, onEvent });
   }
@@ -78,7 +79,8 @@ export class Mirror {
     const place = this.placeOf(path);
     const file = await this.source.read(path);
     const old = await target.read(place);
-    // Events name what is in a directory. For the root itself, the cache answers this until it changes.
+    // Only open directories deliver events, so a root that is a file or is missing has to be polled. The poll is cheap,
+    // because the cache answers it until the root changes.
     if (path === this.options.from && file?.stat.isDirectory !== true) {
       setTimeout(() => this.note(path), RETRY_MS).unref();
       if (file !== undefined && isSame(file.stat, old?.stat)) return;
@@ -88,7 +90,7 @@ export class Mirror {
     }
     if (file === undefined) return;
     if (!file.stat.isDirectory) return this.write(place, file);
-    // Before its list is read, so that no change is missed.
+    // Subscribe to the directory before listing it, so that no change is missed.
     await this.watch(path);
     const directory = await target.open(place, { create: "may", isDirectory: true });
     await directory.close();
@@ -139,7 +141,10 @@ export class Mirror {
   }
 }
 
-/** Directories are always compared: their own events may have been missed. */
+/**
+ * Whether a file's mirror is up to date. A directory never counts as up to date, because events about its children may
+ * have been missed.
+ */
 function isSame(file: Stat, copy: Stat | undefined): boolean {
   return (
     !file.isDirectory &&

@@ -1,6 +1,7 @@
 /**
- * An open file or directory. Its changes are sent one after the other, and each is executed once: it keeps its number
- * while it is repeated. So changes wait while the file waits for its lock.
+ * A client's handle on an open file or directory. Changes through it are sent one after the other. Each is executed
+ * only once, because a retry keeps its sequence number. As a consequence, later changes wait while the handle waits for
+ * its lock.
  */
 
 import { pause } from "@quorate/calls";
@@ -13,7 +14,7 @@ import type { LiveSession } from "./live-session.ts";
 import type { JsonAnswer } from "./master-client.ts";
 
 export interface AcquireOptions {
-  /** Default `exclusive`. */
+  /** The mode in which to take the lock. Default `exclusive`. */
   readonly mode?: LockMode;
   /** Stops waiting for the lock. */
   readonly signal?: AbortSignal;
@@ -33,16 +34,16 @@ export interface FileCalls {
   onClosed(handle: number): void;
 }
 
-/** Between two requests for a lock that was granted to a session in jeopardy. */
+/** Pause before asking again for a lock that was granted while the session was in jeopardy. */
 const JEOPARDY_MS = 50;
 
 export class OpenFile {
   readonly path: string;
-  /** Whether this call of `open` has created it. */
+  /** Whether the `open` call that returned this handle created the file. */
   readonly isCreated: boolean;
   readonly instance: number;
   /**
-   * What the release of its lock does.
+   * The function that `HeldLock.release` calls. `Chubby.lock` replaces it with one that closes the file.
    * @internal
    */
   releaseLock: () => Promise<void> = () => this.release();
@@ -53,7 +54,7 @@ export class OpenFile {
   private sequence = 0;
   private readonly changes = new OneAtATime();
   private lock: HeldLock | undefined;
-  /** How often a lock was given up, lost or no longer certain. */
+  /** Counts how often the lock was released, lost or became uncertain. `take` uses it to detect an outdated answer. */
   private losses = 0;
   private isPoisoned = false;
 
@@ -73,12 +74,12 @@ export class OpenFile {
     this.listener = listener;
   }
 
-  /** Whether its session lives. */
+  /** Whether the handle can still be used: it is not closed or poisoned, and its session has not expired. */
   get isOpen(): boolean {
     return !this.isPoisoned && !this.session.hasExpired;
   }
 
-  /** Whether its session is over, and with it the lock. */
+  /** Whether the handle's session has expired, which also ends its lock. */
   get hasExpired(): boolean {
     return this.session.hasExpired;
   }
@@ -152,7 +153,7 @@ export class OpenFile {
   async acquire({ mode = "exclusive", signal }: AcquireOptions = {}): Promise<HeldLock> {
     signal?.throwIfAborted();
     return new Promise((resolve, reject) => {
-      // Earlier changes may take long.
+      // Reject at once on an abort, even while this call is still queued behind earlier changes.
       const onAbort = (): void => reject(signal?.reason as Error);
       signal?.addEventListener("abort", onAbort, { once: true });
       const lock = this.changes.run(() => {
@@ -193,7 +194,7 @@ export class OpenFile {
   async release(): Promise<void> {
     this.endLock();
     await this.changes.run(() => {
-      // An earlier call may have acquired it again.
+      // End the lock again, because a call queued before this one may have acquired it meanwhile.
       this.endLock();
       return this.send("release", {}, ++this.sequence);
     });
@@ -230,7 +231,8 @@ export class OpenFile {
    */
   async close(): Promise<void> {
     this.endLock();
-    // A later `acquire` could arrive before this request, and would report a lock that ends with it.
+    // Refuse further calls now. A later `acquire` could overtake the `close` request, and would report a lock that the
+    // `close` then ends.
     this.poison();
     const { handle, session } = this;
     await this.calls.call("close", { session: session.name, handle });
@@ -249,7 +251,7 @@ export class OpenFile {
   }
 
   /**
-   * The lock is lost, or no longer certain.
+   * Marks the held lock as lost or no longer certain, which aborts its signal.
    * @internal
    */
   endLock(): void {
@@ -270,7 +272,7 @@ export class OpenFile {
     const { generation } = answer;
     const sequencer = sequencerText({ mode, generation, path });
     if (this.lock?.sequencer === sequencer && this.lock.isHeld) return this.lock;
-    // The event that the earlier lock is lost may not have arrived yet.
+    // End any earlier lock of this handle, because the event that reports its loss may not have arrived yet.
     this.lock?.end();
     this.lock = new HeldLock(
       sequencer,
@@ -287,7 +289,7 @@ export class OpenFile {
     const sequence = ++this.sequence;
     let release: Promise<unknown> | undefined;
     const giveUp = (): void => {
-      // An earlier call may have got it.
+      // The release below also gives up a lock that an earlier call obtained, so mark that lock as ended.
       this.endLock();
       release = this.send("release", {}, ++this.sequence).catch(() => {});
     };
@@ -306,15 +308,16 @@ export class OpenFile {
     }
   }
 
-  /** Repeats the request under its number until the lock is held under a valid lease. */
+  /** Repeats the `acquire` request, with the same sequence number, until the lock is held under a valid lease. */
   private async take(mode: LockMode, isPatient: boolean, sequence: number): Promise<HeldLock> {
     for (;;) {
       const { losses } = this;
       const answer = await this.send("acquire", { mode, isPatient }, sequence);
-      // The answer may have been overtaken by the event that the lock is lost.
+      // Ask again if the handle is still waiting, or if an event that the lock is lost may have overtaken this answer.
       if (answer.type === "waiting" || losses !== this.losses) continue;
       if (this.session.isValid) return this.hold(answer, mode);
-      // The session is in jeopardy already, so the signal of the lock would not abort before another client gets it.
+      // Do not hand out the lock while the session is in jeopardy, because its signal would not abort before another
+      // client gets the lock.
       await pause(JEOPARDY_MS);
     }
   }

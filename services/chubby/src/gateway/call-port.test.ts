@@ -29,7 +29,7 @@ test("calls of one connection are answered independently of each other", async (
   const { session } = begun as { readonly session: string };
   for (const handle of [1, 2]) await ask(2, "open", { session, handle, path: "/x", create: "may" });
   await ask(3, "acquire", { session, handle: 1, sequence: 1 });
-  // This one waits for the lock.
+  // The second handle has to wait for the lock.
   socket.send(JSON.stringify([4, "acquire", { session, handle: 2, sequence: 1 }]));
   let waiting = 0;
   while (waiting === 0) {
@@ -63,7 +63,7 @@ test("a message that has arrived in part ends its connection beyond its share of
 
 test("an invalid frame after the refusal of a web page ends only its connection", async (t) => {
   const page = new WebSocket(`ws://${await startCell(t)}/chubby`, { origin: "http://127.0.0.1" });
-  // Before the client reads the refusal.
+  // Send an invalid frame before the client has read the server's refusal.
   page.once("open", () => page.send("x", { mask: false }));
   await once(page, "close");
 });

@@ -25,38 +25,47 @@ import { responseTo } from "./calls.ts";
 
 /** Where a call comes from. */
 export interface Caller {
-  /** Its end is the end of the caller. */
+  /** The caller's connection. The caller counts as gone when it closes. */
   readonly socket: Socket;
-  /** As in an HTTP header. */
+  /** The caller's credentials, in the form of an HTTP `Authorization` header. */
   readonly authorization: string | undefined;
 }
 
-/** A function is called when the connection has room for its response. */
+/**
+ * Sends a call's response. If the response is given as a function, it is built only when the connection has room for
+ * it.
+ */
 type Reply = (response: HttpResponse | (() => HttpResponse)) => void;
 
-/** Replies to a call once, now or later. Without a promise, since thousands of KeepAlives wait at a time. */
+/**
+ * Handles a call, and replies exactly once, now or later. It uses a callback instead of a promise, because thousands of
+ * KeepAlives wait at a time.
+ */
 export type CallHandler = (body: unknown, caller: Caller, reply: Reply) => void;
 
-/** A file has 256 KiB, a third more in Base64. */
+/** Maximum size of a request. It fits the largest file, which has 256 KiB and grows by a third in Base64. */
 const BODY_BYTES = 1 << 19;
 const SOCKET_PATH = "/chubby";
-/** Of calls on one connection without an answer yet. */
+/** Maximum memory for the unanswered calls of one connection. */
 const PENDING_BYTES = 16 << 20;
-/** Memory of a call besides its request. */
+/** Estimated memory of one call, in addition to its request's bytes. */
 const CALL_BYTES = 1 << 10;
-/** Answers are encoded up to this many bytes at a time: a short call may have a long answer. */
+/** Maximum bytes of answers to encode at a time. The limit is needed because a short call can have a long answer. */
 const WRITE_BYTES = 256 << 10;
-/** The status code of WebSocket for a client that breaks a rule. */
+/** The WebSocket close code for a client that breaks the protocol (policy violation). */
 const REFUSED = 1008;
 
 export class CallPort {
-  /** HTTP requests, by path. */
+  /** The HTTP route of each call, by path. */
   readonly routes: ReadonlyMap<string, Route>;
-  /** WebSocket requests, by path. */
+  /** The handler of WebSocket upgrade requests, by path. */
   readonly upgrades: ReadonlyMap<string, AcceptUpgrade>;
   private readonly sockets: WebSocketPort;
 
-  /** @param handlers - By the names of calls. */
+  /**
+   * Serves the given calls over both HTTP and WebSocket.
+   * @param handlers - The handler of each call, by the call's name.
+   */
   constructor(handlers: ReadonlyMap<string, CallHandler>, partialBytes?: number) {
     this.sockets = new WebSocketPort({
       pages: { origins: [], remedy: "web pages must use HTTP" },
@@ -74,7 +83,7 @@ export class CallPort {
     this.upgrades = new Map([[SOCKET_PATH, this.sockets.accept]]);
   }
 
-  /** Serves these calls only. */
+  /** Options for an HTTP port that serves nothing but these calls. */
   get http(): HttpOptions {
     const handler = router({ routes: () => this.routes });
     return { handler, onUpgrade: upgradeRouter({ upgrades: () => [...this.upgrades] }) };
@@ -87,7 +96,7 @@ export class CallPort {
 
 interface PendingAnswer {
   readonly number: number;
-  /** Of the call. */
+  /** The memory that the call counts against the connection's limit. */
   readonly bytes: number;
   readonly response: Parameters<Reply>[0];
 }
@@ -99,7 +108,7 @@ class ServedConnection {
   private pendingBytes = 0;
   /** Answers that are not encoded yet. Their calls count as pending. */
   private readonly answers: PendingAnswer[] = [];
-  /** Whether a flush is due, at the end of the turn or after the last write. */
+  /** Whether a flush is already scheduled, either for the end of this tick or for when the last write completes. */
   private isFlushing = false;
 
   constructor(
@@ -140,7 +149,8 @@ class ServedConnection {
     this.answers.push(answer);
     if (this.isFlushing) return;
     this.isFlushing = true;
-    // The answers of a turn leave in one write.
+    // If other calls are pending, defer the flush, so that the answers from this turn of the event loop leave in one
+    // write.
     if (this.pendingBytes > answer.bytes) process.nextTick(() => this.flush());
     else this.flush();
   }
@@ -171,7 +181,7 @@ class ServedConnection {
 }
 
 function frameOf(number: number, { status, body }: HttpResponse): Buffer {
-  // All answers are JSON.
+  // The cast is safe because every response body is JSON text.
   return textFrame(`[${number},${status},${body as string}]`);
 }
 
@@ -187,7 +197,7 @@ function handle(handler: CallHandler, body: unknown, caller: Caller, reply: Repl
   }
 }
 
-/** A handler of calls that others answer. */
+/** Turns an async function into a call handler. It is used for calls that are relayed from or to a proxy. */
 export function relayed(
   work: (body: unknown, caller: Caller) => Promise<HttpResponse>,
 ): CallHandler {
@@ -196,7 +206,7 @@ export function relayed(
   };
 }
 
-/** The client repeats the call at another node. */
+/** Turns an unexpected error into status 500, after which the client retries the call at another node. */
 function failure(error: unknown): HttpResponse {
   return json(500, { error: error instanceof Error ? error.message : String(error) });
 }
@@ -216,7 +226,10 @@ function routeTo(handler: CallHandler): Route {
   };
 }
 
-/** The last element replaces the `Authorization` of the connection: a proxy sends that of its client. */
+/**
+ * A request on a WebSocket. The optional last element replaces the connection's `Authorization`, so that a proxy can
+ * pass on its client's.
+ */
 type Request = readonly [number: number, name: string, body: unknown, authorization?: string];
 
 function parsed(data: Buffer): Request | undefined {

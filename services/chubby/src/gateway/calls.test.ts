@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { readCall } from "./calls.ts";
 
-/** What is wrong with the rights of a call; "" if it is valid. */
+/** Returns the validation error for an `open` call with these rights, or "" if the call is valid. */
 function faultOf(rights: readonly string[]): string {
   const call = readCall("open", { session: "s", handle: 1, path: "/x", rights }, []);
   return typeof call === "string" ? call : "";

@@ -1,4 +1,4 @@
-/** Calls of clients as JSON: one path for each, and the answers. */
+/** The JSON form of clients' calls: validates each call's body, and turns the master's answers into HTTP responses. */
 
 import { randomBytes } from "node:crypto";
 
@@ -19,10 +19,10 @@ import * as v from "valibot";
 const MOST_DELAY_MS = 60_000;
 const MOST_TOGETHER = 1000;
 const MOST_SESSION_CHARS = 64;
-/** A body may have hundreds of thousands of issues. */
+/** Stop validating at the first issue, because a hostile body could have hundreds of thousands. */
 const FIRST_ISSUE = { abortEarly: true };
 
-// Checks of one step, since each call has several of these.
+// These are single custom checks instead of pipelines, for speed: every call has several such fields.
 const whole = v.custom<number>(isWhole, "must be a whole number");
 const session = v.custom<string>(
   (value) => typeof value === "string" && value.length <= MOST_SESSION_CHARS,
@@ -33,7 +33,7 @@ const path = v.pipe(
   v.startsWith("/", 'must begin with "/", such as /a/b'),
   v.check(isPath, 'must be a path such as /a/b, without "//", "." and ".."'),
 );
-// All three are required: a name that is left out must not mean everyone.
+// All three ACL names are required, so that an omitted name cannot grant a right to everyone.
 const aclName = v.pipe(v.string(), v.regex(/^[\w.-]{0,100}$/));
 const acl = v.strictObject({ read: aclName, write: aclName, change: aclName });
 const contents = v.pipe(
@@ -46,7 +46,10 @@ const handle = { session, handle: whole };
 const change = { ...handle, sequence: v.pipe(whole, v.minValue(1)) };
 const generation = v.optional(whole);
 
-/** Some of these words. Each costs the cell time on every replica, so that none needs to be there twice. */
+/**
+ * A schema for a list of the given words. It may be no longer than the list of words, because every entry costs time on
+ * every replica.
+ */
 function setOf<const Words extends readonly string[]>(words: Words) {
   return v.pipe(v.array(v.picklist(words)), v.maxLength(words.length));
 }
@@ -93,7 +96,7 @@ const schemas: { readonly [name in CallName]: v.GenericSchema<unknown, object> }
   check: v.strictObject({ sequencer }),
 };
 
-// All keys of the object are names of calls.
+// The cast is safe because `schemas` has exactly the call names as its keys.
 export const CALL_NAMES = Object.keys(schemas) as readonly CallName[];
 
 function isWhole(value: unknown): value is number {
@@ -101,8 +104,8 @@ function isWhole(value: unknown): value is number {
 }
 
 /**
- * Reads a KeepAlive without its schema, which would cost a master with thousands of idle sessions an eighth of its time.
- * Returns undefined if the schema has to say what is wrong.
+ * A fast path for parsing KeepAlives. The schema would cost a master with thousands of idle sessions an eighth of its
+ * time. Returns undefined if the body is invalid, so that the schema can report the error.
  */
 function readKeepAlive(body: unknown): KeepAlive | undefined {
   if (typeof body !== "object" || body === null) return undefined;
@@ -133,7 +136,7 @@ export function readCall(
     const { session: ended } = parsed.output as { readonly session: string };
     return { type: name, sessions: [ended], isAbnormal: false };
   }
-  // Each schema has the fields of the call of its name; principals are ignored where they do not matter.
+  // The cast is safe because each schema yields the fields of its call. Calls that need no principals ignore them.
   const optional = { generation: undefined, acl: undefined };
   return { ...optional, ...parsed.output, type: name, principals } as unknown as Call;
 }
@@ -146,13 +149,13 @@ const together = v.strictObject({
 export function readKeepAlives(body: unknown): readonly Call[] | string {
   const parsed = v.safeParse(together, body, FIRST_ISSUE);
   if (!parsed.success) return parsed.issues[0].message;
-  // The schema has the fields of the call.
+  // The cast is safe because the schema has checked the fields of a KeepAlive.
   return parsed.output.calls.map((call) => {
     return Object.assign({}, call, { type: "keepAlive" }) as unknown as Call;
   });
 }
 
-/** Statuses of refusals; 409 for all others. */
+/** The HTTP status of each refusal code. Codes that are not listed get 409. */
 const STATUSES: { readonly [code in RefusalCode]?: number } = {
   badRequest: 400,
   permission: 403,

@@ -14,7 +14,7 @@ import { serve, SETTINGS } from "../cell.fixture.ts";
 
 const LARGE = 200_000;
 
-/** Sends the requests of any client, without a library. */
+/** A minimal client that sends plain HTTP requests, as a program without the client library would. */
 class Client implements GatewayClient {
   private readonly address: Address;
   private readonly agent = new http.Agent({ keepAlive: true });
@@ -37,7 +37,10 @@ class Client implements GatewayClient {
     }
   }
 
-  /** A change that does not wait for the caches of other clients: those of this test send no KeepAlives. */
+  /**
+   * Makes a change that invalidates no cache. Any other change could block, because this test's clients send no
+   * KeepAlives.
+   */
   write(): Promise<Reported> {
     const on = { session: this.session, handle: 1, sequence: ++this.sequence };
     return this.report("release", on);
@@ -71,7 +74,7 @@ class Client implements GatewayClient {
       if (status === 200) return "done";
       return status === 504 ? "unknown" : "refused";
     } catch {
-      // The connection has ended.
+      // The connection was lost, so the request's outcome is unknown.
       return "unknown";
     }
   }
@@ -104,7 +107,7 @@ suite("Chubby passes the suite for gateways", () => {
   const cases = gatewayConformance<CellResult, Cell>({
     createMachine: () => new Cell(),
     start: async ({ group, machine, timeoutMs, clock }) => {
-      // Sessions outlive the tests.
+      // Use a lease so long that no session expires during the tests.
       const settings = { ...SETTINGS, leaseMs: 60 * timeoutMs };
       const { address, close } = await serve(group, machine, { timeoutMs, clock, settings });
       return { address, connect: () => new Client(address).connect(), close };

@@ -10,7 +10,10 @@ import {
 } from "@quorate/service";
 import type { LockListing, Participant } from "@quorate/service/things";
 
-/** The locks of the files that the principals may list and read. An exclusive holder writes its name to the file (Burrows 2006, §2.6). */
+/**
+ * Lists the held locks on files that the principals may list and read. An exclusive holder is shown under the name that
+ * it wrote into the file, as is Chubby's convention (Burrows 2006, §2.6).
+ */
 export function heldLocks(
   cell: Cell,
   principals: readonly string[],
@@ -26,7 +29,8 @@ export function heldLocks(
     const { first, length } = handles.queueOf(name, LISTED_PARTICIPANTS);
     const { mode } = first[0]!;
     const { text = "" } = previewOf(file.contents.length, () => file.contents);
-    // Older contents would name an earlier holder.
+    // Use the contents as the holder's name only if they were written after the lock was taken. Older contents would
+    // name an earlier holder.
     const isNamed = mode === "exclusive" && file.contentGeneration > file.lockGeneration;
     const participants = (state: string, value: string): readonly Participant[] =>
       first

@@ -1,4 +1,4 @@
-/** The names of clients for ACLs, proved by a token or by the certificate of the connection. */
+/** Authenticates clients for ACLs. A client proves its name by a token or by its connection's TLS certificate. */
 
 import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
@@ -9,10 +9,16 @@ import type { Caller } from "./call-port.ts";
 export class Identities {
   /** Principals by the SHA-256 of their tokens, so that the duration of a look-up reveals nothing about a token. */
   private readonly principals = new Map<string, string>();
-  /** Proved names, since reading certificates and hashing tokens takes long. By the connection if its certificate counts. */
+  /**
+   * Cache of authenticated names, since reading certificates and hashing tokens is slow. The key is the socket for a
+   * certificate, and the caller for a token.
+   */
   private readonly proved = new WeakMap<Caller | Socket, readonly string[]>();
 
-  /** @param tokens - Lines of a principal and its token, with a space between them. */
+  /**
+   * Loads the known tokens.
+   * @param tokens - One principal and its token per line, separated by a space.
+   */
   constructor(tokens: string = "") {
     for (const line of tokens.split("\n")) {
       const [principal = "", token] = line.trim().split(/\s+/);
@@ -20,7 +26,10 @@ export class Identities {
     }
   }
 
-  /** The proved names of a client. With a token its certificate does not count, which may be that of a proxy. */
+  /**
+   * Returns a client's authenticated names. If it sends a token, the connection's certificate is ignored, because that
+   * may belong to a proxy.
+   */
   of(caller: Caller): readonly string[] {
     const key = caller.authorization === undefined ? caller.socket : caller;
     let names = this.proved.get(key);
@@ -40,7 +49,8 @@ export class Identities {
 function namesIn(socket: Socket): readonly string[] {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return [];
   const names = socket.getPeerX509Certificate()?.subjectAltName ?? "";
-  // Names with special characters are quoted, and could contain what looks like another name.
+  // Reject lists with quotes. A name with special characters is quoted, and could contain text that looks like another
+  // name.
   if (names.includes('"')) return [];
   return names.split(", ").flatMap((each) => /^DNS:([\w.-]+)$/.exec(each)?.[1] ?? []);
 }

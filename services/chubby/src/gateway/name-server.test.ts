@@ -45,10 +45,10 @@ test("files in /dns answer DNS queries", async (t) => {
   const many = Array.from({ length: 10_000 }, (_, i) => `10.0.${i >> 8}.${i & 255}`);
   create(4, "/dns/many.example", many.join("\n"));
   const some = await resolver.resolve4("many.example");
-  // 12 bytes for the header, 18 for the question and 28 for each answer, of 512.
+  // A packet has 512 bytes. The header takes 12, the question 18, and each answer 28.
   assert.equal(some.length, 17);
   assert.deepEqual(some, many.slice(0, some.length));
-  // The first 4 KiB of a file are read, which end within this address.
+  // Only the first 4 KiB of a file are read, and they end in the middle of this address.
   create(5, "/dns/late.example", `${"\n".repeat(4088)}10.0.0.123`);
   await assert.rejects(resolver.resolve4("late.example"), { code: "ENODATA" });
 });

@@ -18,11 +18,11 @@ import {
 } from "dns-packet";
 
 const DIRECTORY = "/dns";
-/** Clients ask again after this time, in seconds. */
+/** Time to live of DNS answers, in seconds. */
 const TTL = 2;
-/** Of an answer over UDP. */
+/** Maximum size of a DNS response over UDP. */
 const PACKET_BYTES = 512;
-/** Of a file, from its beginning. An answer has room for a few dozen addresses. */
+/** Only this many bytes are read from the start of a file, since a response has room for just a few dozen addresses. */
 const READ_BYTES = 4096;
 const HEADER_BYTES = 12;
 const SERVER_FAILURE = 2;
@@ -35,15 +35,19 @@ export class NameServer {
   private socket: Socket | undefined;
 
   /**
-   * @param cell - The replica of this node: answers may be a little old.
-   * @param hasFault - Whether they may be wrong. Resolvers are sent to another server then.
+   * Creates a DNS server for a cell.
+   * @param cell - This node's replica, so answers may be slightly stale.
+   * @param hasFault - Whether the replica may be wrong. Queries then fail, which sends resolvers to another server.
    */
   constructor(cell: Cell, hasFault: () => boolean = () => false) {
     this.hasFault = hasFault;
     this.cell = cell;
   }
 
-  /** @throws ListenError */
+  /**
+   * Starts answering queries on a UDP port, and resolves to the bound address.
+   * @throws ListenError
+   */
   listen(address: Address): Promise<Address> {
     const socket = createSocket(isIPv6(address.host) ? "udp6" : "udp4");
     this.socket = socket;
@@ -101,7 +105,7 @@ function responseTo(query: Packet, cell: Cell | undefined): Buffer {
   return encode({ ...common, flags: AUTHORITATIVE_ANSWER, answers });
 }
 
-/** The first answers, as many as fit: fewer addresses serve as well. */
+/** Returns as many of the answers as fit into `bytes`. A partial list of addresses serves the client just as well. */
 function fitting(answers: readonly Answer[], bytes: number): Answer[] {
   let left = bytes;
   const end = answers.findIndex((each) => {
@@ -111,7 +115,10 @@ function fitting(answers: readonly Answer[], bytes: number): Answer[] {
   return end < 0 ? [...answers] : answers.slice(0, end);
 }
 
-/** Undefined if there is no such name. A query has no credentials, so it reads as an anonymous client. */
+/**
+ * Returns the lines of a name's file or files, or undefined if there is no such name. A DNS query has no credentials,
+ * so it reads as an anonymous client.
+ */
 function linesOf({ files }: Cell, name: string): readonly string[] | undefined {
   const node = files.get(`${DIRECTORY}/${name}`);
   if (node === undefined || !isAllowed(files, node, "read", [])) return undefined;
@@ -120,7 +127,7 @@ function linesOf({ files }: Cell, name: string): readonly string[] | undefined {
     .filter((each) => isAllowed(files, each, "read", []))
     .flatMap(({ contents }) => {
       const lines = Buffer.from(contents.subarray(0, READ_BYTES)).toString("utf8").split("\n");
-      // The last one may be incomplete.
+      // If the file was truncated, drop the last line, which may be incomplete.
       return contents.length > READ_BYTES ? lines.slice(0, -1) : lines;
     })
     .map((line) => line.trim())

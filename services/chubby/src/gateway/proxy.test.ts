@@ -35,10 +35,10 @@ test("clients of a proxy keep their sessions with few requests, and their caches
   assert.ok(lock.isHeld);
   const calls = asked.mock.calls.map(({ arguments: [name] }) => name);
   assert.ok(!calls.includes("keepAlive"));
-  // Each client has sent one at least every 500 ms.
+  // Each client has sent a KeepAlive at least every 500 ms, but the proxy has batched them into few requests.
   const together = calls.filter((name) => name === "keepAlives").length;
   assert.ok(together < 60, `${together} requests`);
-  // The token of a client proves its name to the cell.
+  // A client's token authenticates it to the cell through the proxy.
   await clients[0]!.open("/acl/ann", { create: "must", contents: "ann" });
   const acl = { read: "ann", write: "ann", change: "ann" };
   await clients[0]!.open("/secret", { create: "must", contents: "", acl });
@@ -102,6 +102,6 @@ test("clients of a proxy keep their connections during a fail-over", async (t) =
   await pause(SETTINGS.holdMs);
   assert.ok(sockets().every((socket, i) => socket === before[i]));
   assert.ok(clients.every(({ isCertain }) => isCertain));
-  // A notice for one of them answers those that were sent with it, too.
+  // Batches must stay small, because a notice for one client ends the wait of all KeepAlives in its batch.
   assert.ok(Math.max(...sizes) <= 20, `${Math.max(...sizes)} together`);
 });

@@ -1,9 +1,9 @@
 /**
- * A proxy between many clients and a cell (Burrows 2006, §3.1). It sends the KeepAlives of several clients in one request,
- * which saves the master connections and time. Other calls pass through.
+ * A proxy between many clients and a cell (Burrows 2006, §3.1). It batches the KeepAlives of several clients into one
+ * request, which saves the master connections and time. Other calls pass through.
  *
- * A proxy has no state. Leases are those of the master, and clients count the time that a call is under way. So a proxy can be
- * replaced at any time, and clients can use several.
+ * A proxy has no state. The master grants the leases, and clients allow for the time that a call is in flight. So a
+ * proxy can be replaced at any time, and clients can use several.
  */
 
 import { HttpPort, type HttpResponse, json } from "@quorate/http";
@@ -27,15 +27,24 @@ interface Renewals {
   readonly answers: readonly HttpResponse[];
 }
 
-/** Half of them from one address. */
+/** Maximum number of client connections. At most half of them may come from one address. */
 const CONNECTIONS = 24_000;
 /** KeepAlives that arrive within this time are sent together. */
 const WINDOW_MS = 100;
-/** All are answered as soon as one of them has notices. */
+/**
+ * Maximum number of KeepAlives in a batch. It is small because the whole batch is answered as soon as one client has
+ * notices.
+ */
 const MOST_TOGETHER = 20;
-/** A change may wait until the lease of a lost client is over. */
+/**
+ * Timeout of a relayed call. It exceeds a lease, because a change may have to wait until a lost client's lease has
+ * expired.
+ */
 const WAIT_MS = SESSION_DEFAULTS.leaseMs + ANSWER_MS;
-/** Less than clients wait, so that their next KeepAlive goes to another node. */
+/**
+ * Timeout of a batch of KeepAlives. It is shorter than the clients' own timeout, so that their next KeepAlive goes to
+ * another node.
+ */
 const RENEW_MS = longestHoldMs(SESSION_DEFAULTS) + ANSWER_MS / 2;
 
 export class ChubbyProxy {
@@ -45,7 +54,10 @@ export class ChubbyProxy {
   private waiting: Waiting[] = [];
   private timer: NodeJS.Timeout | undefined;
 
-  /** @param options - Those of a client. Each client proves its own name, by a token. */
+  /**
+   * Creates a proxy for a cell.
+   * @param options - The same options as for a client, but without a token: each client authenticates with its own.
+   */
   constructor(options: Omit<MasterOptions, "token">) {
     this.master = new MasterClient(options);
     const handlers = CALL_NAMES.map((name) => {
@@ -75,14 +87,15 @@ export class ChubbyProxy {
     body: unknown,
     { authorization = "none" }: Caller,
   ): Promise<HttpResponse> {
-    // A malformed KeepAlive would concern those of other clients.
+    // Validate the call here, because one malformed KeepAlive would make the master refuse the whole batch.
     const call = readCall(name, body, []);
     if (typeof call === "string") {
       return responseTo({ type: "refused", code: "badRequest", reason: call });
     }
     if (name === "keepAlive") return this.keepAlive(body as object);
     return responseOf(async () => {
-      // The call always has an authorization, so that the certificate of this proxy does not count for its clients.
+      // Always send an authorization, even "none", so that clients are never granted the rights of this proxy's
+      // certificate.
       const request = { body: body as object, waitMs: WAIT_MS, authorization };
       return json(200, await this.master.call(name, 0, () => request));
     });
@@ -111,13 +124,14 @@ export class ChubbyProxy {
   }
 
   /**
-   * Sends KeepAlives until a master answers them: otherwise each fail-over would have all clients connect again.
-   * @throws ChubbyError if none does in time.
+   * Sends a batch of KeepAlives, and retries until a master answers. Without the retries, every failover would make all
+   * clients reconnect.
+   * @throws ChubbyError if no master answers in time.
    */
   private async renew(calls: readonly object[]): Promise<readonly HttpResponse[]> {
     let attempts = 0;
     const { answers } = await this.master.call<Renewals>("keepAlives", RENEW_MS, (waitMs) => {
-      // Before a repetition time has passed, so the master should answer at once.
+      // On a retry, the clients' leases have run down further. Send `leftMs: 0`, so that the master answers at once.
       const sent = attempts++ === 0 ? calls : calls.map((call) => ({ ...call, leftMs: 0 }));
       return { body: { calls: sent }, waitMs };
     });
@@ -125,7 +139,7 @@ export class ChubbyProxy {
   }
 }
 
-/** The response of some work, or that for its error. */
+/** Returns the response that `work` produces, or the response for the ChubbyError that it throws. */
 async function responseOf(work: () => Promise<HttpResponse>): Promise<HttpResponse> {
   try {
     return await work();

@@ -9,13 +9,13 @@ import { SETTINGS, startCell } from "../cell.fixture.ts";
 const quotaBytes = 1 << 20;
 /** No session expires during a test. */
 const settings = { ...SETTINGS, leaseMs: 600_000 };
-/** Five of these exceed the quota, and four with the sessions of a test do not. */
+/** Five files of this size exceed the quota. Four do not, even together with a test's sessions. */
 const contents = Buffer.alloc(240_000).toString("base64");
 const FULL = 413;
 
 type Response = readonly [number: number, status: number, body: { readonly session: string }];
 
-/** A connection with a session. */
+/** Opens a connection and begins a session on it. */
 async function connect(t: TestContext, endpoint: string) {
   const socket = new WebSocket(`ws://${endpoint}/chubby`);
   t.after(() => socket.terminate());
@@ -33,7 +33,7 @@ async function connect(t: TestContext, endpoint: string) {
   let begun = await ask("begin", {});
   while (begun[1] !== 200) begun = await ask("begin", {});
   const { session } = begun[2];
-  /** Resolves to the status. */
+  /** Makes a call in the session, and resolves to the response's status. */
   const call = async (name: string, body: object) => (await ask(name, { session, ...body }))[1];
   return { socket, call };
 }
@@ -69,7 +69,7 @@ test(
     const probe = (): Promise<number> => other.call("open", { handle: 1, path: "/a" });
     assert.equal(await probe(), FULL);
     await reader.call("end", {});
-    // The five writes replace each other.
+    // The five writes overwrite each other, so the quota has room again once they are done.
     let status = await probe();
     while (status === FULL) status = await probe();
     assert.equal(status, 200);

@@ -1,6 +1,6 @@
 /**
- * Chubby on one node: connects the master of `@quorate/locks` with the group that replicates the cell, and
- * with its clients. A call may wait long for its answer.
+ * Runs Chubby on one node. It drives the master from `@quorate/locks`, and connects it to the consensus group that
+ * replicates the cell and to the clients. Some calls, such as KeepAlives, wait a long time for their answers.
  */
 
 import type { Socket } from "node:net";
@@ -41,22 +41,28 @@ export interface ChubbyServerOptions {
 }
 
 interface PendingCall {
-  /** Calls of the same connection without an answer. */
+  /** The set of unanswered calls on this call's connection. */
   readonly open: Set<number> | undefined;
-  /** Reserved in the quota. */
+  /** The bytes reserved in the quota for this call. */
   readonly bytes: number;
-  /** Other calls may wait without a limit. */
+  /**
+   * Whether the call is answered promptly, so that a drain waits for it. KeepAlives and `acquire` are not, because they
+   * may be held for long.
+   */
   readonly isShort: boolean;
   readonly onAnswer: (answer: Answer) => void;
 }
 
 const TICK_MS = 200;
-/** The quota that this member asks for. The cell shares the heap with other services. */
+/**
+ * The default quota that this member asks for: a quarter of the heap, at most 1 GiB, because the cell shares the heap
+ * with other services.
+ */
 export const CELL_BYTES: number = Math.min(
   2 ** 30,
   Math.floor(getHeapStatistics().heap_size_limit / 4),
 );
-/** Calls that are refused at the quota. */
+/** The calls that can make the cell grow, and are therefore refused once the quota is exceeded. */
 const GROWING: ReadonlySet<CallName> = new Set(["begin", "open", "set", "setAcl", "setSequencer"]);
 /** Reserved for the handle and the file that a pending `open` may add. */
 const OPEN_BYTES = 2000;
@@ -130,7 +136,7 @@ export class ChubbyServer {
     const isBusy = (): boolean => [...this.pending.values()].some(({ isShort }) => isShort);
     await drain(() => this.calls.size > 0 || isBusy(), graceMs);
     this.run((step) => this.server.onRole(step, false));
-    // The last answers leave at the end of this turn.
+    // Wait one turn of the event loop, so that the last answers are written.
     await nextTurn();
   }
 
@@ -145,7 +151,8 @@ export class ChubbyServer {
     return (body, caller, reply) => {
       const call = readCall(name, body, this.identities.of(caller));
       if (typeof call === "string") return reply(refusal("badRequest", call));
-      // A running write may wait for a KeepAlive that acknowledges an invalidation.
+      // Keep serving KeepAlives while draining, because a running write may wait for one that acknowledges an
+      // invalidation.
       if (this.isDraining && call.type !== "keepAlive")
         return reply(responseTo({ type: "notMaster" }));
       if (isGrowing && this.quota.exceeded) return reply(refusal("quota", "the cell is full"));
@@ -153,7 +160,7 @@ export class ChubbyServer {
     };
   }
 
-  /** KeepAlives that a proxy has collected. All are answered as soon as one of them has its answer. */
+  /** Handles a batch of KeepAlives from a proxy. As soon as one of them has its answer, the others are answered too. */
   private async answerTogether(body: unknown, caller: Caller): Promise<HttpResponse> {
     const calls = readKeepAlives(body);
     if (typeof calls === "string") return refusal("badRequest", calls);
@@ -164,14 +171,15 @@ export class ChubbyServer {
     if (pending.length > 0) await Promise.race(pending);
     this.run((step) => this.server.hasten(step, ids));
     const answers = await Promise.all(pending);
-    // The proxy asks the next master. An answer of this kind from a master concerns a single client.
+    // If this node is no longer the master, refuse the whole batch, so that the proxy retries at the next master. A
+    // refusal inside the batch would reach only a single client.
     if (!this.isMaster) return responseTo({ type: "notMaster" });
     return json(200, { type: "renewals", answers: answers.map(responseTo) });
   }
 
   /**
-   * Asks the master.
-   * @param caller - Its connection may end before there is an answer.
+   * Passes a call to the master, which answers through `onAnswer`.
+   * @param caller - The client, whose connection may close before there is an answer.
    */
   private ask(
     call: Call,
@@ -207,9 +215,9 @@ export class ChubbyServer {
   private run(act: (step: Step) => void): void {
     const step = new Step(this.clock.now(), this.cell);
     act(step);
-    // As arguments, many effects would exceed the stack.
+    // Push the effects one by one, because spreading very many as arguments would overflow the stack.
     for (const effect of step.effects) this.effects.push(effect);
-    // An effect may cause the next step at once.
+    // Performing an effect may start the next step synchronously. The outer loop then performs that step's effects.
     if (this.isPerforming) return;
     this.isPerforming = true;
     try {

@@ -1,4 +1,6 @@
-/** Addresses in configurations and commands, and their IP addresses for the protocol. */
+/**
+ * Parses the addresses in configurations and commands, and resolves them to the IP addresses that the protocol needs.
+ */
 
 import net from "node:net";
 import os from "node:os";
@@ -31,7 +33,10 @@ export interface Resolved {
   readonly failures: readonly JoinFailure[];
 }
 
-/** Resolves the places of a join to all their addresses. Memberlist also accepts `name/host:port`. */
+/**
+ * Resolves the targets of a join to all their IP addresses. As in memberlist, a target may also be written
+ * `name/host:port`.
+ */
 export async function resolveJoin(
   places: readonly string[],
   defaultPort: number,
@@ -70,7 +75,9 @@ function isWildcard(host: string): boolean {
   return host === "0.0.0.0" || host === "::";
 }
 
-/** An address of this machine that others can reach. As in memberlist, private addresses have precedence. */
+/**
+ * Finds an address of this machine that other machines can reach. As in memberlist, private addresses are preferred.
+ */
 function outsideAddress(wildcard: string): string {
   const family = wildcard === "::" ? "IPv6" : "IPv4";
   const all = Object.values(os.networkInterfaces())

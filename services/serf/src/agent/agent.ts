@@ -42,14 +42,14 @@ export interface QuerySink {
 export interface AgentOptions {
   readonly config: AgentConfig;
   readonly logger: Logger;
-  /** The agent has stopped because of an error, or because its name is taken. */
+  /** Called when the agent has stopped because of an error, or because another node has its name. */
   readonly onStopped: (reason: Error) => void;
 }
 
 type Request = SerfVocabulary["Request"];
 type Response = SerfVocabulary["Response"];
 
-/** The only process of the driver. */
+/** The group id of the Serf process, which is the only process on this transport. */
 const GROUP = 0;
 
 export class Agent {
@@ -62,7 +62,7 @@ export class Agent {
   private readonly queries = new Map<string, QuerySink>();
   private running: Running | undefined;
   private ended = false;
-  /** The agent leaves or has left, so it must not announce itself again. */
+  /** Whether the agent is leaving or has left, in which case it must not announce itself again. */
   private leaving = false;
 
   constructor(options: AgentOptions) {
@@ -117,7 +117,7 @@ export class Agent {
     return at.address;
   }
 
-  /** Closes the port if it fails. */
+  /** Determines the advertised address and opens the snapshot. If either fails, it closes the gossip port. */
   private prepare(port: number, onDurable: (place: number) => void): Prepared {
     const { config, logger } = this;
     const { snapshotPath } = config;
@@ -135,7 +135,10 @@ export class Agent {
     }
   }
 
-  /** Stops without leaving, unless {@link leave} was called before. */
+  /**
+   * Stops the agent. It does not leave the cluster, so other members see a failure unless {@link leave} was called
+   * first.
+   */
   stop(): void {
     this.ended = true;
     const { running } = this;
@@ -152,12 +155,12 @@ export class Agent {
     return this.transport.counters;
   }
 
-  /** Number of notes by type. */
+  /** How many of each type of note (diagnostic event) the protocol has emitted. */
   get noteCounts(): ReadonlyMap<string, number> {
     return this.notes.counts;
   }
 
-  /** Returns a function that ends the subscription. */
+  /** Calls `listener` for each event. Returns a function that ends the subscription. */
   subscribe(listener: (event: AgentEvent) => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
@@ -202,9 +205,9 @@ export class Agent {
   }
 
   /**
-   * Joins through each address: a host name or an IP, with or without a port.
-   * Returns the number of nodes that replied.
-   * @throws AgentError if there was none, or if this agent leaves.
+   * Joins a cluster through each address, which is a host name or an IP address, with or without a port. Returns the
+   * number of nodes that replied.
+   * @throws AgentError if no node replied, or if this agent is leaving.
    */
   async join(places: readonly string[], replay: boolean): Promise<number> {
     const resolved = await resolveJoin(places, this.config.bind.port);
@@ -241,7 +244,7 @@ export class Agent {
   async query(query: Omit<QueryRequest, "type">, sink: QuerySink): Promise<void> {
     const { driver } = this.mustRun();
     await new Promise<void>((resolve, reject) => {
-      // The sink is needed within this step: responses may follow at once.
+      // Register the sink synchronously in the callback, because responses may follow at once.
       driver.request({ type: "query", ...query }, (response) => {
         if (response.type !== "asked") return reject(refusal(response));
         this.queries.set(keyOf(response.ltime, response.id), sink);
@@ -359,7 +362,7 @@ export class Agent {
   private fail(error: Error): void {
     if (this.ended) return;
     this.logger.fatal({ reason: error.message }, "the agent is stopping");
-    // The current step of the process ends first.
+    // Stop asynchronously, so that the process can finish its current step.
     setImmediate(() => {
       if (this.ended) return;
       this.stop();
@@ -381,7 +384,10 @@ interface Running {
   readonly address: GossipAddress;
 }
 
-/** Never used: the transport has memberlist's encoding. */
+/**
+ * A placeholder that the driver requires. It is never called, because the transport encodes messages in memberlist's
+ * format itself.
+ */
 const NO_CODEC = {
   write: () => {
     throw new Error("the transport encodes gossip messages");

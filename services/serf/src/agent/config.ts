@@ -26,25 +26,25 @@ export interface AgentConfig {
   readonly name: string;
   /** IP address and port for UDP and TCP. Port 0 stands for any free port. */
   readonly bind: Address;
-  /** Address for the other members, if it differs from `bind`. Port 0: that of `bind`. */
+  /** The address that other members use, if it differs from `bind`. Port 0 stands for the port of `bind`. */
   readonly advertise: Address | undefined;
   readonly profile: Profile;
   readonly tags: Tags;
-  /** Receives changed tags. */
+  /** File to which the tags are written when they change. */
   readonly tagsFile: string | undefined;
-  /** Encrypts gossip. Plain messages are rejected. */
+  /** The keys that encrypt gossip. With a keyring, unencrypted messages are rejected. */
   readonly keyring: Keyring | undefined;
-  /** Receives changed keys. */
+  /** File to which the keys are written when they change. */
   readonly keyringFile: string | undefined;
-  /** Keeps members and clocks, to rejoin after a restart. */
+  /** File in which members and Lamport clocks are saved, so that the agent can rejoin after a restart. */
   readonly snapshotPath: string | undefined;
-  /** Compress messages that become shorter. */
+  /** Whether to compress messages, where that makes them shorter. */
   readonly compress: boolean;
   /** Overrides settings of the profile. */
   readonly protocol: Partial<SerfConfig>;
 }
 
-/** Serf's defaults with changes. */
+/** Returns Serf's default configuration with `changes` applied. */
 export function agentConfig(
   name: string,
   changes: Partial<Omit<AgentConfig, "name">> = {},
@@ -65,11 +65,17 @@ export function agentConfig(
   };
 }
 
-/** As in Serf's agent: changes within a short time are delivered to handlers together. */
+/**
+ * Window for coalescing events, as in Serf's agent: changes that occur close together are delivered to handlers as one
+ * batch.
+ */
 const COALESCE_MS = 3000;
 const QUIET_MS = 1000;
 
-/** @param wrapBytes - Bytes that the transport adds to a packet. */
+/**
+ * Derives the settings of the Serf process from an agent's configuration.
+ * @param wrapBytes - Bytes that the transport adds to a packet.
+ */
 export function protocolConfig(config: AgentConfig, wire: Wire, wrapBytes: number): SerfConfig {
   const profile = PROFILES[config.profile]({ name: config.name, wire });
   const packetBytes = profile.packetBytes - wrapBytes;

@@ -8,7 +8,7 @@ export interface PendingQuery {
   readonly id: number;
   readonly name: string;
   readonly payload: Uint8Array;
-  /** By `performance.now()`. */
+  /** The time until which a response is accepted, on the clock of `performance.now()`. */
   readonly deadline: number;
 }
 

@@ -24,7 +24,10 @@ export function parseKey(text: string): Uint8Array {
   return key;
 }
 
-/** Returns undefined for invalid base64, in which Node would skip characters. */
+/**
+ * Decodes base64 strictly. Returns undefined for invalid input, where Node's own decoder would silently skip
+ * characters.
+ */
 export function decodeBase64(text: string): Uint8Array | undefined {
   const bytes = new Uint8Array(Buffer.from(text, "base64"));
   return Buffer.from(bytes).toString("base64") === text ? bytes : undefined;
@@ -54,7 +57,10 @@ export function readKeyring(path: string): Keyring {
   }
 }
 
-/** @throws the system's error. */
+/**
+ * Replaces the keyring file with the given keys.
+ * @throws the system's error.
+ */
 export function writeKeyring(path: string, keyring: Keyring): void {
   replaceFile(path, JSON.stringify(keyring.list().map(encodeBase64), undefined, 2), SECRET_MODE);
 }
@@ -68,11 +74,14 @@ export function readTags(path: string): Tags | undefined {
     tags !== null &&
     Object.values(tags).every((value) => typeof value === "string");
   if (!fine) throw new AgentError(`${path} is not a JSON object of strings`);
-  // Checked above.
+  // The cast is safe because the shape was just checked.
   return tags as Tags;
 }
 
-/** @throws the system's error. */
+/**
+ * Replaces the tags file with the given tags.
+ * @throws the system's error.
+ */
 export function writeTags(path: string, tags: Tags): void {
   replaceFile(path, JSON.stringify(tags, undefined, 2), SECRET_MODE);
 }
@@ -90,7 +99,7 @@ function parseJson(path: string, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // The error would quote the text, which may be a key.
+    // Do not pass on the parser's error, because it quotes the text, which may contain a key.
     throw new AgentError(`${path} is not valid JSON`);
   }
 }

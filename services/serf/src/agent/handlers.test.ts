@@ -40,7 +40,7 @@ interface Rig {
   readonly lines: () => readonly string[];
 }
 
-/** FILE in a handler stands for a file that the test reads. */
+/** Sets up event handlers for a test. In their commands, FILE stands for a temporary file that the test reads. */
 function rig(t: TestContext, ...texts: readonly string[]): Rig {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-handlers-"));
   t.after(() => fs.rmSync(directory, { recursive: true }));

@@ -25,7 +25,10 @@ export interface EventHandler {
   readonly action: string;
 }
 
-/** Only the end of longer output is kept. */
+/**
+ * Maximum bytes of a handler's output that are kept: the end of a command's output, or the start of a webhook's
+ * response.
+ */
 const OUTPUT_BYTES = 8 * 1024;
 /** Maximum number of waiting events. Further ones are dropped. */
 const QUEUE = 1024;
@@ -54,7 +57,7 @@ export interface EventHandlersOptions {
 }
 
 export class EventHandlers {
-  /** Events dropped because handlers were too slow. */
+  /** Number of events that were dropped because the handlers were too slow. */
   dropped = 0;
   private readonly options: EventHandlersOptions;
   private handlers: readonly EventHandler[];
@@ -71,7 +74,7 @@ export class EventHandlers {
     return this.handlers;
   }
 
-  /** Applies to the next event. */
+  /** Replaces the handlers, starting with the next event. */
   replace(handlers: readonly EventHandler[]): void {
     this.handlers = handlers;
   }
@@ -144,7 +147,7 @@ function runScript(command: string, self: Member, event: AgentEvent): Promise<Ui
       if (status === 0) resolve(new Uint8Array(output));
       else reject(new Error(signal === null ? `exit status ${status}` : `killed by ${signal}`));
     });
-    // A handler need not read its input.
+    // Ignore write errors, because a handler may exit without reading its input.
     child.stdin.on("error", () => {});
     child.stdin.end(input(event));
   });

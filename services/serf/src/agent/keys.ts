@@ -1,4 +1,4 @@
-/** Key operations of the cluster on this node's keyring. */
+/** Applies the cluster's key operations (install, use, remove, list) to this node's keyring. */
 
 import type { KeyAnswer, KeyOperation } from "@quorate/gossip";
 import type { Logger } from "@quorate/net/logging";
@@ -9,7 +9,7 @@ import { encodeBase64, writeKeyring } from "./files.ts";
 /** Maximum number of keys in an answer, which must fit into a query response. */
 const LISTED_KEYS = 16;
 
-/** Performs an operation on the keyring. The messages are Serf's. */
+/** Performs an operation on the keyring. Its error messages have the same wording as Serf's. */
 export function performKeyRequest(
   operation: KeyOperation,
   key: Uint8Array,

@@ -4,7 +4,7 @@
  */
 
 const EVERY_MS = 250;
-/** A ping to this node would have timed out. */
+/** A delay above this is reported, because a ping to this node would have timed out meanwhile. */
 const LATE_MS = 500;
 
 export class LagWatch {

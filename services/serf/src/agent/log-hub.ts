@@ -1,7 +1,6 @@
 /**
- * The agent's log: JSON lines on standard error as in all of Quorate, and lines in
- * Serf's format for clients that run `serf monitor`, which first receive the last
- * lines.
+ * The agent's log. It writes JSON lines to standard error, like the rest of Quorate. It also streams lines in Serf's
+ * format to clients that run `serf monitor`, starting with the most recent ones.
  */
 
 import { type Logger, type LogLevel } from "@quorate/net/logging";
@@ -11,7 +10,7 @@ import { pino } from "pino";
 export const SERF_LEVELS = ["TRACE", "DEBUG", "INFO", "WARN", "ERR"] as const;
 export type SerfLevel = (typeof SERF_LEVELS)[number];
 
-/** Pino's numbers for them. */
+/** Pino's numeric level for each of Serf's levels. */
 const NUMBERS: { readonly [L in SerfLevel]: number } = {
   TRACE: 10,
   DEBUG: 20,
@@ -20,7 +19,7 @@ const NUMBERS: { readonly [L in SerfLevel]: number } = {
   ERR: 50,
 };
 
-/** As in Serf. */
+/** Number of recent lines kept for new `serf monitor` clients, as in Serf. */
 const KEPT_LINES = 512;
 
 interface Line {
@@ -30,7 +29,7 @@ interface Line {
 
 export interface Watcher {
   readonly level: SerfLevel;
-  /** A line in Serf's format, without its end. */
+  /** Receives each line in Serf's format, without the trailing newline. */
   readonly onLine: (line: string) => void;
 }
 
@@ -41,11 +40,14 @@ export class LogHub {
   private readonly kept: Line[] = [];
   private readonly watchers = new Set<Watcher>();
 
-  /** @param sink - Receives JSON lines from `level` on. */
+  /**
+   * Creates the agent's logger.
+   * @param sink - Receives the JSON lines of `level` and above.
+   */
   constructor(name: string, level: LogLevel, sink: (json: string) => void) {
     this.threshold = thresholdOf(level);
     this.sink = sink;
-    // Watchers may have a lower level than the log.
+    // Let pino emit everything, because a watcher may want a lower level than the log does.
     this.logger = pino({ name, level: "trace" }, { write: (json: string) => this.write(json) });
   }
 
@@ -53,7 +55,7 @@ export class LogHub {
     this.threshold = thresholdOf(level);
   }
 
-  /** Sends the last lines, then all new ones. Returns a function that ends it. */
+  /** Sends the recent lines to a watcher, and then all new ones. Returns a function that stops the watcher. */
   watch(watcher: Watcher): () => void {
     for (const line of this.kept) this.show(line, watcher);
     this.watchers.add(watcher);
@@ -77,16 +79,16 @@ function thresholdOf(level: LogLevel): number {
   return level === "silent" ? Infinity : (pino.levels.values[level] ?? Infinity);
 }
 
-/** Pino writes the level first. */
+/** Extracts a line's level without parsing the JSON. This works because pino writes the level first. */
 function levelOf(json: string): number {
   return Number(json.slice('{"level":'.length, json.indexOf(",")));
 }
 
 const PLAIN_FIELDS = new Set(["level", "time", "pid", "hostname", "name", "msg", "service"]);
 
-/** `2026/11/27 22:38:42 [INFO] agent: member-join name=n2`. */
+/** Converts a JSON line to Serf's format, such as `2026/11/27 22:38:42 [INFO] agent: member-join name=n2`. */
 function inSerfsFormat(json: string): string {
-  // Pino wrote this line.
+  // The cast is safe because pino wrote this line, so it is a JSON object.
   const line = JSON.parse(json) as Readonly<Record<string, unknown>>;
   const time = new Date(Number(line["time"])).toISOString();
   const stamp = `${time.slice(0, 10).replaceAll("-", "/")} ${time.slice(11, 19)}`;

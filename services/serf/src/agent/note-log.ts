@@ -1,4 +1,4 @@
-/** Logs and counts the notes of the process. */
+/** Logs and counts the _notes_ of the gossip process: its diagnostic events, such as a suspicion or a refutation. */
 
 import type { SerfNote } from "@quorate/gossip";
 import { PeerWarnings } from "@quorate/net";

@@ -22,9 +22,9 @@ const TIMES = {
 const ALIVE = "alive: ";
 const NOT_ALIVE = "not-alive: ";
 
-/** The line of a record, with its end. */
+/** Formats a record as a line, including the newline. */
 export function lineOf(record: Line): string {
-  // The rest of such a name would be read as another record.
+  // Skip a name that contains a newline, because the rest of it would be read as another record.
   if ("name" in record && record.name.includes("\n")) return "# a name with a line end\n";
   switch (record.type) {
     case "alive":
@@ -45,8 +45,8 @@ export function lineOf(record: Line): string {
 }
 
 /**
- * Parses a line without its end. Returns undefined for comments, and for
- * coordinates, which old agents wrote.
+ * Parses a line without its newline. Returns undefined for comments, and for the coordinate lines that old agents
+ * wrote.
  * @throws MalformedInput
  */
 export function parseLine(line: string): Line | undefined {

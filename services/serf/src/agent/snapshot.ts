@@ -1,8 +1,8 @@
 /**
- * Serf's snapshot file, which is the log of the process. HashiCorp's agents read
- * and write it too. Lines are written in the turn that produces them, and synced
- * when the agent stops: members that a crash of the machine loses are restored by
- * gossip.
+ * Serf's snapshot file, which serves as the gossip process's log. HashiCorp's agents can read and write the same file.
+ *
+ * Lines are written in the turn of the event loop that produces them, but synced only when the agent stops. That is
+ * enough, because gossip restores any members that a machine crash loses.
  */
 
 import fs from "node:fs";
@@ -61,7 +61,7 @@ export class SnapshotFile implements SharedLog {
     this.file = fs.openSync(path, "a+", MODE);
     const bytes = fs.readFileSync(path);
     const end = bytes.lastIndexOf(NEWLINE) + 1;
-    // The next line must not be appended to an incomplete one.
+    // Cut off an incomplete last line, so that the next line is not appended to it.
     if (end < bytes.length) fs.ftruncateSync(this.file, end);
     this.recovered = this.parse(bytes.subarray(0, end).toString("utf8"));
   }
@@ -97,7 +97,7 @@ export class SnapshotFile implements SharedLog {
 
   /** Writes the records to a new file that replaces the old one. */
   checkpoint(_group: number, records: Iterable<Uint8Array>): void {
-    // The records replace these lines too.
+    // Drop the unwritten lines, because the checkpoint's records replace them too.
     this.lines = [];
     this.attempt("rewrite", () => {
       replaceFile(this.path, Buffer.concat([...records]), MODE);
@@ -125,7 +125,9 @@ export class SnapshotFile implements SharedLog {
     this.attempt("write", () => void fs.writeSync(file, Buffer.concat(lines)));
   }
 
-  /** As in Serf, an error such as a full disk does not stop the node. */
+  /**
+   * Runs a file operation, and only logs a failure. As in Serf, an error such as a full disk does not stop the node.
+   */
   private attempt(what: string, act: () => void): void {
     try {
       act();

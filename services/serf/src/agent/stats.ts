@@ -29,7 +29,7 @@ export function agentStats(
   ]);
 }
 
-/** Each filter of a handler with its action, `user:deploy` → `deploy.sh`. */
+/** Pairs each of a handler's filters with its action, such as `user:deploy` with `deploy.sh`. */
 function named({ filters, action }: EventHandler): readonly (readonly [string, string])[] {
   return filters.map(({ event, name }) => [`${event}:${name ?? ""}`, action] as const);
 }

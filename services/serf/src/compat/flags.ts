@@ -29,7 +29,7 @@ export function canonicalFlags(args: readonly string[]): readonly string[] {
     if (!FLAGS.has(name)) canonical.push(args[i]!);
     else if (SWITCHES.has(name)) {
       if (value === undefined || isTrue(value)) canonical.push(`--${name}`);
-      // The parser rejects values other than true and false.
+      // Pass on a value that is neither true nor false, so that the parser rejects it.
       else if (!isFalse(value)) canonical.push(`--${name}=${value}`);
     } else if (value === undefined && i + 1 < args.length)
       canonical.push(`--${name}=${args[++i]!}`);

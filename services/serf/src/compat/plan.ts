@@ -45,7 +45,10 @@ const NAME = /^[A-Za-z0-9.-]{1,128}$/;
 const METRICS_PORT = 9464;
 const LEAST_WAIT_MS = 1000;
 
-/** @throws ServerError that names the invalid setting. */
+/**
+ * Validates the settings, and converts them to the options of an agent.
+ * @throws ServerError that names the invalid setting.
+ */
 export function agentPlan(settings: AgentSettings): AgentPlan {
   try {
     return plan(settings);
@@ -110,7 +113,8 @@ function withoutEffect(settings: AgentSettings): readonly string[] {
 }
 
 /**
- * Without multicast DNS, an agent needs other agents to join. A snapshot is not enough, since it is empty at first.
+ * Handles `-discover`, which needs multicast DNS and is not supported. It is only a warning if the agent has other
+ * agents to join, and an error otherwise. A snapshot is not enough, since it is empty at first.
  */
 function withoutDiscovery(settings: AgentSettings): readonly string[] {
   const { discover, start_join: join, retry_join: retryJoin } = settings;

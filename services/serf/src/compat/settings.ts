@@ -11,7 +11,7 @@ import * as v from "valibot";
 
 import { type AgentSetting, type AgentSettings, agentTable, type Kind } from "./table.ts";
 
-/** The settings of one source. */
+/** The settings given by one source: a file, the environment or the flags. */
 type Said = { -readonly [K in AgentSetting]?: AgentSettings[K] };
 
 /** Flags by their camelCase names, as the parser returns them. */
@@ -51,7 +51,7 @@ const schemas: { readonly [K in Kind]: v.GenericSchema<unknown, unknown> } = {
       v.array(tagPair),
       v.transform((pairs) => Object.fromEntries(pairs) as unknown),
     ),
-    // A record schema would also accept an array.
+    // Reject arrays first, because the record schema would accept them.
     v.pipe(
       v.unknown(),
       v.check((value) => !Array.isArray(value)),
@@ -77,7 +77,7 @@ export function agentSettings(
   flags: AgentFlags,
   environment: Readonly<Partial<Record<string, string>>> = {},
 ): AgentSettings {
-  // The parser gathers the values of a flag that may be repeated.
+  // The cast is safe because the parser collects the values of a repeatable flag in an array.
   const paths = (flags["configFile"] ?? []) as readonly string[];
   const files = paths.flatMap(filesOf).map(readFile);
   const said = [...files, fromEnvironment(environment), fromFlags(flags)];
@@ -85,13 +85,13 @@ export function agentSettings(
 }
 
 function defaults(): AgentSettings {
-  // Every row of the table has a default of the right type.
+  // The cast is safe because every row of the table has a default of the right type.
   return Object.fromEntries(
     SETTINGS.map((name) => [name, agentTable[name].fallback]),
   ) as unknown as AgentSettings;
 }
 
-/** A file, or every `.json` file in a directory in alphabetical order. */
+/** Returns the path itself if it is a file. For a directory, returns its `.json` files in alphabetical order. */
 function filesOf(place: string): readonly string[] {
   try {
     if (!fs.statSync(place).isDirectory()) return [place];
@@ -120,7 +120,7 @@ function readFile(file: string): Said {
     content = JSON.parse(text(file));
   } catch (error) {
     if (error instanceof ServerError) throw error;
-    // The error would quote the text, which may hold a secret.
+    // Do not pass on the parser's error, because it quotes the text, which may contain a secret.
     throw new ServerError({ code: "settings", reason: `${file} is not valid JSON` });
   }
   if (typeof content !== "object" || content === null || Array.isArray(content)) {
@@ -142,7 +142,7 @@ function readFile(file: string): Said {
   return said;
 }
 
-/** Keys and values of a file. Those of the block for multicast DNS have its name as a prefix. */
+/** Returns a configuration file's keys and values. Keys in the `mdns` block are flattened, such as `mdns.interface`. */
 function entriesOf(content: object): readonly (readonly [string, unknown])[] {
   return Object.entries(content).flatMap(([key, value]: readonly [string, unknown]) => {
     if (key.toLowerCase() !== "mdns" || typeof value !== "object" || value === null)
@@ -182,7 +182,7 @@ function fromFlags(flags: AgentFlags): Said {
   return said;
 }
 
-/** `retry-join` → `retryJoin`. */
+/** Converts a flag's name to camelCase, such as `retry-join` to `retryJoin`. */
 function camel(flag: string): string {
   return flag.replaceAll(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }

@@ -55,12 +55,15 @@ export interface AgentSettings {
 
 export type AgentSetting = keyof AgentSettings;
 
-/** Durations are milliseconds here, and `1m30s` where they are written. */
+/** The type of a setting's value. A duration is written like `1m30s`, and held in milliseconds. */
 export type Kind = "text" | "secret" | "list" | "switch" | "number" | "duration" | "tags";
 
 export interface AgentRow<K extends AgentSetting = AgentSetting> {
   readonly kind: Kind;
-  /** Without one it is set in files only. The flag of a secret is refused: arguments are visible to all users. */
+  /**
+   * The setting's command-line flag, if it has one. A secret's flag is always refused, because every user of the
+   * machine can see a process's arguments.
+   */
   readonly flag?: string;
   /** An environment variable with the same meaning. */
   readonly variable?: string;
@@ -88,7 +91,7 @@ export const agentTable: { readonly [K in AgentSetting]: AgentRow<K> } = {
   ),
   interface: text("iface", "<name>", "network interface to listen on"),
   advertise: text("advertise", "<address>", "address to advertise to the other members"),
-  /** 16, 24 or 32 bytes in base64. */
+  /** The key that encrypts gossip: 16, 24 or 32 bytes in base64. */
   encrypt_key: secret("encrypt"),
   keyring_file: text(
     "keyring-file",
@@ -107,7 +110,7 @@ export const agentTable: { readonly [K in AgentSetting]: AgentRow<K> } = {
     "address for clients such as serf members (default: 127.0.0.1:7373)",
     "127.0.0.1:7373",
   ),
-  /** The password of these clients, which they take from the same variable. */
+  /** The password of RPC clients. The `serf` command reads it from the same environment variable. */
   rpc_auth: { ...secret("rpc-auth"), variable: "SERF_RPC_AUTH" },
   protocol: {
     kind: "number",
@@ -189,7 +192,7 @@ export const agentTable: { readonly [K in AgentSetting]: AgentRow<K> } = {
   metrics_addr: text("metrics-addr", "<address>", "address for Prometheus metrics, at /metrics"),
 };
 
-/** Serf's settings without an effect, and their replacements. */
+/** The Serf settings that are accepted but have no effect here, each with advice on what to use instead. */
 export const WITHOUT_EFFECT: readonly {
   readonly settings: readonly AgentSetting[];
   readonly instead: string;

@@ -1,13 +1,12 @@
 /**
- * MessagePack with the same bytes as Go's codec library.
+ * MessagePack that produces the same bytes as Go's codec library.
  *
- * The old dialect has one type for texts and bytes ("raw"); memberlist and Serf use
- * it for gossip. The new dialect has two types and lengths of one byte; Serf's
- * agent uses it for its clients. Decoders accept both.
+ * There are two dialects. The old one has a single type ("raw") for both strings and bytes; memberlist and Serf use it
+ * for gossip. The new one has separate types, and adds forms with a one-byte length; Serf's agent uses it for RPC
+ * clients. Decoders accept both.
  *
- * Decoders compare each length with the available bytes before they allocate
- * memory, and need no stack for nested values. A value that is `nil` or missing is
- * the zero value of its type, as in Go.
+ * Decoders compare each length with the available bytes before they allocate memory, and need no stack for nested
+ * values. As in Go, a value that is `nil` or missing decodes to its type's zero value.
  */
 
 import { MalformedInput, type Reader, readUtf8, utf8, Writer } from "@quorate/kernel";
@@ -39,11 +38,14 @@ export class PackWriter extends Writer {
 /** Encodes and decodes values of type `T`. */
 export interface Pack<T> {
   write(writer: PackWriter, value: T): void;
-  /** @throws MalformedInput */
+  /**
+   * Decodes the next value.
+   * @throws MalformedInput
+   */
   read(reader: Reader): T;
   /** The value for `nil` and for missing fields. */
   readonly zero: T;
-  /** Whether a record omits the field. */
+  /** Whether a record leaves out a field that has this value. */
   omits?(value: T): boolean;
 }
 
@@ -57,7 +59,7 @@ function be32(reader: Reader): number {
   return be16(reader) * 0x1_0000 + be16(reader);
 }
 
-/** Reads a `nil` if it is next. */
+/** Consumes a `nil` if that is the next value, and returns whether it was. */
 export function takeNil(reader: Reader): boolean {
   if (reader.bytes[reader.offset] !== NIL) return false;
   reader.offset++;
@@ -196,7 +198,7 @@ export const float: Pack<number> = {
   },
 };
 
-/** Bytes. `nil` is decoded as none. The result is a view of the input. */
+/** A byte string. `nil` decodes to an empty one. The decoded value is a view of the input, not a copy. */
 export const bytes: Pack<Uint8Array> = {
   zero: new Uint8Array(0),
   write(writer, value) {
@@ -217,7 +219,7 @@ export const bytes: Pack<Uint8Array> = {
   read: (reader) => (takeNil(reader) ? bytes.zero : reader.take(stringLength(reader))),
 };
 
-/** Bytes that are copied from the input. (`slice` of a Node buffer does not copy.) */
+/** A byte string that is copied out of the input, so that it can be kept. (`slice` would not copy a Node buffer.) */
 export const kept: Pack<Uint8Array> = {
   ...bytes,
   read: (reader) => new Uint8Array(bytes.read(reader)),
@@ -296,14 +298,14 @@ function longHead(writer: PackWriter, head: number, count: number): void {
   }
 }
 
-/** Returns the number of pairs, which cannot exceed the available bytes. */
+/** Reads a map's header and returns its number of pairs, after checking that the input is long enough for them. */
 export function readMapHead(reader: Reader): number {
   const pairs = readHead(reader, 0x80, 0xde);
   if (pairs * 2 > reader.left) throw new MalformedInput("map longer than the input");
   return pairs;
 }
 
-/** Returns the number of items, which cannot exceed the available bytes. */
+/** Reads an array's header and returns its number of items, after checking that the input is long enough for them. */
 export function readArrayHead(reader: Reader): number {
   const items = readHead(reader, 0x90, 0xdc);
   if (items > reader.left) throw new MalformedInput("array longer than the input");

@@ -5,12 +5,12 @@
 
 import { MalformedInput } from "@quorate/kernel";
 
-/** Format of the value after each head from 0xc0 to 0xdf. */
+/** The layout of the value that follows each type byte from 0xc0 to 0xdf. */
 type Shape = readonly [
   kind: "fixed" | "counted" | "array" | "map" | "none",
-  /** Length of the value (fixed), or of its count. */
+  /** Size in bytes of the value if it is `fixed`, and otherwise of its length field. */
   width: number,
-  /** Bytes that the count does not include. */
+  /** Further bytes that the length field does not count, namely an extension's type. */
   extra?: number,
 ];
 
@@ -29,9 +29,9 @@ const SHAPES: readonly Shape[] = [
 ];
 
 export class ValueScanner {
-  /** The end of the value once it is complete. */
+  /** Position up to which the input has been scanned. Once the value is complete, this is its end. */
   offset: number;
-  /** Number of nested values that remain. */
+  /** Number of values, including nested ones, that are still to be scanned. */
   private due = 1;
 
   constructor(offset: number) {
@@ -39,8 +39,9 @@ export class ValueScanner {
   }
 
   /**
-   * @param bytes - The same as in the last call, and more after them.
-   * @param length - Number of bytes that were received.
+   * Continues scanning where the last call stopped.
+   * @param bytes - The same bytes as in the last call, plus any received since.
+   * @param length - Number of bytes received so far.
    * @returns Whether the value is complete.
    * @throws MalformedInput
    */

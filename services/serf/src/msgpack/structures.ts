@@ -78,7 +78,7 @@ export function nullable<T>(item: Pack<T>): Pack<T | undefined> {
   };
 }
 
-/** `nil` is decoded as an empty list. */
+/** An array. `nil` decodes to an empty list. */
 export function list<T>(item: Pack<T>): Pack<readonly T[]> {
   return {
     zero: [],
@@ -94,7 +94,7 @@ export function list<T>(item: Pack<T>): Pack<readonly T[]> {
   };
 }
 
-/** `nil` is decoded as an empty map. */
+/** A map with string keys. `nil` decodes to an empty map. */
 export function dictionary<T>(item: Pack<T>): Pack<ReadonlyMap<string, T>> {
   return {
     zero: new Map(),
@@ -129,7 +129,7 @@ export function mapped<T, Wire>(
   from: (wire: Wire) => T,
 ): Pack<T> {
   return {
-    // Used only for fields: some messages have no zero value.
+    // The zero value is computed lazily, because only fields need one and some messages have none.
     get zero() {
       return from(wire.zero);
     },
@@ -138,7 +138,7 @@ export function mapped<T, Wire>(
   };
 }
 
-/** A constant field of a member of a union, which is not transmitted. */
+/** A constant field, such as a union's `type` tag. It is not transmitted, and is filled in when decoding. */
 export function is<const T extends string>(value: T): readonly [name: string, pack: Pack<T>] {
   return [
     "",

@@ -39,7 +39,7 @@ function write(writer: PackWriter, value: unknown): void {
   }
 }
 
-/** Maps become objects. */
+/** Decodes any MessagePack value. Maps become plain objects. */
 export function decodeAny(reader: Reader): unknown {
   if (takeNil(reader)) return null;
   const head = reader.bytes[reader.offset]!;

@@ -1,6 +1,6 @@
 /**
- * A client of the RPC port. Its requests are handled one after the other, as in
- * Serf. Events are dropped while the client does not read them, replies never.
+ * One client's connection to the RPC port. Its requests are handled one after the other, as in Serf. If the client
+ * stops reading, events for it are dropped, but replies never are.
  */
 
 import { Reader } from "@quorate/kernel";
@@ -14,13 +14,13 @@ const REQUEST_BYTES = 1 << 20;
 
 export interface Request {
   readonly header: RequestHeader;
-  /** Its type depends on the command; undefined for commands without a body. */
+  /** The decoded body, whose type depends on the command. Undefined for commands without a body. */
   readonly body: unknown;
 }
 
 export interface ConnectionOptions {
   readonly warnings: PeerWarnings;
-  /** Resolves once the request was handled. False ends the connection. */
+  /** Handles a request. Resolves to false if the connection should be closed. */
   readonly onRequest: (request: Request) => Promise<boolean>;
 }
 
@@ -71,7 +71,7 @@ export class Connection {
     return writer.view();
   }
 
-  /** If a request fails because of a bug, its connection is closed. */
+  /** Handles one request. If that throws because of a bug, the connection is closed. */
   private async handle(request: Request, done: () => void): Promise<void> {
     const { warnings, onRequest } = this.options;
     try {
@@ -91,7 +91,10 @@ class RequestDecoder {
   private start = 0;
   private scanner = new ValueScanner(0);
 
-  /** @throws MalformedInput */
+  /**
+   * Returns the next request, or undefined if it is still incomplete.
+   * @throws MalformedInput
+   */
   decode(reader: Reader): Request | undefined {
     this.header ??= this.next(reader, requestHeader);
     const { header } = this;
@@ -108,7 +111,10 @@ class RequestDecoder {
     return { header, body };
   }
 
-  /** The next value of the request, if it is complete. Copied: parts of it may be kept for long. */
+  /**
+   * Decodes the request's next value, if it is complete. The bytes are copied first, because parts of the value may be
+   * kept for long.
+   */
   private next<T>({ bytes }: Reader, pack: Pack<T>): T | undefined {
     if (!this.scanner.scan(bytes, bytes.length)) return undefined;
     const value = pack.read(new Reader(bytes.slice(this.start, this.scanner.offset)));

@@ -5,7 +5,10 @@ import { RE2JS } from "re2js";
 
 import { AgentError } from "../agent/files.ts";
 
-/** @throws AgentError for an invalid expression. */
+/**
+ * Compiles the filters of a request into a predicate on members.
+ * @throws AgentError for an invalid expression.
+ */
 export function memberFilter(request: {
   readonly tags: ReadonlyMap<string, string>;
   readonly status: string;
@@ -22,7 +25,7 @@ export function memberFilter(request: {
 
 function complete(expression: string): RE2JS {
   try {
-    // As in Serf: `a|b` becomes `^a|b$`, and scripts may depend on that.
+    // Anchor without parentheses, as Serf does. So `a|b` becomes `^a|b$`, and scripts may depend on that.
     return RE2JS.compile(`^${expression}$`);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);

@@ -176,7 +176,7 @@ function toWire({ name, address, tags, status, versions }: Member): WireMember {
   };
 }
 
-/** Encodes only: agents receive no replies. */
+/** A list of members. It can only be encoded, because agents never receive replies. */
 const members: Pack<readonly Member[]> = mapped<readonly Member[], readonly WireMember[]>(
   list(wireMember),
   (values) => values.map(toWire),
@@ -214,7 +214,7 @@ interface Replies {
   readonly queryRecord: {
     readonly type: string;
     readonly from: string;
-    /** Undefined in an acknowledgement. */
+    /** The response's payload; undefined in an acknowledgement. */
     readonly payload: Uint8Array | undefined;
   };
   readonly log: { readonly log: string };

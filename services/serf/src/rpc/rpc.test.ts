@@ -241,6 +241,6 @@ test("a client that does not read its replies does not fill the agent's memory",
     assert.deepEqual(await other.request("stop", { Stop: 0 }), NO_ERROR);
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
-  // All replies together have 130 MB.
+  // All replies together take 130 MB, so the agent must not have buffered them.
   assert.ok(process.memoryUsage().rss - before < 64 << 20);
 });

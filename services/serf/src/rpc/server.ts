@@ -25,13 +25,16 @@ export class RpcServer {
         });
         const session = new Session(connection, incoming.socket, options);
       },
-      // All clients may be on this machine.
+      // Do not limit connections per address any further, because all clients may be on this machine.
       limits: { connections: CLIENTS, connectionsPerAddress: CLIENTS },
       warnings,
     });
   }
 
-  /** Returns the address with the port that was chosen for port 0. @throws ListenError */
+  /**
+   * Starts listening. Returns the bound address, which shows the chosen port if port 0 was given.
+   * @throws ListenError
+   */
   listen(at: Address): Promise<Address> {
     return this.port.listen(at);
   }

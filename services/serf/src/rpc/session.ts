@@ -1,4 +1,4 @@
-/** The state of one client, and its commands. */
+/** Executes the commands of one RPC client, and keeps its state: authentication, subscriptions and pending queries. */
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { Socket } from "node:net";
@@ -35,9 +35,9 @@ export interface SessionOptions {
   readonly handlers: EventHandlers;
   /** Password of the clients, if they need one. */
   readonly authKey: string | undefined;
-  /** Whether a password is that of operators. Without this function, every client is one. */
+  /** Whether a password grants operator rights. Without this function, every client is an operator. */
   readonly isOperatorKey?: ((key: string, client: Socket) => boolean) | undefined;
-  /** A client made the agent leave. */
+  /** Called after a client has made the agent leave the cluster. */
   readonly onLeft: () => void;
 }
 
@@ -68,7 +68,7 @@ export class Session {
     });
   }
 
-  /** Handles a request. False ends the connection. */
+  /** Handles a request. Resolves to false if the connection should be closed. */
   async handle({ header, body }: Request): Promise<boolean> {
     const { command, seq } = header;
     if (command !== "handshake" && !this.hasHandshake)
@@ -79,7 +79,7 @@ export class Session {
     }
     if (!COMMANDS.has(command)) return this.refuse(seq, "Unsupported command");
     if (COMMANDS.get(command) === "operator" && !this.isOperator) {
-      // Serf's client expects a body after any other text.
+      // Use exactly this error text, because Serf's client expects a body after any other.
       this.connection.reply(seq, "Authentication required");
       return true;
     }
@@ -98,7 +98,7 @@ export class Session {
   }
 
   private async perform(command: string, seq: number, body: unknown): Promise<boolean> {
-    // The connection has decoded the body of this command.
+    // The cast is safe because the connection decoded the body according to this command.
     const of = <C extends BodyCommand>(_command: C): BodyOf<C> => body as BodyOf<C>;
     const done = (): true => (this.connection.reply(seq, ""), true);
     const { agent } = this.options;
@@ -203,7 +203,7 @@ export class Session {
     return right || authKey === undefined || !this.isAuthenticated;
   }
 
-  /** An error has a body too. */
+  /** Handles `join`. As in Serf, the reply has a body even if it reports an error. */
   private async join(seq: number, { existing, replay }: BodyOf<"join">): Promise<true> {
     let num = 0;
     let failure = "";
@@ -262,7 +262,7 @@ export class Session {
     }
   }
 
-  /** Keeps a query for the client's response. Returns its number. */
+  /** Remembers a query so that the client can respond to it. Returns the id by which the client refers to it. */
   private remember(query: PendingQuery): number {
     const now = performance.now();
     for (const [id, { deadline }] of this.pending) {
@@ -310,7 +310,7 @@ export class Session {
   }
 
   private async keys(seq: number, operation: KeyOperation, text: string): Promise<true> {
-    // Each user of this machine may be such a client.
+    // Refuse key operations if there is no RPC password, because any user of this machine could then be the client.
     if (this.options.authKey === undefined) {
       throw new AgentError(
         "key operations need a client with a password, and this agent has no RPC password",
@@ -322,7 +322,7 @@ export class Session {
       operation,
       key,
     );
-    // The message of Serf's key manager. An error has a body too.
+    // The error texts are those of Serf's key manager. The reply has a body even if it reports an error.
     const error =
       errors > 0
         ? `${errors}/${nodes} nodes reported failure`
@@ -352,7 +352,7 @@ export class Session {
       bytes: Uint8Array | undefined,
     ): void => connection.publish(seq, [replies.queryRecord, { type, from, payload: bytes }]);
     let early: (() => void)[] | undefined = [];
-    // The reply to the request is sent first.
+    // Hold back acks and responses until the reply to the request itself has been sent.
     const later = (act: () => void): void => void (early === undefined ? act() : early.push(act));
     await this.options.agent.query(
       {

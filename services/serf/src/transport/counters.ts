@@ -6,10 +6,10 @@ import { type Fault, FAULTS } from "../wire/packet.ts";
 const STREAM_FAULTS = [
   /** The connection could not be opened. */
   "connect",
-  /** It was closed before the message was complete. */
+  /** The connection was closed before the message was complete. */
   "broken",
   "timeout",
-  /** Malformed, encrypted with another key, or too large. */
+  /** The message was malformed, encrypted with an unknown key, or too large. */
   "message",
   /** There were too many connections. */
   "busy",
@@ -21,7 +21,7 @@ export class TransportCounters {
   packetBytesReceived = 0;
   packetsSent = 0;
   packetBytesSent = 0;
-  /** The send buffer was full, or the system rejected the address. */
+  /** Datagrams that were not sent, because the send buffer was full or the system rejected the address. */
   packetsDropped = 0;
   streamsAccepted = 0;
   streamsOpened = 0;
@@ -37,6 +37,6 @@ export class TransportCounters {
 }
 
 function zeroes<K extends string>(keys: readonly K[]): { [key in K]: number } {
-  // The type of `fromEntries` loses the keys.
+  // The cast is needed because the return type of `fromEntries` loses the keys.
   return Object.fromEntries(keys.map((key) => [key, 0])) as { [key in K]: number };
 }

@@ -145,7 +145,7 @@ test("a malformed message over a stream is answered with the reason", async (t) 
   });
   t.after(() => socket.destroy());
   const reply = await new Promise<Buffer>((resolve) => socket.once("data", resolve));
-  // Memberlist's error message, or a compress message around it.
+  // The reply must be memberlist's error message (type 13), possibly wrapped in a compress message (type 9).
   assert.ok(reply[0] === 13 || reply[0] === 9);
 });
 

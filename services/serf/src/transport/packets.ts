@@ -17,11 +17,14 @@ import {
 import { decodePacket, encodePacket, type PacketLayers } from "../wire/packet.ts";
 import type { TransportCounters } from "./counters.ts";
 
-/** Memberlist's value: a burst of packets is not lost while the event loop is busy. */
+/**
+ * Size of the socket's receive buffer, as in memberlist. It keeps a burst of packets from being lost while the event
+ * loop is busy.
+ */
 const RECEIVE_BUFFER_BYTES = 2 * 1024 * 1024;
 /** Prefix of IPv4 addresses on an IPv6 socket. */
 const MAPPED = "::ffff:";
-/** Datagrams are dropped beyond this length of the send queue. */
+/** Outgoing datagrams are dropped while the send queue holds more than this many bytes. */
 const SEND_QUEUE_BYTES = 4 * 1024 * 1024;
 
 export interface PacketPortOptions {
@@ -40,31 +43,35 @@ export class PacketPort {
     this.options = options;
   }
 
-  /** Returns the port that was chosen for port 0. @throws ListenError */
+  /**
+   * Binds the UDP socket. Returns the bound port, which the system chooses if port 0 was given.
+   * @throws ListenError
+   */
   async bind({ host, port }: Address): Promise<number> {
     const type = isIP(host) === 6 ? "udp6" : "udp4";
     const socket = dgram.createSocket({
       type,
-      // Destinations are IP addresses, which need no resolver.
+      // Skip the DNS resolver, because destinations are always IP addresses.
       lookup: (name, _options, done) => {
         const version4 = isIPv4(name);
         done(null, type === "udp6" && version4 ? `${MAPPED}${name}` : name, version4 ? 4 : 6);
       },
     });
-    // Binding an IP address may be complete before the next turn of the event loop.
+    // Listen for the event before binding, because binding to an IP address may complete before the next turn of the
+    // event loop.
     const listening = once(socket, "listening");
     socket.bind({ port, address: host, exclusive: true });
     try {
       await listening;
     } catch (error) {
       socket.close();
-      // Sockets emit system errors.
+      // The cast is safe because sockets emit only system errors.
       throw new ListenError({ host, port }, error as NodeJS.ErrnoException);
     }
     try {
       socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
     } catch {
-      // The system has a lower limit.
+      // The system allows only a smaller buffer, so keep the default.
     }
     socket.on("message", (datagram, from) => this.onDatagram(datagram, from));
     socket.on("error", this.options.onError);
@@ -82,7 +89,8 @@ export class PacketPort {
     const { counters, layers } = this.options;
     if (socket === undefined) return;
     const address = parseAddress(to);
-    // Other nodes may announce port 0.
+    // Drop the packet if the send queue is full, or if its destination has no usable port. Other nodes may announce
+    // port 0.
     if (!address?.port || socket.getSendQueueSize() > SEND_QUEUE_BYTES) {
       counters.packetsDropped++;
       return;

@@ -1,10 +1,9 @@
 /**
- * The TCP half of memberlist's transport: one connection for each exchange, with
- * one message in each direction.
+ * The TCP half of memberlist's transport. Each exchange has its own connection, with one message in each direction.
  *
- * A request of the process opens a connection, and its reply is delivered with
- * the number of the request. An accepted request gets a number of this port, by
- * which the process's reply finds the connection.
+ * When the gossip process sends a request, this port opens a connection, and delivers the reply with the request's
+ * exchange number. When it accepts a request, it assigns a number of its own, by which it finds the connection for the
+ * process's reply.
  */
 
 import net from "node:net";
@@ -25,10 +24,13 @@ import type { PacketLayers } from "../wire/packet.ts";
 import { encodeStream, STREAM_BYTES, StreamDecoder, type Unnumbered } from "../wire/stream.ts";
 import type { StreamFault, TransportCounters } from "./counters.ts";
 
-/** Maximum numbers of accepted and of opened connections, as in memberlist. */
+/** Maximum number of accepted connections, and separately of outgoing ones, as in memberlist. */
 const CONNECTIONS = 128;
 
-/** Memory for incomplete messages of all accepted connections: nothing is known of their senders. */
+/**
+ * Total memory for the incomplete messages of all accepted connections. It is limited because their senders are not
+ * authenticated yet.
+ */
 const INCOMPLETE_BYTES = 64 << 20;
 
 /** A complete message, or the reason why it is invalid. */
@@ -64,7 +66,10 @@ export class StreamPort {
     });
   }
 
-  /** @throws ListenError */
+  /**
+   * Starts accepting connections.
+   * @throws ListenError
+   */
   async listen(at: Address): Promise<void> {
     await this.port.listen(at);
     this.isOpen = true;
@@ -89,7 +94,7 @@ export class StreamPort {
     if (!this.isOpen) return;
     if (this.opened.size >= CONNECTIONS || address === undefined) {
       this.fault("busy", to, "too many streams are open");
-      // In a separate step, since the process is executing one.
+      // Report the failure asynchronously, because the process is in the middle of the step that sent this request.
       setImmediate(() => onUnreachable(to));
       return;
     }
@@ -171,7 +176,7 @@ export class StreamPort {
         this.requests.delete(exchange);
       },
     });
-    // The process does not answer each request.
+    // Close the connection after a timeout, because the process does not answer every request.
     const timer = setTimeout(() => connection.destroy(), timeoutMs);
   }
 
@@ -198,7 +203,8 @@ export class StreamPort {
   private fault(fault: StreamFault, peer: NodeId, detail: string): void {
     const { counters, warnings } = this.options;
     counters.streamFaults[fault]++;
-    // Other members may not have started yet. The failed exchange is logged.
+    // Do not warn about a failure to connect, because other members may not have started yet. The failed exchange is
+    // logged anyway.
     if (fault !== "connect") warnings.warn(peer, `stream failed: ${detail}`);
   }
 }

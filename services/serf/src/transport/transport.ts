@@ -1,4 +1,4 @@
-/** A receiver of messages: the driver of the process. */
+/** Memberlist's transport for the gossip process: packets over UDP and streams over TCP, on the same port number. */
 
 import type { Message } from "@quorate/gossip";
 import type { Codec, NodeId } from "@quorate/kernel";
@@ -10,7 +10,7 @@ import { TransportCounters } from "./counters.ts";
 import { PacketPort } from "./packets.ts";
 import { StreamPort } from "./streams.ts";
 
-/** Receives messages: the driver of the process. */
+/** Receives the transport's messages. In an agent, this is the driver of the gossip process. */
 export interface Receiver {
   receive(from: NodeId, message: Message): void;
   unreachable(peer: NodeId): void;
@@ -49,7 +49,10 @@ export class GossipTransport {
     });
   }
 
-  /** Returns the port that was chosen for port 0. @throws ListenError */
+  /**
+   * Opens the UDP and TCP ports. Returns the port number, which the system chooses if port 0 was given.
+   * @throws ListenError
+   */
   async open(at: Address): Promise<number> {
     for (let attempt = 1; ; attempt++) {
       const port = await this.packets.bind(at);
@@ -65,14 +68,17 @@ export class GossipTransport {
     }
   }
 
-  /** Messages are dropped before this call. */
+  /** Sets the receiver of incoming messages. Messages that arrive before this call are dropped. */
   deliverTo(receiver: Receiver): void {
     this.receiver = receiver;
   }
 
-  /** @param _codec - Unused: messages have memberlist's encoding. */
+  /**
+   * Sends a packet over UDP, or any other message over TCP.
+   * @param _codec - Unused, because messages are always in memberlist's encoding.
+   */
   send<M>(to: NodeId, _group: number, _codec: Codec<M>, message: M): void {
-    // The transport serves one process, which sends messages of this type.
+    // The cast is safe because the transport serves only the gossip process, which sends messages of this type.
     const own = message as unknown as Message;
     if (own.type === "packet") this.packets.send(to, own);
     else this.streams.send(to, own);

@@ -1,10 +1,13 @@
-/** Addresses are texts in the protocol, and an IP address in bytes with a port on the wire. */
+/**
+ * Converts between the protocol's addresses, which are strings, and their wire form: an IP address in bytes, and a
+ * port.
+ */
 
 import { MalformedInput } from "@quorate/kernel";
 
 import { bytes, type Pack, record, uintOf } from "../msgpack/index.ts";
 
-/** An address in memberlist's messages, with 4 or 16 bytes. */
+/** An address as memberlist's messages carry it. The IP address has 4 or 16 bytes. */
 export interface Endpoint {
   readonly ip: Uint8Array;
   readonly port: number;
@@ -32,13 +35,16 @@ export function endpointOf(address: string): Endpoint {
   return { ip: ipBytes(host.startsWith("[") ? host.slice(1, -1) : host), port };
 }
 
-/** An IPv4-mapped IPv6 address becomes an IPv4 address. */
+/** Formats an endpoint as `ip:port`. An IPv4-mapped IPv6 address becomes an IPv4 address. */
 export function addressOf({ ip, port }: Endpoint): string {
   const host = ipText(ip);
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** `10.0.0.1` or `fe80::1`. @throws MalformedInput unless there are 4 or 16 bytes. */
+/**
+ * Formats an IP address as text, such as `10.0.0.1` or `fe80::1`.
+ * @throws MalformedInput unless there are 4 or 16 bytes.
+ */
 export function ipText(ip: Uint8Array): string {
   if (ip.length === 4) return `${ip[0]}.${ip[1]}.${ip[2]}.${ip[3]}`;
   if (ip.length !== 16) throw new MalformedInput(`an IP address of ${ip.length} bytes`);
@@ -69,7 +75,10 @@ function compressed(groups: readonly string[]): string {
   return `${groups.slice(0, bestAt).join(":")}::${groups.slice(bestAt + best).join(":")}`;
 }
 
-/** @throws MalformedInput if `host` is not an IP address. */
+/**
+ * Parses an IPv4 or IPv6 address into its bytes.
+ * @throws MalformedInput if `host` is not an IP address.
+ */
 export function ipBytes(host: string): Uint8Array {
   return host.includes(":") ? ip6Bytes(host) : ip4Bytes(host);
 }
@@ -95,7 +104,9 @@ function ip6Bytes(host: string): Uint8Array {
   return Uint8Array.from(groups.flatMap((group) => [group >>> 8, group & 0xff]));
 }
 
-/** Groups of a part without `::`. A trailing IPv4 address counts as two. */
+/**
+ * Parses the 16-bit groups of an IPv6 address on one side of its `::`. A trailing IPv4 address counts as two groups.
+ */
 function groupsOf(half: string): readonly number[] {
   return half.split(":").flatMap((group) => {
     if (group.includes(".")) {

@@ -24,7 +24,10 @@ type KeyLength = keyof typeof CIPHERS;
 /** Nonces are generated in batches: a system call for each would cost more than the cipher. */
 const POOL_NONCES = 256;
 
-/** A key cannot be installed, used or removed. Messages are Serf's, as members report them to the operator. */
+/**
+ * Thrown when a key cannot be installed, used or removed. The messages have Serf's wording, because members report them
+ * to the operator.
+ */
 export class KeyringError extends Error {
   override readonly name = "KeyringError";
 }
@@ -35,8 +38,9 @@ export class Keyring {
   private used = POOL_NONCES;
 
   /**
-   * @param keys - At least one, the primary key first.
-   * @throws KeyringError if there is none, or one is not of 16, 24 or 32 bytes.
+   * Creates a keyring.
+   * @param keys - At least one key, the primary key first.
+   * @throws KeyringError if there is no key, or a key does not have 16, 24 or 32 bytes.
    */
   constructor(keys: readonly Uint8Array[]) {
     if (keys.length === 0) throw new KeyringError("Keyring contains no keys");
@@ -44,7 +48,7 @@ export class Keyring {
     for (const key of keys) this.install(key);
   }
 
-  /** The primary key first. */
+  /** Returns all keys, the primary key first. */
   list(): readonly Uint8Array[] {
     return this.keys;
   }
@@ -87,7 +91,7 @@ export class Keyring {
     return encrypted;
   }
 
-  /** Returns undefined if no key of the ring fits, or if the message was changed. */
+  /** Decrypts a message. Returns undefined if no key of the ring fits, or if the message was tampered with. */
   decrypt(encrypted: Uint8Array, associated?: Uint8Array): Uint8Array | undefined {
     const version = encrypted[0];
     if (encrypted.length < ENCRYPTION_OVERHEAD || version === undefined || version > VERSION)

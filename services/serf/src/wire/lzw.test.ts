@@ -11,7 +11,7 @@ const LIMIT = 1 << 20;
 test("a push/pull that a Go agent compressed is expanded, and compressed to the same bytes", () => {
   const wire = Buffer.from(COMPRESSED_BY_GO, "hex");
   const plain = decompress(wire, { left: LIMIT });
-  // Type 6, then the map's first key.
+  // The message starts with type 6 (push/pull), followed by the map's first key.
   assert.equal(Buffer.from(plain.subarray(0, 7)).toString("latin1"), "\u0006\u0083\u00a4Join");
   assert.deepEqual(Buffer.from(compress(plain)), wire);
 });
@@ -69,7 +69,7 @@ test("damaged or truncated data throws MalformedInput", () => {
   );
 });
 
-/** The answer of a Serf 0.9.4 agent alone, to a joining one. */
+/** The compressed reply of a lone Serf 0.9.4 agent to an agent that joins it. */
 const COMPRESSED_BY_GO =
   "000d0c22a5e44d1a37c34a397943a6cc9c00acaacc2923670a9d3074ca3029e3a69900268748052143460ea93f0000" +
   "045895c4cd983072dc604cf3c64d00524dca5c34f52f50a830a162907212a64d195272ca8461430aca1b39749a55d1" +

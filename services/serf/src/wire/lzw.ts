@@ -19,10 +19,13 @@ const NONE = -1;
 
 /** Slots of the encoder's hash table: a power of two, four times the number of codes. */
 const SLOTS = 1 << 14;
-/** The upper 20 bits are a code and the next byte, the lower 12 the code for both. 0 is a free slot. */
+/**
+ * The encoder's hash table. In each entry, the upper 20 bits are the key: a code and the byte after it. The lower 12
+ * bits are the code for that pair. 0 marks a free slot.
+ */
 const table = new Uint32Array(SLOTS);
 
-/** The result may be longer than `input`. */
+/** Compresses data. The result may be longer than `input`. */
 export function compress(input: Uint8Array): Uint8Array {
   const bits = new BitWriter();
   let next = END;
@@ -96,7 +99,10 @@ class BitWriter {
   }
 }
 
-/** The decoder's tables: each code stands for a shorter one and another byte. */
+/**
+ * The decoder's tables. Each code stands for the bytes of a shorter code (its prefix), followed by one more byte (its
+ * suffix).
+ */
 const prefixes = new Uint16Array(CODES);
 const suffixes = new Uint8Array(CODES);
 const chain = new Uint8Array(CODES);
@@ -148,11 +154,12 @@ function expand(input: Uint8Array, limit: number): Uint8Array {
     }
     if (code > next) throw new MalformedInput("compressed data is damaged");
 
-    // The code stands for a chain of bytes. The last one is found first.
+    // Expand the code by following its prefixes. That yields the last byte first, so `chain` is filled from its end.
     let start = CODES;
     let link = code;
     if (code === next && last !== NONE) {
-      // The code that is being defined: the last chain and its first byte.
+      // This is the code that is just being defined. It stands for the previous code's bytes, followed by their first
+      // byte.
       link = last;
       while (link >= CLEAR) link = prefixes[link]!;
       chain[--start] = link;

@@ -42,7 +42,7 @@ import { addressOf, endpointOf } from "./address.ts";
 const u32 = uintOf(32);
 const u16 = uintOf(16);
 
-/** The address for the ack. Old versions omit some or all fields. */
+/** The sender of a ping, to which the ack is sent. Old versions of memberlist omit some or all fields. */
 interface WireSource {
   readonly sourceAddr: Uint8Array | undefined;
   readonly sourcePort: number | undefined;
@@ -126,7 +126,9 @@ export const dead: Pack<Dead> = record<Dead>({
 
 const NO_VERSIONS: Versions = Object.freeze([0, 0, 0, 0, 0, 0] as const);
 
-/** Six bytes. With fewer there are no versions, which receivers reject. */
+/**
+ * A member's protocol versions, as six bytes. Fewer bytes decode to all zeros, and receivers then ignore the member.
+ */
 const versions: Pack<Versions> = {
   zero: NO_VERSIONS,
   write: (writer, value) => bytes.write(writer, Uint8Array.from(value)),
@@ -164,7 +166,7 @@ export const alive: Pack<Alive> = mapped(
   },
 );
 
-/** Positions are the values on the wire. */
+/** The member states. Each one's index is its value on the wire. */
 const STATES: readonly MemberState[] = ["alive", "suspect", "dead", "left"];
 
 const state: Pack<MemberState> = mapped(
@@ -197,7 +199,7 @@ export const member: Pack<MemberRecord> = mapped(
   ({ ip, port, meta, ...rest }) => ({ ...rest, address: addressOf({ ip, port }), meta }),
 );
 
-/** Serf's coordinates, which follow acks. */
+/** Serf's network coordinate, which acks carry as their payload. */
 export const coordinate: Pack<Coordinate> = record<Coordinate>({
   vector: ["Vec", list(float)],
   error: ["Error", float],

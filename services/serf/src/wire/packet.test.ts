@@ -67,7 +67,7 @@ for (const [what, checksum, hex] of CAPTURED) {
     const datagram = new Uint8Array(Buffer.from(hex, "hex"));
     const { parts, faults } = open(datagram);
     assert.deepEqual(faults, []);
-    // Copies are not in the cache of encoded parts.
+    // Encode copies of the parts, to bypass the cache of encoded parts.
     const copies = structuredClone(parts);
     const written = encodePacket({ type: "packet", parts: copies, checksum }, PLAIN);
     assert.equal(Buffer.from(written).toString("hex"), hex);

@@ -1,7 +1,7 @@
 /**
- * Encoding of datagrams. The layers from the outside: encryption, checksum,
- * compression, compound, messages. A fault in a layer affects the messages
- * inside; the others of the datagram are still delivered.
+ * Encodes and decodes memberlist's datagrams. From the outside in, the layers are: encryption, checksum, compression,
+ * compound message, single messages. A fault in one layer loses only the messages inside it; the datagram's other
+ * messages are still delivered.
  */
 
 import { crc32 } from "node:zlib";
@@ -17,15 +17,15 @@ import { decodePart, encodePart, TYPE } from "./parts.ts";
 /** Faults of received datagrams. */
 export const FAULTS = [
   "empty",
-  /** It is not encrypted with a key of this cluster, or was changed. */
+  /** The datagram is not encrypted with a key of this cluster, or was tampered with. */
   "encryption",
-  /** It belongs to a cluster with a label, which is not supported. */
+  /** The datagram comes from a cluster that uses memberlist's labels, which are not supported. */
   "label",
   "checksum",
   "compression",
-  /** Truncated, or nested too deeply. */
+  /** A compound message is truncated or nested too deeply. */
   "compound",
-  /** A type that does not occur in packets. */
+  /** The message has a type that does not occur in packets. */
   "unknown",
   "message",
 ] as const;
@@ -39,7 +39,7 @@ export interface PacketSink {
 
 /** Maximum nesting: memberlist sends a compound message in a compress message in a compound one. */
 const DEPTH = 4;
-/** Maximum size of a datagram after expansion: that of the largest datagram. */
+/** Maximum size of a datagram after decompression. It equals the size of the largest UDP datagram. */
 const EXPANDED_BYTES = 64 * 1024;
 /** Message types that occur in packets. */
 const IN_PACKETS = new Set<number>([
@@ -71,18 +71,18 @@ const compressed: Pack<Compressed> = record<Compressed>({
 const LZW = 0;
 
 export interface PacketLayers {
-  /** Sent messages are encrypted with it, and others are rejected. */
+  /** The keys that encrypt sent messages. With a keyring, received messages that it cannot decrypt are rejected. */
   readonly keyring: Keyring | undefined;
-  /** Compress messages that become shorter. */
+  /** Whether to compress messages, where that makes them shorter. */
   readonly compress: boolean;
 }
 
-/** The most bytes that the layers add to a message. */
+/** Maximum number of bytes that checksum and encryption add to a message. */
 export function layersBytes({ keyring }: PacketLayers): number {
   return CHECKSUM_BYTES + (keyring === undefined ? 0 : ENCRYPTION_OVERHEAD);
 }
 
-/** The datagram of a packet. */
+/** Encodes a packet as a datagram. */
 export function encodePacket({ parts, checksum }: Packet, layers: PacketLayers): Uint8Array {
   let message = parts.length === 1 ? encodePart(parts[0]!) : compound(parts);
   if (layers.compress) message = shorter(message);
@@ -159,7 +159,7 @@ export function decodePacket(
 /** Decodes one datagram. */
 class PacketDecoder {
   private readonly sink: PacketSink;
-  /** Shared by all messages of the datagram. */
+  /** The limit on decompressed bytes, shared by all messages of the datagram. */
   private readonly budget: ExpansionBudget = { left: EXPANDED_BYTES };
 
   constructor(sink: PacketSink) {
@@ -190,7 +190,7 @@ class PacketDecoder {
     if (inner !== undefined) this.message(inner, depth);
   }
 
-  /** Complete parts of a truncated message are decoded. */
+  /** Decodes a compound message. If it is truncated, its complete parts are still delivered. */
   private compound(message: Uint8Array, depth: number): void {
     const count = message[1] ?? 0;
     let at = COMPOUND_BYTES + count * COMPOUND_PART_BYTES;

@@ -41,11 +41,14 @@ for (const type of Object.keys(packs) as Part["type"][]) {
   byType[TYPE[type]] = packs[type];
 }
 
-/** Encoded parts. A broadcast is sent in dozens of packets, and its length is needed for each. */
+/**
+ * Cache of encoded parts. It pays off because a broadcast is sent in dozens of packets, and its length is needed for
+ * each.
+ */
 const written = new WeakMap<Part, Uint8Array>();
 const scratch = new PackWriter("old");
 
-/** The result is cached and must not be changed. */
+/** Encodes a part. The result is cached, so the caller must not modify it. */
 export function encodePart(part: Part): Uint8Array {
   const known = written.get(part);
   if (known !== undefined) return known;

@@ -2,9 +2,9 @@
 
 import { RE2JS, RE2JSException } from "re2js";
 
-/** The time for a match grows with the instructions of the compiled expression. */
+/** Maximum size of a compiled expression. The time for a match grows with the number of instructions. */
 const MAX_INSTRUCTIONS = 1000;
-/** For {@link expandedLength}, which bounds the time to compile. */
+/** Upper limit on an expression's {@link expandedLength}, which bounds the time to compile it. */
 const MAX_EXPANDED_LENGTH = 20_000;
 
 /** Whether `text` contains a match of `expression`; undefined if the expression is invalid or too large. */
@@ -22,7 +22,8 @@ export function find(expression: string, text: string): boolean | undefined {
 /** An upper bound for the length of an expression with all its counted repetitions written out. */
 function expandedLength(expression: string): number {
   let length = expression.length;
-  // A group may also end before an empty quotation, \Q\E.
+  // Treat a repetition after `\E` like one after a group, because a group may be followed by an empty quotation,
+  // `\Q\E`.
   for (const [, group, least, most] of expression.matchAll(/(\)|\\E)?\{(\d+),?(\d*)\}/g)) {
     const count = Math.max(1, Number(least), Number(most));
     length = group === undefined ? length + count : length * count;

@@ -39,7 +39,7 @@ const USER: readonly SerfMessage[] = [
   { type: "relay", destination: "10.0.0.3:7946", destinationName: "n3", body: response },
 ];
 
-/** One of each type. */
+/** Sample packet parts that cover every type. */
 export const PARTS: readonly Part[] = [
   { type: "ping", seq: 1, node: "n2", source: SOURCE },
   { type: "ping", seq: 4_000_000_000, node: "", source: undefined },

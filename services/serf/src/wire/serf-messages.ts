@@ -53,7 +53,7 @@ export const KIND = {
   relay: 9,
 } as const;
 
-/** See `LTIME_MAX`. */
+/** A Lamport time. Values above `LTIME_MAX` are rejected, because clocks would lose precision. */
 const ltime: Pack<number> = {
   ...uint,
   read(reader) {
@@ -204,7 +204,7 @@ export const serfMessage: Pack<SerfMessage> = {
   },
   write(writer, message) {
     writer.byte(KIND[message.type]);
-    // The table has the codec of each type, which TypeScript cannot infer.
+    // The cast is safe because the table has the right codec for each type, which TypeScript cannot infer.
     const pack = packs[message.type] as Pack<SerfMessage>;
     pack.write(writer, message);
   },

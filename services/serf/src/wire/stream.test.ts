@@ -31,7 +31,7 @@ const MESSAGES: readonly StreamMessage[] = [
 function unnumbered(message: StreamMessage): Unnumbered {
   const copy: { exchange?: number } = { ...message };
   delete copy.exchange;
-  // What is left of a union's member is one of the union without the number.
+  // The cast is safe because a stream message without its exchange number is an `Unnumbered`.
   return copy as Unnumbered;
 }
 
@@ -104,7 +104,7 @@ test("a message that announces or exceeds the maximum length is rejected", () =>
     assert.throws(() => decoder.decode(new Uint8Array(Buffer.from(message, "hex"))), /too large/);
   }
   const decoder = new StreamDecoder("request", undefined, 1000);
-  // The beginning of a text of 64 KiB.
+  // Feed the decoder the start of a message that announces a string of 64 KiB.
   const text = new Uint8Array(1001);
   text.set([6, 0x81, 0xda, 0xff, 0xff]);
   assert.equal(decoder.decode(text.subarray(0, 1000)), undefined);
@@ -136,7 +136,7 @@ test("arbitrary bytes are decoded, incomplete or malformed", () => {
   );
 });
 
-/** A Serf 0.9.4 agent, alone, to one that joins. */
+/** The reply of a lone Serf 0.9.4 agent to an agent that joins it. */
 const ANSWER =
   "0982a4416c676f00a3427566da00cf000d0c22a5e44d1a37c34a397943a6cc9c00acaacc2923670a9d3074ca3029e3" +
   "a69900268748052143460ea93f0000045895c4cd983072dc604cf3c64d00524dca5c34f52f50a830a162907212a64d" +

@@ -19,12 +19,15 @@ import { serfState } from "./serf-messages.ts";
 
 /** Maximum length of a message, as in memberlist. */
 export const STREAM_BYTES: number = 20 * 1024 * 1024;
-/** The same after expansion. */
+/** Maximum length of a message after decompression. */
 const EXPANDED_BYTES = 2 * STREAM_BYTES;
-/** Type and length in front of an encrypted message, which are authenticated with it. */
+/**
+ * Size of the header (type and length) in front of an encrypted message. The header is authenticated along with the
+ * message.
+ */
 const HEAD_BYTES = 5;
 
-/** Memberlist's texts, which nodes send each other. */
+/** Error texts with memberlist's exact wording, because nodes send them to each other. */
 const REFUSED = {
   encrypted: "Remote state is encrypted and encryption is not configured",
   plain: "Encryption is configured but remote state is not encrypted",
@@ -103,7 +106,10 @@ export class StreamDecoder {
   private readonly limit: number;
   private readonly extent: Extent;
 
-  /** @param side - Whether a push/pull that arrives is a request or a reply. */
+  /**
+   * Creates a decoder for one side of an exchange.
+   * @param side - Whether a push/pull that arrives is a request or a reply.
+   */
   constructor(
     side: "request" | "reply",
     keyring: Keyring | undefined,
@@ -116,6 +122,7 @@ export class StreamDecoder {
   }
 
   /**
+   * Tries to decode the message from the bytes received so far.
    * @param bytes - Everything received so far, at least one byte.
    * @returns `undefined` while the message is incomplete.
    * @throws MalformedInput with a reason that may be sent to the other node.
@@ -144,10 +151,10 @@ export class StreamDecoder {
 class Extent {
   private readonly limit: number;
   private scanner = new ValueScanner(1);
-  /** Remaining values. The first value of a push/pull contains their number. */
+  /** Number of MessagePack values still to scan. A push/pull's first value says how many follow. */
   private values = 1;
   private begun = false;
-  /** Bytes after the last value. */
+  /** Number of raw bytes that follow the last value: Serf's state in a push/pull. */
   private tail = 0;
 
   constructor(limit: number) {
@@ -165,7 +172,7 @@ class Extent {
     return bytes.length >= this.scanner.offset + this.tail;
   }
 
-  /** The first value is complete. */
+  /** Called once the first value is complete. For a push/pull, it reads from that value how much more follows. */
   private begin(bytes: Uint8Array): void {
     this.begun = true;
     if (bytes[0] !== TYPE.pushPull) return;

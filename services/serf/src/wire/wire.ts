@@ -23,7 +23,10 @@ import { KIND } from "./serf-messages.ts";
 
 const writer = new PackWriter("old");
 
-/** First byte of encoded tags. Other metadata is a role, as in Serf's protocol 2. */
+/**
+ * The first byte of encoded tags. Metadata that starts with another byte is a plain role, as in version 2 of Serf's
+ * protocol.
+ */
 const TAGS_MAGIC = 0xff;
 
 const strings = dictionary(text);
@@ -40,7 +43,7 @@ function packTags(value: Tags): Uint8Array {
 
 const NO_TAGS: Tags = Object.freeze({});
 
-/** Decoded tags. A member's metadata is one object until it changes. */
+/** Cache of decoded tags. It works by identity, because a member's metadata stays the same object until it changes. */
 const unpacked = new WeakMap<Uint8Array, Tags>();
 
 function unpackTags(meta: Uint8Array): Tags {
@@ -57,7 +60,7 @@ function readTags(meta: Uint8Array): Tags {
   return readOr(NO_TAGS, () => tags.read(new Reader(meta.subarray(1))));
 }
 
-/** Positions are the values on the wire; 0 is "none". */
+/** The member statuses. Each one's index is its value on the wire, where 0 means "none". */
 const STATUSES: readonly (MemberStatus | undefined)[] = [
   undefined,
   "alive",
@@ -158,7 +161,7 @@ function payloadOf<T>(kind: number, pack: Pack<T>, payloadBytes: Uint8Array): T 
   return readOr<T | undefined>(undefined, () => pack.read(new Reader(payloadBytes.subarray(1))));
 }
 
-/** Returns `otherwise` for malformed bytes. */
+/** Runs `read`, and returns `otherwise` if the bytes are malformed. */
 function readOr<T>(otherwise: T, read: () => T): T {
   try {
     return read();
