@@ -56,7 +56,7 @@ export class PollSchedule {
     return this.polls.get(name)?.isUp;
   }
 
-  /** Whether it is certain that no branch at `names` needs an old decision of the database `decider`. */
+  /** Whether it is certain that none of the participants `names` still needs an old decision of the database `decider`. */
   needsNoOldDecision(names: readonly string[], decider: string): boolean {
     return names.every((name) => {
       const poll = this.polls.get(name);
