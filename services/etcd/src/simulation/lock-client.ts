@@ -1,6 +1,6 @@
 /**
- * Gets a lease, renews it, takes the lock, writes with its fencing token, and releases the lock or falls silent. A call
- * for the lock that fails or takes long is repeated with the same lease.
+ * A simulated lock client. It gets a lease, renews it, acquires the lock, writes with its fencing token, and then
+ * releases the lock or falls silent. A lock call that fails or takes long is retried with the same lease.
  */
 
 import type { Random } from "@quorate/kernel";
@@ -24,13 +24,16 @@ const ACQUIRE = { path: "/v3lockpb.Lock/Lock", request: lockRequest, response: l
 const RELEASE = { path: "/v3lockpb.Lock/Unlock", request: unlockRequest, response: unlockResponse };
 
 export class LockClient {
-  /** "" without one. Each lease holds the lock at most once, so that a late release affects no later holder. */
+  /**
+   * The client's lease, or "" if it has none. Each lease holds the lock at most once, so that a late release cannot
+   * affect a later holder.
+   */
   lease = "";
   private readonly parts: ClientParts;
   private readonly kv: KvClient;
   private isGranting = false;
   private waiting: ClientCall<never> | undefined;
-  /** The key with which this client holds the lock. The revision of its creation is the fencing token. */
+  /** The key with which this client holds the lock. Its create revision is the fencing token. */
   private held: Pair | undefined;
 
   constructor(parts: ClientParts, kv: KvClient) {
@@ -47,7 +50,7 @@ export class LockClient {
     if (held === undefined) {
       if (this.isWaiting && random.chance(2, 3)) return;
       if (random.chance(1, 2)) {
-        // Two calls race on different connections.
+        // Make two lock calls race on different connections.
         this.acquire();
         channel.disconnect(random.below(300));
       }
@@ -69,7 +72,7 @@ export class LockClient {
     return this.waiting !== undefined;
   }
 
-  /** Called after each revision: a holder keeps the lock until it releases it or its lease ends. */
+  /** Checks, after each revision, that a holder keeps the lock until it releases it or its lease ends. */
   check(): void {
     const { run, history, leases } = this.parts;
     const { held } = this;
@@ -128,7 +131,10 @@ export class LockClient {
     );
   }
 
-  /** The oldest key is the owner, so the tokens of successive owners increase. */
+  /**
+   * Returns the lock's owner at a revision. The oldest key is the owner, so the fencing tokens of successive owners
+   * increase.
+   */
   private ownerAt(revision: number): Pair | undefined {
     const queue = select(this.parts.history.stateAt(revision), `${LOCK}/`);
     return queue.toSorted((a, b) => a.createRevision - b.createRevision)[0];

@@ -12,13 +12,13 @@ export interface Pair extends Omit<KeyValueMessage, "key" | "value"> {
 /** The existing keys, in order. */
 export type State = readonly Pair[];
 
-/** A key that ends with `/` stands for all keys with this prefix. */
+/** An operation of a transaction. A key that ends with `/` stands for all keys with this prefix. */
 export type Operation =
   | { readonly type: "get" | "delete"; readonly key: string }
   | { readonly type: "put"; readonly key: string; readonly value: string; readonly lease: string };
 
 export interface Transaction {
-  /** Compares a revision of a key; that of a missing key is 0. */
+  /** The transaction's condition: one of the key's revisions must equal `equals`. A missing key has revision 0. */
   readonly guard?: {
     readonly key: string;
     readonly field: "modRevision" | "createRevision";
@@ -34,7 +34,10 @@ export interface Answer {
   readonly found: readonly State[];
 }
 
-/** @param revision - That of the changes, if there are any. */
+/**
+ * Executes a transaction on the model, and returns its answer and its changes.
+ * @param revision - The revision that the changes get, if there are any.
+ */
 export function execute(
   before: State,
   { guard, success, failure }: Transaction,
@@ -87,7 +90,7 @@ export function deletions(pairs: readonly Pair[], modRevision: number): readonly
   }));
 }
 
-/** From a message or from the store. */
+/** Converts a key-value pair from a response or from the store into the model's form. */
 export function pairOf(
   kv: Omit<KeyValueMessage, "key"> & { readonly key: string | Uint8Array },
 ): Pair {
@@ -96,7 +99,7 @@ export function pairOf(
   return { key, value: binaryOf(kv.value).trimEnd(), lease, createRevision, modRevision, version };
 }
 
-/** Contains every field, so that equal texts mean equal pairs. */
+/** Formats pairs with all their fields, so that comparing the texts compares the pairs. */
 export function pairsText(pairs: readonly Pair[]): string {
   const texts = pairs.map(({ key, value, lease, createRevision, modRevision, version }) => {
     return `${key}=${value} v${version} @${createRevision}..${modRevision}${lease && ` lease ${lease}`}`;

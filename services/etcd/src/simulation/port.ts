@@ -50,7 +50,7 @@ class SimulatedCall implements ServerCall {
   private readonly link: Link<Frame>;
   private readonly onDone: () => void;
   private readonly unread: Buffer[] = [];
-  /** The parts of a message so far, and the length of its rest. */
+  /** The message that is being sent in parts: its parts so far, and the number of bytes still missing. */
   private message = { parts: [] as Buffer[], left: 0 };
   private isHeld = false;
   private isPaused = false;

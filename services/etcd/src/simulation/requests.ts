@@ -31,7 +31,10 @@ export function txnOf({ guard, success, failure }: Transaction): TxnRequestMessa
   return { compare, success: success.map(requestOf), failure: failure.map(requestOf) };
 }
 
-/** About half of the values are large, so that they are on the simulated disk. The model ignores the spaces. */
+/**
+ * Pads about half of the values with spaces, so that they count as large and go to the simulated disk. The model
+ * ignores the spaces.
+ */
 function padded(value: string): string {
   return /[02468]\./.test(value) ? value.padEnd(LARGE_VALUE_BYTES + 1) : value;
 }

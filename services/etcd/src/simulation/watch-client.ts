@@ -1,6 +1,7 @@
 /**
- * Watches keys, and resumes on another connection after the last revision that a response has named. So each response
- * must contain exactly the events since the previous one: confirmations and progress notifications too.
+ * A simulated watch client. After losing its connection, it resumes after the last revision that any response has
+ * named. So each response, including confirmations and progress notifications, must contain exactly the events since
+ * the previous one.
  */
 
 import type { Random } from "@quorate/kernel";
@@ -18,7 +19,10 @@ import { rangeOf } from "./requests.ts";
 
 interface Watch {
   readonly key: string;
-  /** The first revision that was not received; 0 until a watch from the present is confirmed. */
+  /**
+   * The first revision that has not been received. It is 0 until a watch that starts at the current revision is
+   * confirmed.
+   */
   next: number;
   fragments: Pair[];
   /** Whether the node has reported that the watch is up to date. */
@@ -29,7 +33,7 @@ const PROGRESS: WatchRequest = { requestUnion: { type: "progressRequest", value:
 
 export class WatchClient {
   private readonly parts: ClientParts;
-  /** The id of a watch is its index plus 1. */
+  /** The client's watches. A watch's id is its index plus 1. */
   private readonly watches: readonly Watch[];
   private readonly confirmed = new Set<Watch>();
   private stream: ClientCall<WatchRequest> | undefined;
@@ -66,12 +70,15 @@ export class WatchClient {
     return this.stream;
   }
 
-  /** The node of the stream has installed a snapshot. */
+  /** Records that the stream's node has installed a snapshot, after which watches may fall behind. */
   onSnapshot(): void {
     this.mayLag = true;
   }
 
-  /** Describes a watch that has not received all events, or a progress notification, up to `revision`. */
+  /**
+   * Describes a watch that has not reached `revision` through events or a progress notification. Returns undefined if
+   * all have.
+   */
   missing(revision: number): string | undefined {
     const late = this.watches.find(({ next }) => next <= revision);
     if (late !== undefined) this.open().send(PROGRESS);

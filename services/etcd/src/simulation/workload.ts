@@ -32,7 +32,7 @@ interface Client {
   readonly lock: LockClient;
 }
 
-/** Timeouts, progress notifications and fragments occur within a short run. */
+/** These limits are small, so that timeouts, progress notifications and fragments occur within a short run. */
 const LIMITS: CoreLimits = {
   requestTimeoutMs: 2000,
   leaderlessMs: 3000,
@@ -51,7 +51,7 @@ export class EtcdWorkload implements ServiceWorkload<EtcdStore, Frame, Frame> {
   private readonly history: History;
   private readonly clients: readonly Client[];
   private operatedMs = -Infinity;
-  /** The revision at the end of the faults. */
+  /** The revision that was current when fault injection ended. */
   private finalRevision: number | undefined;
 
   constructor(run: EtcdRun) {
@@ -120,7 +120,10 @@ export class EtcdWorkload implements ServiceWorkload<EtcdStore, Frame, Frame> {
     this.leases.onStep(host);
   }
 
-  /** No lease is renewed after the faults, so all expire, and each call for the lock ends. */
+  /**
+   * Describes what has not happened yet after the faults, or returns undefined. No lease is renewed by then, so all
+   * leases must expire and every lock call must end.
+   */
   missing(core: readonly NodeId[]): string | undefined {
     const revision = (this.finalRevision ??= this.history.revision);
     const ofClients = this.clients.map(({ channel, watch, lock }) => {

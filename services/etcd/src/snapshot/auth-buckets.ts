@@ -21,12 +21,12 @@ const roleMessage = message("authpb.Role", {
   permissions: repeated(nested(2, permission)),
 });
 
-/** In the order of `Permission.permType`. */
+/** The kinds of permission, indexed by `Permission.permType`. */
 const ALLOWS = ["read", "write", "readWrite"] as const;
 const ENABLED = "authEnabled";
 const REVISION = "authRevision";
 
-/** Empty buckets without a state. */
+/** Builds the buckets for users and roles. They are empty if `state` is undefined. */
 export function authBuckets(state: AuthState | undefined): readonly BucketRows[] {
   const { enabled = false, revision = 1, users = [], roles = [] } = state ?? {};
   const shown = Buffer.alloc(8);
@@ -64,7 +64,7 @@ function written({ key, rangeEnd, allows }: KeyPermission): ReturnType<typeof pe
   return permission.create({ permType, key: bytesOf(key), rangeEnd: bytesOf(rangeEnd) });
 }
 
-/** Undefined if there have never been users and roles. */
+/** Reads the users and roles from a database. Returns undefined if it has none and authentication is disabled. */
 export function readAuth(database: BoltReader, secret: string): AuthState | undefined {
   const settings = new Map<string, Uint8Array>();
   for (const { key, value } of database.rows("auth")) {

@@ -15,9 +15,9 @@ import {
 import type { Row } from "./bolt-writer.ts";
 
 export interface BoltSource {
-  /** In bytes. */
+  /** Size of the file in bytes. */
   readonly size: number;
-  /** `length` bytes from `offset` on, all of which exist. */
+  /** Reads `length` bytes at `offset`. The range always lies within the file. */
   readonly read: (offset: number, length: number) => Uint8Array;
 }
 
@@ -32,7 +32,7 @@ interface FlaggedRow extends Row {
 }
 
 const LARGEST_PAGE = 1 << 16;
-/** A tree with more levels would have more pages than any disk. */
+/** Limit for the depth of a tree. A tree with more levels would have more pages than any disk can hold. */
 const MOST_LEVELS = 32;
 
 export class BoltReader {
@@ -40,10 +40,16 @@ export class BoltReader {
   private readonly pageBytes: number;
   /** The buckets and their content, by name. */
   private readonly buckets: Map<string, Uint8Array> = new Map();
-  /** Pages that can still be read: in a tree each page occurs once. */
+  /**
+   * Number of pages that may still be read. Each page occurs only once in a valid file, so this stops the reader from
+   * looping in a damaged one.
+   */
   private left: number;
 
-  /** @throws MalformedInput, as all methods, for a file that bbolt has not written. */
+  /**
+   * Reads the meta pages and the root bucket.
+   * @throws MalformedInput for a file that bbolt has not written. The other methods throw it too.
+   */
   constructor(source: BoltSource) {
     this.source = source;
     demand(source.size >= PAGE_HEAD + META_BYTES + 8, "the file is too short");
@@ -56,7 +62,7 @@ export class BoltReader {
     );
     this.left = source.size / this.pageBytes;
     demand(this.left >= 2, "the file is too short");
-    // Transactions write the first two pages in turn.
+    // bbolt's transactions write the two meta pages alternately, so use the one with the higher transaction id.
     const second = metaAt(source, this.pageBytes);
     const meta = second.getBigUint64(48, true) > first.getBigUint64(48, true) ? second : first;
     for (const { key, value, flags } of this.walk(pageId(meta, 16), MOST_LEVELS)) {
@@ -65,12 +71,15 @@ export class BoltReader {
     }
   }
 
-  /** The rows of a bucket, in the order of their keys; none if there is no such bucket. Valid until the next one. */
+  /**
+   * Yields a bucket's rows in the order of their keys, or nothing if the bucket does not exist. A row is only valid
+   * until the next one is read.
+   */
   *rows(bucket: string): Generator<Row, void> {
     const header = this.buckets.get(bucket);
     if (header === undefined) return;
     const root = pageId(viewOf(header), 0);
-    // A small bucket is a page in its own value.
+    // A root of 0 marks an inline bucket, whose only page is stored in the bucket's own value.
     const rows = root === 0 ? elements(pageIn(header.subarray(16))) : this.walk(root, MOST_LEVELS);
     for (const row of rows) {
       demand(row.flags === 0, "the bucket must not contain other buckets");

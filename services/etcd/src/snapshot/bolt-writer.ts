@@ -1,6 +1,7 @@
 /**
  * Writes a bbolt file from sorted rows, page by page, so that a file of any size needs little memory. The first pages
- * name the last ones, so the rows are read twice: the first time to find out where each page begins.
+ * refer to the last ones, so the rows are read twice: a planning pass finds out where each page begins, and a second
+ * pass writes them.
  */
 
 import { isPause, type Pause } from "../state/walk.ts";
@@ -24,11 +25,14 @@ export interface Row {
 
 export interface BucketRows {
   readonly name: string;
-  /** The rows in the order of their keys, the same in each call. For the plan, only the lengths of values count. */
+  /**
+   * Returns the rows in the order of their keys, and must return the same rows in each call. In the planning pass, only
+   * the lengths of the values matter.
+   */
   readonly rows: (isPlan: boolean) => Iterable<Row | Pause>;
 }
 
-/** A page with its elements, before it has a place. */
+/** The size and first key of a page, before it has an id in the file. */
 interface PlannedPage {
   readonly firstKey: Binary;
   /** Number of elements. */
@@ -55,7 +59,7 @@ export class BoltWriter {
   private readonly trees: PlannedTree[] = [];
   private pages = FIXED_PAGES;
 
-  /** @param buckets - In the order of their names. */
+  /** @param buckets - The buckets to write, sorted by name. */
   constructor(buckets: readonly BucketRows[]) {
     this.buckets = buckets;
   }
@@ -65,7 +69,7 @@ export class BoltWriter {
     return this.pages * PAGE_BYTES;
   }
 
-  /** Reads all rows. Yields for other work. */
+  /** The planning pass: reads all rows and assigns them to pages. It yields regularly so that other work can run. */
   *plan(): Generator<Pause, void> {
     for (const bucket of this.buckets) {
       const leaves: PlannedPage[] = [];
@@ -106,7 +110,7 @@ export class BoltWriter {
     view.setBigUint64(at + 16, BigInt(ROOT_PAGE), true);
     view.setBigUint64(at + 32, BigInt(FREELIST_PAGE), true);
     view.setBigUint64(at + 40, BigInt(this.pages), true);
-    // Of the two, the one with the higher number is in force.
+    // bbolt uses the meta page with the higher transaction id.
     view.setBigUint64(at + 48, TX_ID - BigInt(id), true);
     view.setBigUint64(at + META_BYTES, fnv64(bytes.subarray(at, at + META_BYTES)), true);
     return bytes;
@@ -116,7 +120,8 @@ export class BoltWriter {
     const page = new PageBuilder(ROOT_PAGE, PAGE.leaf, this.trees.length, PAGE_BYTES);
     for (const { bucket, levels, start } of this.trees) {
       const key = Buffer.from(bucket.name);
-      // The root page of the bucket, and a counter that etcd does not use. An empty bucket is its own only page.
+      // A bucket's value is the id of its root page and a counter that etcd does not use. An empty bucket has its only
+      // page inline, after these.
       const isEmpty = levels[0]!.length === 0;
       const value = new Uint8Array(isEmpty ? 16 + PAGE_HEAD : 16);
       const view = new DataView(value.buffer);
@@ -128,7 +133,10 @@ export class BoltWriter {
   }
 }
 
-/** Adds an element to the last page, or to a new one if it is full. An element without enough space has its own page. */
+/**
+ * Adds an element to the last page, or to a new page if it does not fit. An element that is larger than a page gets an
+ * oversized page of its own.
+ */
 function add(pages: PlannedPage[], key: Binary, bytes: number): void {
   const last = pages.at(-1);
   if (last !== undefined && last.bytes + bytes <= PAGE_BYTES) {

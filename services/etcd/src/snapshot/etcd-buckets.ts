@@ -1,8 +1,8 @@
 /**
- * The buckets of etcd's database: a store is written as a snapshot that etcd restores, and read from one that etcd has
- * made. Both have the same keys with their history, leases and HashKV.
+ * Converts between a store and the buckets of etcd's database. A store can be written as a snapshot that etcd restores,
+ * and read from a snapshot that etcd has made. The copy has the same keys, history, leases and HashKV as the original.
  *
- * etcd replaces its members and log positions when it restores a snapshot, so they are not needed.
+ * Members and log positions are not converted, because etcd replaces them when it restores a snapshot.
  */
 
 import type { Hold, ValueDisk } from "@quorate/consensus";
@@ -21,7 +21,7 @@ import { authBuckets, readAuth } from "./auth-buckets.ts";
 import { BoltReader, type BoltSource } from "./bolt-reader.ts";
 import { BoltWriter, type BucketRows, type Row } from "./bolt-writer.ts";
 
-/** Length of a revision as a key: the revision, `_`, and the number in it. */
+/** Length of a row's key in the `key` bucket: the revision, `_`, and the change's number within that revision. */
 const REVISION_BYTES = 17;
 const TOMBSTONE = "t".charCodeAt(0);
 
@@ -34,7 +34,10 @@ const leaseMessage = message("leasepb.Lease", {
 /** Buckets that etcd creates, and that are empty here. */
 const UNUSED = ["alarm", "cluster", "members", "members_removed"];
 
-/** The database of a store at its present revision. Until {@link close}, the store keeps all of it. */
+/**
+ * Writes a store at its current revision as an etcd database. Until {@link close}, the store keeps all the history that
+ * the database needs.
+ */
 export class DatabaseWriter extends BoltWriter {
   private readonly hold: Hold;
 
@@ -66,7 +69,7 @@ function* keyRows(
 ): Generator<Row | Pause, void> {
   const writer = new Writer();
   let lastRevision = 0;
-  // Deletions at the compacted revision are readable: a watch may start there. etcd keeps them since 3.5.16.
+  // Deletions at the compacted revision are included, because a watch may start there. etcd has kept them since 3.5.16.
   const isWanted = (segment: Segment, slot: number): boolean =>
     isReadable(segment, slot, compactRevision);
   // The plan needs only the lengths of the values, so it reads none.
@@ -93,8 +96,9 @@ function* keyRows(
 }
 
 /**
- * A row for a compacted revision without a change, as after `--bump-revision`: etcdutl takes the revision of a snapshot
- * from its last row. It is a deletion of the empty key, which no watch covers. HashKV omits it, in 3.4.23 only if a key exists.
+ * Builds a placeholder row for a compacted revision that has no change, like the row that `--bump-revision` adds. It is
+ * needed because etcdutl takes a snapshot's revision from its last row. The row is a deletion of the empty key, which
+ * no watch covers. etcd's HashKV omits it, though 3.4.23 does so only if some key exists.
  */
 function revisionRow(revision: number): Row {
   const key = new Writer();
@@ -128,11 +132,10 @@ function* metaRows(compactRevision: number): Generator<Row, void> {
 }
 
 /**
- * Reads the database of an etcd.
- *
- * @param secret - For the signatures of tokens of users: the same on all members, and unknown to others.
- * @param disk - For large values; default: memory.
- * @throws MalformedInput if it is damaged.
+ * Reads etcd's database into a new keyspace.
+ * @param secret - The key that signs users' tokens. It must be the same on all members, and unknown to others.
+ * @param disk - Where large values are kept. Default: in memory.
+ * @throws MalformedInput if the database is damaged.
  */
 export function readDatabase(source: BoltSource, secret: string, disk?: ValueDisk): Keyspace {
   const keyspace = new Keyspace();
@@ -156,12 +159,12 @@ function readBuckets(database: BoltReader, keyspace: Keyspace): void {
   }
   for (const { key, value } of database.rows("meta")) {
     if (![FINISHED, SCHEDULED].includes(Buffer.from(key).toString())) continue;
-    // A compaction that has only begun is in force, too.
+    // A compaction that etcd had scheduled but not finished also counts.
     const { revision } = revisionIn(value);
     if (revision > 0) keyspace.compactRevision = Math.max(keyspace.compactRevision, revision);
   }
   readKeys(database, keyspace);
-  // The last changes may have been compacted away.
+  // The latest changes may have been compacted away, but the revision must not fall below the compacted one.
   keyspace.revision = Math.max(keyspace.revision, keyspace.compactRevision);
 }
 
@@ -179,7 +182,7 @@ function readKeys(database: BoltReader, keyspace: Keyspace): void {
     const pair = keyValueMessage.decode(row.value);
     const { createRevision, version, lease } = pair;
     demand(isDeletion || version > 0, "an existing key has no version");
-    // The store copies the value.
+    // The value may be a view of the page, because the store copies it.
     const { revision, sub } = at;
     const key = binaryOf(pair.key);
     const value = isDeletion ? new Uint8Array(0) : pair.value;

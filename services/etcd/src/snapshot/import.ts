@@ -1,4 +1,7 @@
-/** Snapshots that `etcdctl snapshot save` has made: the database of an etcd, followed by its SHA-256. Or that database alone, where `etcdutl snapshot restore` has put it. */
+/**
+ * Imports etcd's snapshots. A file from `etcdctl snapshot save` is etcd's database followed by its SHA-256. The
+ * database alone is also accepted, in the place where `etcdutl snapshot restore` has put it.
+ */
 
 import { createHash } from "node:crypto";
 import { join } from "node:path";
@@ -22,7 +25,8 @@ function isEtcdSnapshot(source: BoltSource): boolean {
 }
 
 /**
- * Undefined if the file has another format. The state reads its large values from the file.
+ * Loads an etcd snapshot into a new store, which reads its large values from the file. Returns undefined if the file
+ * has another format.
  * @throws Error if the snapshot is damaged.
  */
 export function importSnapshot(path: string): ImportedSnapshot | undefined {
@@ -32,11 +36,13 @@ export function importSnapshot(path: string): ImportedSnapshot | undefined {
   const isRestored = restored?.database === join(path);
   const database = { size: file.size - (isRestored ? 0 : HASH_BYTES), read: file.read.bind(file) };
   const hash = isRestored ? hashOfRows(database, restored.clusterId) : hashOf(database);
-  // Any other database without a hash was copied from a directory. The last writes may only be in the log beside it.
+  // Refuse any other database without a checksum. It was copied from a data directory, so its last writes may only be
+  // in the log beside it.
   if (!isRestored && !hash.equals(file.read(database.size, HASH_BYTES))) {
     throw new Error("wrong checksum, or not made by etcdctl snapshot save");
   }
-  // Each member that restores the file gets the same key for tokens of users, which does not follow from its id.
+  // Derive the key that signs users' tokens from the hash, so that every member that restores the file gets the same
+  // key. The snapshot's id does not reveal it.
   const secret = createHash("sha256").update("tokens").update(hash).digest("hex");
   const store = new EtcdStore();
   store.load(database, secret, file.disk);
@@ -51,7 +57,10 @@ function hashOf({ size, read }: BoltSource): Buffer {
   return hash.digest();
 }
 
-/** The same on all members that have restored one snapshot, whereas their pages may differ. */
+/**
+ * Hashes the database's rows. Unlike a hash of its pages, the result is the same on all members that have restored the
+ * same snapshot.
+ */
 function hashOfRows(source: BoltSource, clusterId: string): Buffer {
   const hash = createHash("sha256").update(clusterId);
   const database = new BoltReader(source);

@@ -1,6 +1,7 @@
 /**
- * The directory `member` as `etcdutl snapshot restore` leaves it: the database in `snap/db`, and a log with nothing but the
- * founders of the new cluster. Once etcd has run there, the log may have writes that the database lacks.
+ * Reads the `member` directory as `etcdutl snapshot restore` leaves it: the database in `snap/db`, and a log that holds
+ * only the founders of the new cluster. A directory in which etcd has run is not accepted, because its log may have
+ * writes that the database lacks.
  */
 
 import fs from "node:fs";
@@ -10,7 +11,7 @@ import { bytes, id64, message, ProtobufError, uint32 } from "@quorate/grpc";
 
 export interface RestoredDirectory {
   readonly database: string;
-  /** Follows from the peer URLs and the token. */
+  /** The cluster's id, which etcdutl has computed from the peer URLs and the token. */
   readonly clusterId: string;
   readonly founders: readonly Founder[];
   readonly self: Founder;
@@ -27,13 +28,16 @@ const metadata = message("etcdserverpb.Metadata", { nodeId: id64(1), clusterId: 
 const entry = message("raftpb.Entry", { data: bytes(4) });
 const change = message("raftpb.ConfChange", { nodeId: id64(3), context: bytes(4) });
 
-/** The types of the records: checksum, metadata, an empty snapshot, an entry for each founder, Raft's state, a snapshot. */
+/**
+ * The sequence of record types in a freshly restored log: checksum, metadata, an empty snapshot, an entry for each
+ * founder, Raft's state, and a snapshot.
+ */
 const RESTORED = /^4152+35$/;
 const [METADATA, ENTRY] = [1, 2];
-/** The rest of the file is zeros. */
+/** Number of bytes to read from the log file. In a freshly restored log, the rest is zeros. */
 const LOG_BYTES = 1 << 16;
 
-/** Undefined if `member` has other content, or none. */
+/** Reads a freshly restored directory. Returns undefined if `member` is missing or has other content. */
 export function readRestoredDirectory(member: string): RestoredDirectory | undefined {
   const [database, wal] = [path.join(member, "snap", "db"), path.join(member, "wal")];
   if (!fs.existsSync(database) || !fs.existsSync(wal)) return undefined;
@@ -56,7 +60,10 @@ export function readRestoredDirectory(member: string): RestoredDirectory | undef
   }
 }
 
-/** Each record follows its length in eight bytes, and is padded to a multiple of eight. */
+/**
+ * Reads the records of an etcd log file. Each record is preceded by its length in eight bytes, and padded to a multiple
+ * of eight.
+ */
 function recordsIn(file: string): readonly { readonly type: number; readonly data: Uint8Array }[] {
   const log = Buffer.alloc(LOG_BYTES);
   const descriptor = fs.openSync(file, "r");
@@ -77,7 +84,7 @@ function recordsIn(file: string): readonly { readonly type: number; readonly dat
 
 function founderIn(data: Uint8Array): Founder {
   const { nodeId: id, context } = change.decode(entry.decode(data).data);
-  // The member as etcd stores it.
+  // The cast describes the JSON in which etcd stores a member.
   const member = JSON.parse(Buffer.from(context).toString()) as {
     name: string;
     peerURLs: [string];

@@ -1,6 +1,6 @@
 /**
- * A snapshot of etcd as the file of values of a store. While a store is loaded from it, the large values stay where they
- * are, so a snapshot of any size needs memory only for its keys.
+ * Lets an etcd snapshot serve as a store's value file. When a store is loaded from the snapshot, the large values stay
+ * where they are, so a snapshot of any size needs memory only for its keys and small values.
  */
 
 import fs from "node:fs";
@@ -15,7 +15,10 @@ export class SnapshotFile implements BoltSource {
   private readonly path: string;
   /** The offsets in the file of the buffers that {@link read} has returned. */
   private readonly offsets: WeakMap<ArrayBufferLike, number> = new WeakMap();
-  /** By reference: the offset of a value, or its bytes if they are not from {@link read}; its length; its hash. */
+  /**
+   * These three arrays are indexed by value reference. `places` holds a value's offset in the file, or its bytes if
+   * they did not come from {@link read}. The other two hold its length and its hash.
+   */
   private readonly places: (number | Uint8Array)[] = [0];
   private readonly lengths: number[] = [0];
   private readonly hashes: number[] = [0];
@@ -25,7 +28,10 @@ export class SnapshotFile implements BoltSource {
     this.size = fs.statSync(path).size;
   }
 
-  /** Opens the file each time, since nothing tells when the last value has been read. */
+  /**
+   * Reads bytes from the file. The file is opened for each read, because we never learn when the last value has been
+   * read and it could be closed.
+   */
   read(offset: number, length: number): Uint8Array {
     const bytes = Buffer.alloc(length);
     const descriptor = fs.openSync(this.path, "r");
@@ -38,7 +44,7 @@ export class SnapshotFile implements BoltSource {
     return bytes;
   }
 
-  /** For one store, which must release no value. */
+  /** The snapshot as a `ValueDisk`. It can serve only one store, which must not release any value. */
   get disk(): ValueDisk {
     const file: ValueFile = {
       name: "snapshot",

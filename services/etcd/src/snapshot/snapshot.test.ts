@@ -127,7 +127,7 @@ test("a database contains the deletions at the compacted revision, and no earlie
 
 test("a key that was put and deleted at the compacted revision stays deleted", () => {
   const store = new EtcdStore();
-  // As in etcd, a deletion without an end may follow a put of one of its keys.
+  // As in etcd, a transaction may put a key and then delete an open-ended range that contains it.
   const both = txn({ success: [op.put("z"), op.remove("b", "\0")] });
   assert.equal(run(store, put("a", "1"), both).type, "txn");
   run(store, compact(store.revision));
@@ -211,7 +211,7 @@ test("a damaged database is rejected, and never read forever", () => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(255)), { minLength: 1, maxLength: 8 }),
-      // Most damage is done by the heads of pages.
+      // Corrupt the page headers in particular, because changes there do the most damage.
       fc.array(fc.tuple(fc.nat(good.length / 4096 - 1), fc.nat(63), fc.nat(255)), { maxLength: 8 }),
       fc.nat(good.length / 4096),
       (anywhere, heads, pages) => {

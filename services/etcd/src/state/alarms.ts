@@ -1,6 +1,6 @@
 /**
- * Alarms that clients have raised, by member. Those that members find themselves, such as a full store, are not in the
- * log: they end without a command.
+ * The alarms that clients have raised, by member. Alarms that a member detects itself, such as a full store, are not
+ * replicated, because they clear without a command.
  */
 
 import { bool, type Codec, encode, list, struct, text, uint } from "@quorate/kernel";
@@ -34,11 +34,11 @@ export class AlarmTable {
   all: readonly Alarm[] = [];
 
   has(kind: number): boolean {
-    // The list is almost always empty.
+    // Check the length first, because the list is almost always empty.
     return this.all.length > 0 && this.all.some((each) => each.kind === kind);
   }
 
-  /** Returns the alarm if this has changed it. */
+  /** Raises or disarms an alarm. Returns the alarm if its state has changed, and undefined otherwise. */
   apply({ member, kind, raised }: AlarmChange): Alarm | undefined {
     const others = this.all.filter((each) => each.member !== member || each.kind !== kind);
     const isRaised = others.length < this.all.length;
@@ -47,7 +47,7 @@ export class AlarmTable {
     return { member, kind };
   }
 
-  /** A checksum; 0 without alarms. */
+  /** A checksum of the alarms, or 0 if there are none. */
   digest(): number {
     return this.all.length === 0 ? 0 : hashBytes(encode(alarmsCodec, this.all));
   }

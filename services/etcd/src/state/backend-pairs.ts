@@ -1,18 +1,24 @@
-/** Rows of the bucket `key` in etcd's database: each change with its revision. HashKV covers the same bytes. */
+/**
+ * Encodes the rows of the `key` bucket in etcd's database, where each change is stored under its revision. HashKV
+ * hashes the same bytes.
+ */
 
 import type { Writer } from "@quorate/kernel";
 
 import type { KeyValue } from "../wire/kv.ts";
 import { writeKeyValue } from "../wire/kv-codecs.ts";
 
-/** The revision, `_`, and the position of the change in it. A deletion is followed by `t`. */
+/**
+ * Writes a row's key: the revision, `_`, and the change's position within the revision. For a deletion, the caller
+ * appends `t`.
+ */
 export function writeRevision(writer: Writer, revision: number, sub: number): void {
   writeBigEndian(writer, revision);
   writer.byte(0x5f);
   writeBigEndian(writer, sub);
 }
 
-/** The pair of a put; the key of a deletion. */
+/** Writes a row's value: the key-value pair for a put, and only the key for a deletion. */
 export function writeStoredPair(writer: Writer, kv: KeyValue): void {
   writeKeyValue(writer, kv.version > 0 ? kv : { ...kv, createRevision: 0, modRevision: 0 });
 }

@@ -1,6 +1,6 @@
 /**
- * The events of watches. A watcher receives all events of a revision together, and one revision may delete millions of
- * keys. So a list has only the positions of its changes in the log, and reads them when they are sent.
+ * Lists of watch events. A watcher receives all events of a revision together, and one revision may delete millions of
+ * keys. So a list holds only the positions of its changes in the log, and reads them when they are sent.
  */
 
 import { type Event, eventLengthOf } from "../wire/watch-responses.ts";
@@ -9,21 +9,27 @@ import type { Pin } from "./pin.ts";
 import { STEP_COST } from "./segment.ts";
 import { lengthAt, type Pages, pagesOf } from "./selection.ts";
 
-/** The work of reading and encoding an event besides its keys and values, as in `Segment.readCostAt`. */
+/**
+ * The fixed cost of reading and encoding one event, on top of its keys and values. The unit is that of
+ * `Segment.readCostAt`.
+ */
 const EVENT_COST = STEP_COST / 1000;
 
 export class Events {
   /** Revisions of the first and the last event. */
   first = 0;
   last = 0;
-  /** The work of reading all. */
+  /** The cost of reading all events of the list, in the unit of `Segment.readCostAt`. */
   cost = 0;
-  /** The size of their own keys and values. */
+  /** Total size of the events' keys and values, without previous values. */
   bytes = 0;
-  /** Keeps the changes readable. The list does not release it. */
+  /** Keeps the changes readable. The pin belongs to the list's creator, who must release it. */
   readonly pin: Pin;
   private readonly prevKv: boolean;
-  /** For each run of consecutive changes, the first sequence number and the one after the last. */
+  /**
+   * The changes as runs of consecutive sequence numbers. Each run takes two entries: its first number, and the number
+   * after its last.
+   */
   private runs: number[] = [];
 
   /** @param prevKv - Whether events contain the previous value, unless it is compacted. */
@@ -52,7 +58,10 @@ export class Events {
     if (previous !== undefined) this.cost += previous.segment.readCostAt(previous.slot);
   }
 
-  /** The events from a revision on, which must not be after {@link last}. The sizes are those of all. */
+  /**
+   * Returns the events from a revision on, which must not be after {@link last}. `cost` and `bytes` remain those of the
+   * whole list.
+   */
   since(revision: number): Events {
     if (revision <= this.first) return this;
     const { log } = this.pin.keyspace;
@@ -80,7 +89,7 @@ export class Events {
     return pagesOf(this.pin.keyspace, this.places(), valuesOf, (place) => this.eventAt(place));
   }
 
-  /** The encoded length of each event, for which no value is read. */
+  /** Yields the encoded length of each event, without reading any value. */
   *lengths(): Iterable<number> {
     for (const place of this.places()) {
       const previous = this.previousOf(place);
@@ -105,7 +114,10 @@ export class Events {
     };
   }
 
-  /** The put of the key before a change, if it is requested, existed and is not compacted. */
+  /**
+   * Finds the key's previous value for an event. Returns undefined if that was not requested, did not exist, or is
+   * compacted.
+   */
   private previousOf(place: LogPosition): LogPosition | undefined {
     if (!this.prevKv) return undefined;
     const revision = place.segment.modAt(place.slot);

@@ -1,6 +1,6 @@
 /**
- * Checks of requests that need no state. Gateways run them before they propose a command, so that
- * invalid requests are not replicated. The store runs them again, since it must accept any command.
+ * The checks of requests that need no state. Gateways run them before they propose a command, so that invalid requests
+ * are not replicated. The store runs them again, since it must cope with any command in the log.
  */
 
 import { unreachable } from "@quorate/kernel";
@@ -121,8 +121,8 @@ function touchedBy(ops: readonly RequestOp[]): Touched | undefined {
   for (const op of ops) {
     if (op.type !== "deleteRange") continue;
     const { key, rangeEnd } = op.deleteRange;
-    // As in etcd, a range end of "\0" conflicts with no key here, so "delete all from here on, then
-    // put" is a valid transaction.
+    // As in etcd, an open-ended deletion (range end "\0") conflicts with no put here, so "delete everything from this
+    // key on, then put" is a valid transaction.
     if (rangeEnd !== NO_END) deletions.push({ key, rangeEnd });
   }
   const taken = (): ((key: Binary) => boolean) => {

@@ -1,4 +1,7 @@
-/** Hashes of the store, equal on all replicas. They are part of snapshots, so they never change. */
+/**
+ * The hash functions behind the store's digest, which give the same result on all replicas. Their results are stored in
+ * snapshots, so the functions must never change.
+ */
 
 /** A 32-bit hash of a string. */
 export function hashText(text: string): number {
@@ -16,7 +19,10 @@ export function mix(seed: number, value: number): number {
   return hash ^ (hash >>> 13);
 }
 
-/** Bytes are copied here to be read as words, which costs less than a `DataView` for each value. */
+/**
+ * Short values are copied to this block to be read as words, which costs less than creating a `DataView` for each
+ * value.
+ */
 const BLOCK_BYTES = 4096;
 const block = new Uint8Array(BLOCK_BYTES);
 const blockWords = new DataView(block.buffer);

@@ -1,7 +1,7 @@
 /**
- * Commands in the replicated log: a tag, then the client's request in its protobuf encoding. The
- * gateway fills in the server's values, such as the id of a lease, before it proposes the command.
- * Commands of members have their own encodings.
+ * The commands in the replicated log. Most are a tag byte followed by the client's request in its protobuf encoding.
+ * The gateway fills in the values that the server chooses, such as a lease's id, before it proposes the command. The
+ * other commands have their own encodings, which this file defines.
  */
 
 import {
@@ -21,7 +21,7 @@ import type { Caller } from "./auth/access.ts";
 import { type AuthChange, authChangeCodec } from "./auth/auth-changes.ts";
 import { preparedCodec, type PreparedWork } from "./prepared.ts";
 
-/** First bytes of commands. Stored on disks: append, never renumber. */
+/** The first byte of each kind of command. The tags are stored on disk, so add new ones and never renumber them. */
 export const TAG = {
   put: 1,
   deleteRange: 2,
@@ -62,10 +62,11 @@ export function requestCommand(kind: RequestKind, request: Uint8Array): Uint8Arr
   return tagged(TAG[kind], request);
 }
 
-/** Proposed by the leader for leases that have expired on its clock. */
+/** The command with which the leader expires the leases whose TTL has passed on its clock. */
 export interface LeaseExpiry {
   /**
-   * Leases with their number of renewals when they expired. A lease with later renewals is kept.
+   * The leases, each with the number of renewals that the leader had seen when it expired. A lease that has been
+   * renewed since is kept.
    */
   readonly leases: readonly { readonly id: string; readonly renewals: number }[];
 }
@@ -74,12 +75,12 @@ export const leaseExpiry: Codec<LeaseExpiry> = struct<LeaseExpiry>({
   leases: list(struct({ id: text, renewals: uint })),
 });
 
-/** Prepares the part of an atomic transaction in this key space. */
+/** Builds the command that prepares this key space's part of an atomic transaction. */
 export function prepareCommand(work: PreparedWork): Uint8Array {
   return command(TAG.prepare, preparedCodec, work);
 }
 
-/** Ends a prepared transaction. */
+/** The command that commits or aborts a prepared transaction. */
 export interface Settlement {
   readonly tx: string;
   /** The attempt that has committed; "" if the transaction was aborted. */
@@ -88,10 +89,13 @@ export interface Settlement {
 
 export const settlement: Codec<Settlement> = struct<Settlement>({ tx: text, committed: text });
 
-/** Follows the tag `as`, before the command that this user requests. */
+/** Encodes the user behind a command. It follows the `as` tag, and precedes the command that the user requests. */
 export const callerCodec: Codec<Caller> = struct<Caller>({ user: text, authRevision: uint });
 
-/** The encodings of the commands of members. The others carry a client's request, and are known whatever its bytes are. */
+/**
+ * The codecs of the commands that have their own encodings. The remaining commands carry a client's request, and {@link
+ * versionOf} accepts them whatever their bytes are.
+ */
 const CODECS = new Map<number | undefined, Pick<Codec<unknown>, "read">>([
   [TAG.leaseExpire, leaseExpiry],
   [TAG.leaseKeepAlive, text],
@@ -102,7 +106,7 @@ const CODECS = new Map<number | undefined, Pick<Codec<unknown>, "read">>([
   [TAG.autoCompact, uint],
 ]);
 
-/** The cluster version that a command needs; `undefined` if it is unknown. */
+/** Returns the cluster version that a command needs, or `undefined` if this build does not know the command. */
 export function versionOf(command: Uint8Array): number | undefined {
   const tag = command[0];
   const codec = CODECS.get(tag);
@@ -131,12 +135,12 @@ export function alarmCommand(change: AlarmChange): Uint8Array {
   return command(TAG.alarm, alarmChangeCodec, change);
 }
 
-/** A compaction that no client has requested. */
+/** Builds the command for an automatic compaction, which needs no user. */
 export function autoCompactCommand(revision: number): Uint8Array {
   return command(TAG.autoCompact, uint, revision);
 }
 
-/** Revokes expired leases, each in its own revision. */
+/** Builds the command that revokes expired leases, each in its own revision. */
 export function expireCommand(leases: LeaseExpiry["leases"]): Uint8Array {
   return command(TAG.leaseExpire, leaseExpiry, { leases });
 }
@@ -146,9 +150,9 @@ export function keepAliveCommand(id: string): Uint8Array {
   return command(TAG.leaseKeepAlive, text, id);
 }
 
-/** Reused for all commands. */
+/** The writer that is reused to encode all commands. */
 let writer = new Writer();
-/** A larger buffer is released. */
+/** If the writer's buffer has grown beyond this size, it is released. */
 const KEPT_BYTES = 1 << 20;
 
 function command<T>(tag: number, codec: Codec<T>, value: T): Uint8Array {
@@ -160,7 +164,8 @@ function command<T>(tag: number, codec: Codec<T>, value: T): Uint8Array {
 }
 
 function tagged(tag: number, body: Uint8Array): Uint8Array {
-  // Commands are soon copied into a batch, so they can share blocks of memory, which is ten times as fast as a buffer each.
+  // Use Node's buffer pool, which is ten times as fast as a separate allocation. Sharing a block is harmless, because
+  // commands are soon copied into a batch.
   const bytes = Buffer.allocUnsafe(body.length + 1);
   bytes[0] = tag;
   bytes.set(body, 1);

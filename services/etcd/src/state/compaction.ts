@@ -1,19 +1,21 @@
 /**
- * Removes history. A compaction takes effect immediately by setting the first readable revision.
- * Unreadable changes are removed later, segment by segment, in bounded steps. Responses, digests
- * and hashes do not depend on the progress of the removal.
+ * The sweeper, which removes compacted history. A compaction takes effect immediately by setting the first readable
+ * revision. The sweeper removes the unreadable changes later, segment by segment, in bounded steps. Responses, digests
+ * and hashes do not depend on how far it has come.
  *
- * For each key, the newest version at or before the compacted revision is kept unless it is a
- * deletion, and so are all later changes. All changes *at* the compacted revision are kept until
- * the next compaction, so that a watch that resumes exactly there misses no deletion (etcd's issues
- * 18089 and 19179).
+ * For each key, the newest version at or before the compacted revision is kept unless it is a deletion, and so are all
+ * later changes. All changes *at* the compacted revision are kept until the next compaction, so that a watch that
+ * resumes exactly there misses no deletion (etcd's issues 18089 and 19179).
  */
 
 import { type Keyspace } from "./keyspace.ts";
 import { type LogPosition } from "./log.ts";
 import { Segment, SEGMENT_BYTES, SEGMENT_SLOTS } from "./segment.ts";
 
-/** A segment is rewritten when at least one slot in this many is unreadable, or such large values take that part of its size. */
+/**
+ * A segment is worth rewriting if at least one in this many of its slots is superseded, or if its superseded large
+ * values amount to that fraction of its memory.
+ */
 const WORTHWHILE = 4;
 
 export class Sweeper {
@@ -24,10 +26,10 @@ export class Sweeper {
   /** Number of changes that may be examined before the next pause. */
   private credit = 0;
 
-  /** Whether to rewrite even the segments that are not worth it. */
+  /** Whether to rewrite every segment that has a superseded change, even if that frees little. */
   private isThorough = false;
 
-  /** Starts again after a compaction. */
+  /** Starts again at the first segment, after a compaction. */
   restart(isThorough: boolean = false): void {
     this.isThorough = isThorough || (this.isThorough && this.pending);
     this.next = 0;
@@ -43,9 +45,9 @@ export class Sweeper {
   }
 
   /**
-   * Continues the removal. Does nothing while snapshots of the log are open.
-   * @param budget - Number of changes to examine. Unused budget is saved for later calls, since a
-   * segment of up to 1024 changes is processed as a whole.
+   * Continues the removal. It does nothing while a snapshot is open or a `Pin` still needs the compacted history.
+   * @param budget - Number of changes to examine. Unused budget is saved for later calls, since a segment of up to 1024
+   *   changes is processed as a whole.
    */
   sweep(keyspace: Keyspace, budget: number): void {
     if (!this.pending) return;
@@ -72,7 +74,10 @@ export class Sweeper {
     }
   }
 
-  /** Replaces the next segment by one with its readable changes, merged with the one before if both are small. */
+  /**
+   * Replaces the next segment by a copy that has only its readable changes. The copy is merged with the preceding
+   * segment if both are small.
+   */
   private rewrite(keyspace: Keyspace, segment: Segment): void {
     const { log, compactRevision } = keyspace;
     const kept: LogPosition[] = [];
@@ -80,7 +85,7 @@ export class Sweeper {
       const { slot } = place;
       if (isReadable(segment, slot, compactRevision)) kept.push(place);
       else if (segment.refAt(slot) !== 0) keyspace.values.release(segment.refAt(slot));
-      // Only a deletion is both unreadable and the newest change of its key.
+      // An unreadable change that is the newest of its key must be a deletion, so the key itself can be forgotten.
       else if (segment.isNewestAt(slot, Infinity)) keyspace.forget(segment.keyAt(slot));
     }
     if (kept.length === 0) return log.replace(this.next, 1, undefined);
@@ -108,7 +113,10 @@ function fits(before: Segment, places: readonly LogPosition[]): boolean {
   );
 }
 
-/** Copies changes into a segment of exactly their size: buffers that grow would leave several times as much garbage. */
+/**
+ * Copies changes into a new segment of exactly their size. Growing the buffers step by step would leave several times
+ * as much garbage.
+ */
 function segmentOf(places: readonly LogPosition[], compactRevision: number): Segment {
   const copy = new Segment(places[0]!.segment.first, places.length, byteLengthOf(places));
   for (const { segment, slot } of places) copy.adopt(segment, slot, compactRevision);

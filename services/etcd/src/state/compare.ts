@@ -7,7 +7,7 @@ import type { View } from "./view.ts";
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** The value of a missing key in comparisons. */
+/** The key-value pair that a missing key counts as in comparisons. */
 const ABSENT: KeyValue = {
   key: "",
   createRevision: 0,
@@ -44,12 +44,15 @@ function holdsFor(condition: Compare, kv: KeyValue): boolean {
     case COMPARE_RESULT.notEqual:
       return order !== 0;
     default:
-      // An unknown comparison of a later API version holds, as in etcd.
+      // As in etcd, an unknown operator, such as one from a later API version, counts as true.
       return true;
   }
 }
 
-/** Compares the key with the operand: negative, 0 or positive. An operand for another target counts as 0 or empty. */
+/**
+ * Compares the condition's target field of a pair with the operand, and returns a negative number, 0 or a positive
+ * number. An operand of the wrong kind counts as 0 or empty.
+ */
 function orderOf(condition: Compare, kv: KeyValue): number {
   const { target, operand } = condition;
   switch (target) {

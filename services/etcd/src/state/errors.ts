@@ -2,7 +2,7 @@
 
 import type { Work } from "@quorate/consensus";
 
-/** An expected error. Nothing was changed. */
+/** An expected error of a request. A request that fails with it has changed nothing. */
 export interface Failure {
   readonly type: "error";
   /** gRPC status code. */
@@ -14,7 +14,7 @@ function failure(code: number, text: string): Failure {
   return Object.freeze({ type: "error", code, message: `etcdserver: ${text}` });
 }
 
-/** Work that ends at once with an error. */
+/** Wraps an error as stepwise work that finishes at once. */
 // oxlint-disable-next-line require-yield -- it has no pause
 export function* failing(error: Failure): Work<Failure> {
   return error;

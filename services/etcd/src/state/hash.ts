@@ -37,7 +37,8 @@ export function* hashInSteps(
   const writer = new Writer();
   writeBinary(writer, "key");
   let hash = crc32c(writer.view());
-  // etcd omits changes that a compaction at the hashed revision would remove, unless it would remove all.
+  // Match etcd, which omits the changes that a compaction at the hashed revision would remove, unless that compaction
+  // would remove everything.
   const keptAt = anyLiving(keyspace, hashRevision) ? hashRevision : compactRevision;
   const isHashed = (segment: Segment, slot: number): boolean =>
     segment.modAt(slot) > compactRevision ||

@@ -99,7 +99,7 @@ test("the hash of a store is the one that etcd computes", () => {
   const store = new EtcdStore();
   run(store, put("a", "1"), grant("abc"), put("b", "2", { lease: "abc" }), remove("a"));
   const hash = store.hashKv();
-  // Computed by etcd 3.4.23 after the same requests.
+  // The expected hash is the one that etcd 3.4.23 computes after the same requests.
   assert.equal(hash.type === "hash" && hash.hash, 755_962_497);
 });
 

@@ -1,7 +1,7 @@
 /**
- * The keys of the store, each with an id and the position of its newest change, in typed arrays. The key itself is in the
- * log. An object and an element of a `Map` for each key would take six times the memory, and slow down the garbage
- * collector.
+ * The key table, which finds the newest change of a key. It gives each key an id, and stores that change's sequence
+ * number under the id. The key's bytes are only in the log. The table consists of typed arrays, because an object and a
+ * `Map` entry for each key would take six times the memory and slow down the garbage collector.
  *
  * A hash table with linear probing (Knuth, "The Art of Computer Programming", volume 3, §6.4) finds the id of a key.
  */
@@ -11,16 +11,19 @@ import { randomInt } from "node:crypto";
 import { type Binary } from "../wire/binary.ts";
 import { type ChangeLog, type LogPosition } from "./log.ts";
 
-/** Ids are small integers. Those of removed keys are used again. */
+/** A key's id, which is a small integer. The ids of removed keys are reused. */
 export type KeyId = number;
 
-/** Keys are divided into this many parts by their hashes, since a large hash table takes long to grow. A power of two. */
+/**
+ * The keys are divided by hash into this many separate tables, since growing one large table would pause the node for
+ * long. It must be a power of two.
+ */
 const PARTS = 64;
 const PART_BITS = 6;
 const FIRST_KEYS = 4;
-/** A part has this many bytes for each key that fits into it: a sequence number, a hash, and two places in its table. */
+/** Bytes that a part needs for each key of its capacity: a sequence number, a hash, and two slots of its hash table. */
 const KEY_BYTES = 8 + 4 + 2 * 4;
-/** Different in each process, so that clients cannot prepare keys with equal hashes. */
+/** The hash seed differs in each process, so that clients cannot prepare keys with colliding hashes. */
 const SEED = randomInt(2 ** 32) | 0;
 
 export class KeyTable {
@@ -39,7 +42,7 @@ export class KeyTable {
     return number < 0 ? undefined : number * PARTS + (hash % PARTS);
   }
 
-  /** Compares a key of the table with another one: negative, 0 or positive. */
+  /** Compares the key with this id to `key`, and returns a negative number, 0 or a positive number. */
   compare(id: KeyId, key: Binary): number {
     return this.log.compareKey(this.parts[id % PARTS]!.newest[id >>> PART_BITS]!, key);
   }
@@ -68,19 +71,22 @@ export class KeyTable {
   }
 }
 
-/** Keys with the same low bits in their hashes. They are numbered from 0. */
+/** One of the hash tables. It holds the keys whose hashes have the same low bits, and numbers them from 0. */
 class Part {
-  /** Sequence number of the newest change, by number of the key. */
+  /** Sequence number of each key's newest change, indexed by the key's number. */
   newest: Float64Array = new Float64Array(FIRST_KEYS);
-  /** Hash of the key without the low bits, by number of the key. */
+  /** Each key's hash without the low bits, indexed by the key's number. */
   private hashes: Uint32Array = new Uint32Array(FIRST_KEYS);
-  /** The hash table, at most half full: one more than the number of a key, or 0. Its length is a power of two. */
+  /**
+   * The hash table's slots. Each holds a key's number plus one, or 0 if it is empty. The table is at most half full,
+   * and its length is a power of two.
+   */
   private table: Uint32Array = new Uint32Array(2 * FIRST_KEYS);
-  /** How many numbers were ever in use at the same time. */
+  /** How many key numbers have been handed out so far, including those that are free again. */
   private used = 0;
   private readonly free: number[] = [];
 
-  /** The number of a key, or -1. */
+  /** Returns the key's number, or -1 if the key is not in this part. */
   find(hash: number, key: Binary, log: ChangeLog): number {
     const { table, hashes } = this;
     const mask = table.length - 1;
@@ -105,7 +111,7 @@ class Part {
     const mask = table.length - 1;
     let gap = hashes[number]! & mask;
     while (table[gap] !== number + 1) gap = (gap + 1) & mask;
-    // Later keys move up, unless that would put them before the place of their hash.
+    // Close the gap by shifting later entries back, except those that would land before their home slot.
     for (let at = (gap + 1) & mask; table[at] !== 0; at = (at + 1) & mask) {
       const distance = (at - hashes[table[at]! - 1]!) & mask;
       if (distance < ((at - gap) & mask)) continue;
@@ -138,7 +144,10 @@ class Part {
   }
 }
 
-/** FNV-1a with a seed, and a last step that lets all characters change the low bits. 31 bits, so that V8 keeps it an integer. */
+/**
+ * Hashes a key with seeded FNV-1a, followed by a mixing step so that every character affects the low bits. The result
+ * has 31 bits, so that V8 keeps it an integer.
+ */
 function hashOf(key: Binary): number {
   let hash = SEED;
   for (let at = 0; at < key.length; at++) {

@@ -1,10 +1,10 @@
 /**
- * The keys and their history. Implements puts and deletions, without requests, errors and
- * responses.
+ * All of the store's data: the keys with their history, and the tables of leases, prepared transactions, users and
+ * alarms. It implements puts and deletions, but knows nothing of requests, errors and responses.
  *
- * All changes of one command have the same revision, which {@link Keyspace.commit} makes the
- * current one. A log has all changes. A table finds the newest change of a key, and a tree ranges of keys.
- * Large values are on disk.
+ * The change log holds every change. The key table finds a key's newest change, and the tree finds the keys in a range.
+ * Large values are on disk. All changes of one command get the same revision, which {@link Keyspace.commit} makes the
+ * current one. docs/internals/tours/etcd-state.md shows how the parts fit together.
  */
 
 import { type Hold, LARGE_VALUE_BYTES, Values } from "@quorate/consensus";
@@ -22,7 +22,10 @@ import { type Change, STEP_COST } from "./segment.ts";
 import { KeyTree } from "./tree.ts";
 
 const EMPTY: Uint8Array = new Uint8Array(0);
-/** About 10 ms of deletions. Shorter slices would leave a busy member too little time for them. */
+/**
+ * Number of keys that long work examines before it pauses, which is about 10 ms of deletions. Shorter slices would
+ * leave a busy member too little time for such work.
+ */
 const SLICE_KEYS = 5000;
 
 export class Keyspace {
@@ -30,14 +33,14 @@ export class Keyspace {
   revision = 1;
   /** The first readable revision; -1 if nothing was compacted. */
   compactRevision = -1;
-  /** Number of changes in the current command. */
+  /** Number of changes that the command being applied has made so far. */
   changes = 0;
   readonly log: ChangeLog = new ChangeLog();
-  /** The values of more than `LARGE_VALUE_BYTES`, of all changes in the log. */
+  /** The large values (more than `LARGE_VALUE_BYTES`) of all changes in the log. */
   readonly values: Values = new Values();
-  /** All keys with a change in the log. */
+  /** The hash index of all keys that have a change in the log. */
   readonly keys: KeyTable = new KeyTable(this.log);
-  /** The same, in order. */
+  /** The ordered index of the same keys, for ranges and counts. */
   readonly tree: KeyTree = new KeyTree(this.keys);
   readonly leases: LeaseTable = new LeaseTable();
   readonly prepared: PreparedTable = new PreparedTable();
@@ -45,13 +48,16 @@ export class Keyspace {
   readonly alarms: AlarmTable = new AlarmTable();
   /** Sum of the hashes of the newest changes of all existing keys. */
   liveHash = 0;
-  /** A hash over all changes in order. */
+  /** A running hash over all changes ever made, in order. It is part of the digest. */
   history = 0;
   /** Size of all existing keys and their values in bytes. */
   liveBytes = 0;
-  /** Number of open snapshots. While there are any, nothing is removed from the log. */
+  /** Number of open snapshots and holds. While there are any, nothing is removed from the log. */
   pins = 0;
-  /** Other readers that take many steps, each with a `Pin`. They keep only what is compacted after they began. */
+  /**
+   * The `Pin`s of readers that take many steps. Unlike a snapshot, a pin blocks the sweeper only if there has been a
+   * compaction since the pin was taken.
+   */
   readonly readers: Set<{ readonly isInTheWay: boolean; isLost: boolean }> = new Set();
   /** Keys that were examined since the last pause, by any command or reader. */
   private examined = 0;
@@ -61,12 +67,12 @@ export class Keyspace {
     return this.pins > 0 || [...this.readers].some((reader) => reader.isInTheWay);
   }
 
-  /** As {@link spend}, for reading the value of a change. */
+  /** Like {@link spend}, but counts the cost of reading a change's value. */
   spendOnValue({ segment, slot }: LogPosition): boolean {
     return this.spend((segment.readCostAt(slot) / STEP_COST) * SLICE_KEYS);
   }
 
-  /** Counts examined keys. Returns whether the work must pause. */
+  /** Counts examined keys against the current slice, and returns whether the work must pause now. */
   spend(keys: number): boolean {
     this.examined += keys;
     if (this.examined < SLICE_KEYS) return false;
@@ -74,12 +80,15 @@ export class Keyspace {
     return true;
   }
 
-  /** The revision of changes in the current command. */
+  /** The revision that the current command's changes get. */
   get nextRevision(): number {
     return this.revision + 1;
   }
 
-  /** The current revision for reads within the current command. */
+  /**
+   * The revision that reads within the current command see. It is the next revision once the command has changed
+   * something.
+   */
   get currentRevision(): number {
     return this.changes > 0 ? this.revision + 1 : this.revision;
   }
@@ -122,13 +131,19 @@ export class Keyspace {
     this.append({ key, revision, sub, create: 0, version: 0, lease: "", value: EMPTY });
   }
 
-  /** Appends a change, which is not necessarily one of the current command: it may come from the database of an etcd. */
+  /**
+   * Appends a change with a given revision. The change need not belong to the current command, because it may be
+   * imported from an etcd database.
+   */
   append(change: Change): void {
     const id = this.keys.find(change.key);
     this.history = mix(this.history, this.recordAfter(change, id, this.newestOf(id)));
   }
 
-  /** Keeps all changes and their values readable, also after another state has been installed. */
+  /**
+   * Keeps all changes and their values readable until the hold is ended, even if a snapshot replaces this state
+   * meanwhile.
+   */
   hold(): Hold {
     const values = this.values.hold();
     let pins = 1;
@@ -142,15 +157,19 @@ export class Keyspace {
     };
   }
 
-  /** Loads the large values of these changes without blocking. Undefined if there is nothing to wait for. */
+  /**
+   * Loads the large values of these changes from disk without blocking. Returns undefined if there is nothing to wait
+   * for.
+   */
   readAhead(places: readonly LogPosition[]): Promise<void> | undefined {
     const refs = places.map(({ segment, slot }) => segment.refAt(slot)).filter((ref) => ref !== 0);
     return refs.length === 0 ? undefined : this.values.prefetch(refs);
   }
 
   /**
-   * Adds keys of a snapshot, after its changes.
-   * @param keys - A leaf of the tree: keys in order, after all others, with their newest changes.
+   * Adds keys from a snapshot to the key table and the tree. The snapshot's changes must already be in the log.
+   * @param keys - The keys of one leaf of the tree, with their newest changes. They must be sorted, and greater than
+   *   all earlier keys.
    */
   index(keys: readonly { readonly key: Binary; readonly newest: LogPosition }[]): void {
     let live = 0;
@@ -178,7 +197,10 @@ export class Keyspace {
     };
   }
 
-  /** @throws ValueLost */
+  /**
+   * Returns the value of a change. A large value is read from disk.
+   * @throws ValueLost if a large value is damaged.
+   */
   valueAt({ segment, slot }: LogPosition): Uint8Array {
     const ref = segment.refAt(slot);
     return ref === 0 ? segment.smallValueAt(slot) : this.values.read(ref);
@@ -197,7 +219,10 @@ export class Keyspace {
     return (this.history & 0x1f_ffff) * 0x1_0000_0000 + (hash >>> 0);
   }
 
-  /** Removes a deleted key, before its last change is removed from the log. */
+  /**
+   * Removes a deleted key from the tree and the key table. Call it before the key's last change is removed from the
+   * log, because both read the key's bytes from there.
+   */
   forget(key: Binary): void {
     this.tree.remove(key);
     this.keys.remove(this.keys.find(key)!);
@@ -207,7 +232,10 @@ export class Keyspace {
     return id === undefined ? undefined : this.keys.newestOf(id);
   }
 
-  /** As {@link record}, with the id and the last change of the key, if it has any. */
+  /**
+   * Appends a change to the log, updates the indexes and totals, and returns the change's hash. `id` and `last` are the
+   * key's id and its previous change, if it has any.
+   */
   private recordAfter(
     change: Change,
     id: KeyId | undefined,

@@ -23,7 +23,7 @@ function filled(keys: number): EtcdStore {
   return store;
 }
 
-/** The most values that one step reads. */
+/** Runs the steps, and returns the largest number of values that any one step has read. */
 function mostReads(
   store: EtcdStore,
   steps: Iterable<Uint8Array | Promise<void> | undefined>,
@@ -54,7 +54,7 @@ test("a compaction releases a large value also among many keys that stay", () =>
   const store = filled(1000);
   run(store, put("k500", "small"), put("last"));
   run(store, compact(store.revision));
-  // The copy has the compacted value, too.
+  // A store restored from a snapshot has the compacted value too, so both stores are checked.
   for (const each of [restored(snapshotOf(store)), store]) {
     const before = each.sizes().total;
     each.sweep(Infinity);

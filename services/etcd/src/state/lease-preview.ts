@@ -1,7 +1,7 @@
 /**
- * The results of grants and renewals that are committed behind a long command, such as a large deletion. They depend on
- * few other commands, so clients need not wait until they are applied (replica-S24). The revision in such a result is
- * that of this member, as in etcd.
+ * Predicts the results of lease grants and renewals that are committed but queued behind a long command, such as a
+ * large deletion. These results depend on few other commands, so clients can be answered before the commands are
+ * applied (replica-S24). The revision in such a result is this member's current revision, as in etcd.
  */
 
 import type { Preview } from "@quorate/consensus";
@@ -18,16 +18,22 @@ import type { Keyspace } from "./keyspace.ts";
 import type { Lease } from "./leases.ts";
 import type { EtcdResult } from "./results.ts";
 
-/** A lease after the commands so far. `uncertain`: it may have ended, or its renewals are not known. */
+/**
+ * The expected state of a lease after the commands examined so far. `uncertain` means that it may have ended, or that
+ * its number of renewals is not known.
+ */
 type Expected = Pick<Lease, "ttl" | "renewals"> | "uncertain";
 
 export class LeasePreview implements Preview<EtcdResult> {
   private readonly keyspace: Keyspace;
-  /** The leases that these commands concern. */
+  /** The expected states of the leases that the examined commands affect. */
   private readonly leases = new Map<string, Expected>();
-  /** The users that attach keys to each lease. Others may lack the permission to renew it then. */
+  /**
+   * For each lease, the users whose queued commands attach keys to it. Another user may then lack the permission to
+   * renew the lease.
+   */
   private readonly writers = new Map<string, Set<string>>();
-  /** Whether any command may be rejected from now on. */
+  /** Whether prediction has stopped, because any later command might be rejected. */
   private hasEnded: boolean;
 
   constructor(keyspace: Keyspace) {

@@ -16,9 +16,9 @@ import { hashText, mix } from "./checksum.ts";
 const LEASE_BYTES = 400;
 const KEY_BYTES = 64;
 
-/** Immutable: a renewal replaces the object, since snapshots share it. */
+/** A lease. The object is immutable, and a renewal replaces it, because open snapshots share it. */
 export interface Lease {
-  /** Lower-case hexadecimal without leading zeros. */
+  /** The lease's id, in lower-case hexadecimal without leading zeros. */
   readonly id: string;
   /** TTL in seconds. */
   readonly ttl: number;
@@ -31,7 +31,7 @@ export interface Lease {
 export class LeaseTable {
   /** Sum of the hashes of all leases. */
   hash = 0;
-  /** Locks and elections of etcd's client libraries. Their entries are keys. */
+  /** The queues of the locks and elections that etcd's client libraries build from keys with leases. */
   readonly locks: LockQueues = new LockQueues();
   private readonly byId: Map<string, Lease> = new Map();
   /** Estimated memory of all attached keys. */
@@ -73,7 +73,10 @@ export class LeaseTable {
     this.hash = (this.hash - hashLease(lease)) | 0;
   }
 
-  /** @param create - The revision that created the key. */
+  /**
+   * Attaches a key to a lease.
+   * @param create - The revision that created the key.
+   */
   attach(id: string, key: Binary, create: number): void {
     this.byId.get(id)?.keys.add(key);
     this.keyBytes += KEY_BYTES + key.length;
@@ -94,7 +97,11 @@ export class LeaseTable {
   }
 }
 
-/** The name of the lock or election in which a key takes part: `NAME/LEASE` does under this lease, and our client's `NAME/quorate-lock-[shared-]LEASE`. */
+/**
+ * Returns the name of the lock or election in which a key takes part, or undefined if it is an ordinary key. etcd's
+ * clients use the key `NAME/LEASE`, and our client uses `NAME/quorate-lock-[shared-]LEASE`, where `LEASE` is the key's
+ * own lease.
+ */
 function lockOf(lease: string, key: Binary): Binary | undefined {
   if (!key.endsWith(lease)) return undefined;
   return /^(.*)\/(?:quorate-lock-(?:shared-)?)?$/s.exec(key.slice(0, -lease.length))?.[1];

@@ -6,7 +6,10 @@ import { type RangeRequest, type RequestOp, type TxnRequest } from "../wire/kv.t
 import { type Keyspace } from "./keyspace.ts";
 import { type PreparedTable } from "./prepared.ts";
 
-/** History does not change, so only reads of the latest state wait. */
+/**
+ * Whether a range read has to wait for a prepared transaction. History does not change, so only reads of the latest
+ * state ever wait.
+ */
 export function isRangeLocked(keyspace: Keyspace, request: RangeRequest): boolean {
   const { key, rangeEnd, revision } = request;
   const isLatest = revision <= 0 || revision >= keyspace.revision;

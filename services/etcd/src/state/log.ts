@@ -1,10 +1,10 @@
 /**
- * All readable changes in revision order. Watches, hashes and snapshots read this log, and it
- * contains the history of each key.
+ * The change log: all readable changes in revision order, in a list of segments. It holds the history of every key, and
+ * watches, hashes and snapshots read it. It is part of the state in memory, and is not the replicated log of commands.
  *
- * The changes of one key form a linked list that begins with the newest. Each change also has a
- * pointer to a much earlier one (Myers 1983, "An applicative random-access stack"), so that finding
- * an old version of a key takes O(log versions) steps.
+ * The changes of one key form a linked list that begins with the newest. Each change also has a jump pointer to a much
+ * earlier one (Myers 1983, "An applicative random-access stack"), so that finding an old version of a key takes O(log
+ * versions) steps.
  */
 
 import type { ValueRef } from "@quorate/consensus";
@@ -13,7 +13,7 @@ import { invariant } from "@quorate/kernel";
 import { type Binary } from "../wire/binary.ts";
 import { type Ancestry, type Change, Segment, SEGMENT_BYTES, SEGMENT_SLOTS } from "./segment.ts";
 
-/** Position of a change in the log. Valid until changes are removed. */
+/** The position of a change in the log. It is only valid until the sweeper rewrites its segment. */
 export interface LogPosition {
   readonly segment: Segment;
   readonly slot: number;
@@ -27,21 +27,24 @@ export function isPut({ segment, slot }: LogPosition): boolean {
 export class ChangeLog {
   /** Segments in revision order. */
   readonly segments: Segment[] = [];
-  /** Size of the large values of all changes. */
+  /** Total size in bytes of the large values of all changes. */
   storedBytes = 0;
-  /** Segments by sequence number / `SEGMENT_SLOTS`. Merged segments occur several times. */
+  /**
+   * Finds a change's segment by `floor(sequence / SEGMENT_SLOTS)`. A segment that was merged from several occurs under
+   * several numbers.
+   */
   private readonly directory: Map<number, Segment> = new Map();
   /** The segment to which changes are appended. */
   private tail: Segment | undefined;
   /** Memory used by all segments but the tail. */
   private fullBytes = 0;
-  /** Number of the next segment, from 1, since sequence number 0 means "none". */
+  /** The number of the next segment. Numbering starts at 1, since sequence number 0 means "none". */
   private nextNumber = 1;
 
   /**
    * Appends a change.
-   * @param last - The last change to the same key.
-   * @param ref - That of the value, if it is large; else 0.
+   * @param last - The previous change to the same key.
+   * @param ref - The reference of the value if it is large, and otherwise 0.
    */
   append(change: Change, hash: number, last: LogPosition | undefined, ref: ValueRef): LogPosition {
     const ancestry = last && this.ancestryAfter(last);
@@ -58,7 +61,10 @@ export class ChangeLog {
     this.nextNumber = Math.floor(segment.sequenceAt(segment.count - 1) / SEGMENT_SLOTS) + 1;
   }
 
-  /** The segment for the next change with a key and value of this many bytes. */
+  /**
+   * Returns the segment that takes the next change, whose key and value have this many bytes. Starts a new segment if
+   * the last one is full.
+   */
   private tailFor(byteLength: number): Segment {
     const { tail } = this;
     if (tail !== undefined) {
@@ -68,7 +74,8 @@ export class ChangeLog {
       this.fullBytes += tail.footprint;
     }
     const number = this.nextNumber++;
-    // The first segments start small; later ones are expected to be like the one before, which avoids growing buffers.
+    // The first segments start small. Later ones are allocated as large as their predecessor, which avoids growing
+    // their buffers.
     const isFirst = tail === undefined || number <= 2;
     const next = new Segment(
       number * SEGMENT_SLOTS,
@@ -81,7 +88,7 @@ export class ChangeLog {
     return next;
   }
 
-  /** Records that a change has a successor. */
+  /** Records that a change has been superseded by a newer change to the same key. */
   private supersede({ segment, slot }: LogPosition, revision: number): void {
     const before = segment.footprint;
     segment.supersede(slot, revision);
@@ -112,13 +119,16 @@ export class ChangeLog {
     return place;
   }
 
-  /** Compares the key of a change with another one: negative, 0 or positive. */
+  /**
+   * Compares the key of the change with this sequence number to `key`, and returns a negative number, 0 or a positive
+   * number.
+   */
   compareKey(sequence: number, key: Binary): number {
     const segment = this.directory.get(Math.floor(sequence / SEGMENT_SLOTS))!;
     return segment.compareKey(segment.slotOf(sequence), key);
   }
 
-  /** The target of the long pointer of the next change to the same key. */
+  /** Computes the jump pointer for the change that follows `place` in its key's history. */
   private jumpFrom(place: LogPosition): number {
     const { segment, slot } = place;
     const sequence = segment.sequenceAt(slot);
@@ -178,7 +188,10 @@ export class ChangeLog {
     return { index: low, slot };
   }
 
-  /** The changes from a revision on, also those that are appended meanwhile. Earlier ones may be removed meanwhile. */
+  /**
+   * Iterates over the changes from a revision on, including those that are appended during the iteration. The sweeper
+   * may remove earlier changes meanwhile.
+   */
   *from(revision: number): Iterable<LogPosition> {
     const { segments } = this;
     let { index, slot } = this.startOf(revision);
@@ -215,7 +228,7 @@ export class ChangeLog {
   }
 }
 
-/** The keys of the directory under which a segment is found. */
+/** The numbers under which `directory` lists a segment. */
 function numbersOf({ first, sequences }: Segment): ReadonlySet<number> {
   return new Set((sequences ?? [first]).map((sequence) => Math.floor(sequence / SEGMENT_SLOTS)));
 }

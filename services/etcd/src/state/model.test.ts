@@ -266,7 +266,7 @@ class Run {
       limit: random.below(4) - 1,
       revision: back,
       sortOrder: random.below(3),
-      // Without a sort order, the limit would apply before sorting.
+      // Sort by key only, because with another target and no sort order, the limit would apply before sorting.
       sortTarget: 0,
       countOnly: random.chance(1, 6),
       minModRevision: random.chance(1, 4) ? random.below(model.revision + 1) : 0,

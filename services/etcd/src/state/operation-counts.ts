@@ -10,7 +10,7 @@ export class OperationCounts {
   put = 0;
   delete = 0;
   range = 0;
-  /** Accesses to the store with more than one operation. */
+  /** Number of accesses to the store that had more than one operation. */
   txn = 0;
 
   /** Counts the operations of one access. */
@@ -25,7 +25,7 @@ export class OperationCounts {
     this.add(1, 0, readsOf(request));
   }
 
-  /** Counts a transaction after its work. Comparisons are an access of their own. */
+  /** Runs a transaction and then counts its operations. Its comparisons count as a separate access. */
   *ofTxn(request: TxnRequest, work: Work<TxnResult | Failure>): Work<TxnResult | Failure> {
     const result = yield* work;
     if (result.type === "error") return result;
@@ -61,7 +61,7 @@ function countOp(op: RequestOp, result: OpResult | undefined, sums: Sums): void 
   } else if (op.type === "txn" && result?.type === "txn") count(op.txn, result, sums);
 }
 
-/** A put that returns or keeps something of the old value reads it first. */
+/** Number of reads that a put counts as. A put that returns or keeps something of the old value reads it first. */
 function readsOf({ prevKv, ignoreValue, ignoreLease }: PutRequest): number {
   return prevKv || ignoreValue || ignoreLease ? 1 : 0;
 }

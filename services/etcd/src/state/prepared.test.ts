@@ -41,7 +41,7 @@ test("a prepared transaction changes nothing until it commits, and then in one r
     [store.revision, valueOf(store, "a"), valueOf(store, "b")],
     [4, "new", undefined],
   );
-  // Recovery may end it once more.
+  // Recovery may settle the transaction a second time, which must change nothing.
   store.apply(settleCommand("t", "1"));
   assert.deepEqual([store.revision, store.prepared], [4, []]);
 });
@@ -104,7 +104,7 @@ test("a range that was read refuses the transaction if a key of it was written o
   run(store, put("a1", "1"), put("b", "1"));
   const reads = [read("a", 3, "b")];
   assert.equal(prepare(store, "t", { reads }), true);
-  // New keys would be phantoms.
+  // A put of a new key into the read range is blocked too, because it would be a phantom.
   assert.deepEqual(store.apply(put("a2", "x")), FAILURES.locked);
   assert.deepEqual(store.apply(remove("a", "a2")), FAILURES.locked);
   assert.equal(store.apply(put("b", "x")).type, "put");

@@ -1,8 +1,9 @@
 /**
- * Parts of atomic transactions that are prepared here, and the locks that they hold until a coordinator ends them.
+ * The parts of atomic transactions that are prepared in this key space, and the locks that they hold until a
+ * coordinator commits or aborts them.
  *
- * A key that a prepared transaction writes can be neither read nor written, one that it has read can be read only. So
- * a transaction that commits in several key spaces appears in all of them at one point in time.
+ * A key that a prepared transaction writes can be neither read nor written by others. A key that it has only read can
+ * still be read. So a transaction that commits in several key spaces appears in all of them at one point in time.
  */
 
 import { bytes, type Codec, encode, list, option, struct, text, uint } from "@quorate/kernel";
@@ -15,16 +16,19 @@ import { RangeIndex } from "./range-index.ts";
 /** A key, or a range of keys, as a transaction has read it. */
 export interface PreparedRead {
   readonly key: Binary;
-  /** "" for a single key. */
+  /** The end of the range, or "" for a single key. */
   readonly rangeEnd: Binary;
-  /** The revision of the store at that time. */
+  /** The store's revision at the time of the read. */
   readonly revision: number;
 }
 
 /** The part of a transaction in this key space. */
 export interface PreparedWork {
   readonly tx: string;
-  /** Names the request to commit that prepared it: a client may send one to several coordinators. */
+  /**
+   * Identifies the commit request that prepared this work. A client may send its commit request to several
+   * coordinators, so one transaction can have several attempts.
+   */
   readonly attempt: string;
   readonly reads: readonly PreparedRead[];
   readonly writes: readonly PreparedWrite[];
@@ -32,9 +36,9 @@ export interface PreparedWork {
 
 interface PreparedWrite {
   readonly key: Binary;
-  /** Undefined deletes the key. */
+  /** The new value, or undefined to delete the key. */
   readonly value: Uint8Array | undefined;
-  /** "" without a lease. */
+  /** The lease to attach the key to, or "" for none. */
   readonly lease: string;
 }
 
@@ -56,7 +60,7 @@ export class PreparedTable {
   private readonly works: Map<string, PreparedWork> = new Map();
   /** Keys that a transaction writes. */
   private readonly written: Set<Binary> = new Set();
-  /** Keys that transactions have read, with their number. */
+  /** The single keys that prepared transactions have read, each with the number of such reads. */
   private readonly read: Map<Binary, number> = new Map();
   /** Ranges that transactions have read. */
   private readonly ranges: Set<PreparedRead> = new Set();
@@ -103,12 +107,15 @@ export class PreparedTable {
     }
   }
 
-  /** Whether a transaction writes a key under the lease. */
+  /** Whether a prepared transaction will write a key under this lease. */
   needsLease(id: string): boolean {
     return this.list().some(({ writes }) => writes.some(({ lease }) => lease === id));
   }
 
-  /** Whether `work` needs a locked key. Passes the locks once: a pass for each of its keys would take seconds. */
+  /**
+   * Whether `work` needs a key that is locked. It goes over the locks only once, because one pass for each of its keys
+   * could take seconds.
+   */
   blocks({ reads, writes }: PreparedWork): boolean {
     const { written, read } = this;
     if (writes.some(({ key }) => written.has(key) || read.has(key))) return true;
@@ -125,12 +132,12 @@ export class PreparedTable {
     return false;
   }
 
-  /** Whether a key, or one of a range, cannot be read now. */
+  /** Whether the key, or any key in the range, is locked against reads. */
   blocksRead(key: Binary, rangeEnd: Binary = ""): boolean {
     return this.written.size > 0 && includes(this.written, key, rangeEnd);
   }
 
-  /** Whether a key, or one of a range, cannot be written now. */
+  /** Whether the key, or any key in the range, is locked against writes. */
   blocksWrite(key: Binary, rangeEnd: Binary = ""): boolean {
     if (this.works.size === 0) return false;
     if (includes(this.written, key, rangeEnd) || includes(this.read, key, rangeEnd)) return true;

@@ -1,4 +1,7 @@
-/** What a prepared transaction does to the key space: locks when it is prepared, changes when it commits. */
+/**
+ * The effects of an atomic transaction on the key space: it takes locks when it is prepared, and makes its changes when
+ * it commits.
+ */
 
 import { endOf } from "../wire/binary.ts";
 import { type Keyspace } from "./keyspace.ts";
@@ -6,8 +9,8 @@ import { type LogPosition } from "./log.ts";
 import { type PreparedRead, type PreparedWork } from "./prepared.ts";
 
 /**
- * Locks the keys of a transaction. Returns false, without effect, if one has changed or is locked, or if another attempt
- * has prepared the transaction.
+ * Validates a transaction and locks its keys. Returns false, without any effect, if a key has changed since it was read
+ * or is locked, if a lease is missing, or if another attempt has prepared the transaction.
  */
 export function prepare(keyspace: Keyspace, work: PreparedWork): boolean {
   const { prepared } = keyspace;
@@ -23,8 +26,8 @@ export function prepare(keyspace: Keyspace, work: PreparedWork): boolean {
 }
 
 /**
- * Whether a key has changed since it was read. Replicas remove compacted deletions at different times, so a read from
- * before the compacted revision counts as changed.
+ * Whether a key or range has changed since it was read. A read from before the compacted revision always counts as
+ * changed, because replicas remove compacted deletions at different times and could otherwise disagree.
  */
 function hasChanged(keyspace: Keyspace, { key, rangeEnd, revision }: PreparedRead): boolean {
   if (revision < keyspace.compactRevision) return true;
@@ -42,9 +45,9 @@ function hasChanged(keyspace: Keyspace, { key, rangeEnd, revision }: PreparedRea
 }
 
 /**
- * Ends a transaction, if it is prepared. Its writes share one revision.
- *
- * @param committed - The attempt that has committed, or "". Writes that another attempt has prepared are dropped.
+ * Commits or aborts a transaction, if it is prepared. Its writes share one revision.
+ * @param committed - The attempt that has committed, or "" for an abort. Writes that another attempt has prepared are
+ *   dropped.
  */
 export function endPrepared(keyspace: Keyspace, tx: string, committed: string): void {
   const work = keyspace.prepared.get(tx);

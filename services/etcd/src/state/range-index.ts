@@ -4,17 +4,17 @@ import { type Binary, endOf } from "../wire/binary.ts";
 
 interface Range {
   readonly key: Binary;
-  /** "" for a single key. */
+  /** The end of the range, or "" for a single key. */
   readonly rangeEnd?: Binary;
 }
 
-/** Follows all keys, since their characters are bytes. */
+/** A string that sorts after every key, since the characters of keys are bytes. */
 const LAST = "\u0100";
 
 export class RangeIndex {
-  /** In ascending order. */
+  /** The first keys of the ranges, in ascending order. */
   private readonly starts: Binary[] = [];
-  /** For each start, the highest end of the ranges up to it. */
+  /** For each index of `starts`, the highest end of all ranges up to that index. */
   private readonly ends: Binary[] = [];
 
   constructor(ranges: readonly Range[]) {

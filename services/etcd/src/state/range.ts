@@ -38,7 +38,7 @@ export function* range(now: View, request: RangeRequest, room: Room): Work<Range
   const isPast = request.revision > 0 && request.revision < revision;
   const view = isPast ? new View(keyspace, request.revision) : now;
   const { keysOnly, countOnly } = request;
-  // By far the most frequent request.
+  // Fast path for a single key, which is by far the most frequent request.
   if (request.rangeEnd === "") {
     const put = view.get(request.key);
     const isWanted = put !== undefined && !countOnly && passes(request, put);
@@ -92,14 +92,15 @@ function passes(request: RangeRequest, { segment, slot }: LogPosition): boolean 
 
 type Order = (a: LogPosition, b: LogPosition) => number;
 
-/** The first `most` puts in the requested order. Equal ones stay in key order. */
+/** Returns the first `most` puts in the requested order. Puts that compare equal stay in key order. */
 function* sorted(
   keyspace: Keyspace,
   request: RangeRequest,
   places: Stepwise<LogPosition>,
   most: number,
 ): Work<readonly LogPosition[]> {
-  // With a sort target but no order and no filter, etcd sorts only the keys that it would return unsorted, and one more.
+  // Match etcd: given a sort target but no order and no filter, it fetches only the first `limit + 1` keys, and sorts
+  // just those.
   const fetched = request.sortOrder === SORT_ORDER.none && !filters(request) ? most : Infinity;
   const all: LogPosition[] = [];
   for (const place of places) {
@@ -110,7 +111,7 @@ function* sorted(
   const ascending = orderOf(keyspace, request.sortTarget);
   if (ascending === undefined) return (isDescending ? all.toReversed() : all).slice(0, most);
   const order: Order = isDescending ? (a, b) => ascending(b, a) : ascending;
-  // Values are read for each comparison, since all of them may not fit into memory.
+  // Sorting by value reads the values again for each comparison, since they may not all fit into memory.
   const spend = (a: LogPosition, b: LogPosition): boolean =>
     keyspace.spendOnValue(a) || keyspace.spendOnValue(b);
   const mustPause = request.sortTarget === SORT_TARGET.value ? spend : undefined;

@@ -38,7 +38,10 @@ export interface DeleteRangeResult {
 
 export interface TxnResult {
   readonly type: "txn";
-  /** 0 for a nested transaction, since etcd leaves the header of its response empty. */
+  /**
+   * The store's revision after the transaction. It is 0 for a nested transaction, since etcd leaves that response's
+   * header empty.
+   */
   readonly revision: number;
   readonly succeeded: boolean;
   readonly responses: readonly OpResult[];
@@ -73,7 +76,10 @@ export type EtcdResult =
       /** Ids of the expired leases, in the order of the command. */
       readonly expired: readonly string[];
     }
-  /** `prepared`: false if a key has changed since it was read, or is locked. */
+  /**
+   * `prepared` is false if the transaction was refused, for example because a key has changed since it was read, or is
+   * locked.
+   */
   | { readonly type: "prepare"; readonly revision: number; readonly prepared: boolean }
   | { readonly type: "settle"; readonly revision: number }
   /** A change of users or roles. */
@@ -132,8 +138,8 @@ const results: Codec<EtcdResult> = union<EtcdResult>({
 });
 
 /**
- * The encoding in which results are stored. The pairs of a large one may be compacted by then, so a member that receives it
- * within a snapshot reports an unknown outcome.
+ * The encoding in which results are stored. A large result is stored as the `resultLost` error, because its pairs may
+ * have been compacted by then. A member that receives such a result in a snapshot therefore reports an unknown outcome.
  */
 export const resultCodec: Codec<EtcdResult> = {
   write: (writer, result) => results.write(writer, isLarge(result) ? FAILURES.resultLost : result),

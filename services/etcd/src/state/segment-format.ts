@@ -1,6 +1,6 @@
 /**
- * A segment in a snapshot: its arrays as they are in memory, so that it is written and read by a few copies. Numbers are
- * little-endian, as on all machines on which Quorate has run.
+ * The encoding of a segment in a snapshot. Its arrays are written as they are in memory, so that writing or reading a
+ * segment takes only a few copies. Numbers are therefore little-endian, as on all machines on which Quorate has run.
  */
 
 import {
@@ -32,7 +32,7 @@ export const columnsCodec: Codec<Columns> = struct<Columns>({
   bytes: arrayCodec(Uint8Array),
 });
 
-/** What it reads is a copy, in memory of its own. */
+/** A codec for a typed array. Reading copies the bytes, so the array has its own memory. */
 function arrayCodec<Numbers extends ArrayBufferView>(type: {
   new (buffer: ArrayBuffer): Numbers;
   readonly BYTES_PER_ELEMENT: number;

@@ -1,14 +1,15 @@
 /**
- * A segment of the change log: up to 1024 changes in revision order. The keys and small values of all changes are in one
- * buffer, their numbers in typed arrays. Of a large value it has the reference and the length.
+ * A segment of the change log: up to 1024 changes in revision order, each in one *slot*. The keys and small values of
+ * all changes are in one buffer, and their numbers are in typed arrays. For a large value, the segment holds only a
+ * reference and the length.
  *
  * One JavaScript object and one `Uint8Array` per change would take about 250 bytes and slow down the garbage collector.
- * The first change to a key takes 24 bytes besides key and value. As soon as one key in the segment has an earlier or a
- * later change, each slot has 24 bytes for the history of its key, and until a compaction 24 more for pointers into it.
+ * Here, the first change to a key takes 24 bytes besides its key and value. As soon as one key in the segment has an
+ * earlier or a later change, each slot takes 24 more bytes for its key's history, and until a compaction another 24 for
+ * pointers into that history.
  *
- * A change is identified by its *sequence number*, which is never reused. In a dense segment the
- * slot follows from this number. After a compaction has removed changes, `sequences` lists the
- * remaining ones.
+ * A change is identified by its *sequence number*, which is never reused. In a dense segment the slot follows from this
+ * number. After a compaction has removed changes, `sequences` lists the remaining ones.
  */
 
 import type { ValueRef } from "@quorate/consensus";
@@ -20,36 +21,42 @@ import { type Binary, binaryOf, copyBinary } from "../wire/binary.ts";
 export const SEGMENT_SLOTS = 1024;
 /** A segment is full when its keys and values have this many bytes. */
 export const SEGMENT_BYTES = 262_144;
-/** A step of a long read ends when its changes have this {@link Segment.readCostAt}. */
+/** One step of a long read ends when the {@link Segment.readCostAt} of its changes adds up to this. */
 export const STEP_COST: number = 1 << 20;
-/** What an access to the disk adds to that cost. */
+/** The read cost that one disk access adds. */
 const DISK_COST = STEP_COST / 16;
 
-/** Columns of `numbers`: number in the revision, end of the key and end of the value in `bytes`, and hash. */
+/**
+ * Columns of `numbers`: the change's position within its revision, the end offsets of its key and of its value in
+ * `bytes`, and its hash.
+ */
 const NUMBERS = 4;
 const SUB = 0;
 const KEY_END = 1;
 const END = 2;
 const HASH = 3;
 
-/** Columns of `history`. */
+/**
+ * Columns of `history`: the key's create revision, its version, and the revision of its next change (0 if there is none
+ * yet).
+ */
 const HISTORY = 3;
 const CREATE = 0;
 const VERSION = 1;
 const UNTIL = 2;
 
-/** Columns of `ancestry`. */
+/** Columns of `ancestry`, which {@link Ancestry} describes. */
 const ANCESTRY = 3;
 const PREVIOUS = 0;
 const JUMP = 1;
 const DEPTH = 2;
 
-/** Columns of `stored`. */
+/** Columns of `stored`: the reference and the length of a large value. */
 const STORED = 2;
 const REF = 0;
 const LENGTH = 1;
 
-/** The content of a segment; see its fields. */
+/** A segment's content as plain arrays, for snapshots. The fields of {@link Segment} describe them. */
 export interface Columns {
   readonly first: number;
   readonly sequences: Float64Array | undefined;
@@ -66,22 +73,22 @@ export interface Columns {
 export interface Change {
   readonly key: Binary;
   readonly revision: number;
-  /** Number among the changes of the same revision. */
+  /** The change's position among the changes of the same revision. */
   readonly sub: number;
   /** The revision that created the key; 0 for a deletion. */
   readonly create: number;
   /** Number of puts since the key was created; 0 for a deletion. */
   readonly version: number;
-  /** "" for none. */
+  /** The id of the key's lease, or "" for none. */
   readonly lease: string;
   readonly value: Uint8Array;
 }
 
-/** The earlier changes to the key of a change. */
+/** A change's links to the earlier changes of the same key. */
 export interface Ancestry {
   /** Sequence number of the previous change. */
   readonly previous: number;
-  /** Sequence number of a much earlier change, for searches. */
+  /** Sequence number of a much earlier change, which lets a search skip many versions. */
   readonly jump: number;
   /** Number of earlier changes. */
   readonly depth: number;
@@ -94,18 +101,24 @@ export class Segment {
   count = 0;
   /** Number of slots with a deletion, or with a later change to the same key. */
   superseded = 0;
-  /** Size of the large values of all slots, and of the superseded ones. */
+  /** Total size in bytes of the large values of all slots, and of those in superseded slots. */
   storedBytes = 0;
   supersededBytes = 0;
   /** Sequence numbers by slot, ascending; `undefined` while the segment is dense. */
   sequences: number[] | undefined;
   private revisions: Float64Array;
   private numbers: Uint32Array;
-  /** `undefined` while each slot has the only change to its key, which is a put. */
+  /**
+   * Each slot's create revision, version and next change. It is `undefined` as long as every slot is a put and the only
+   * change to its key.
+   */
   private history: Float64Array | undefined;
-  /** `undefined` while no slot has an earlier change that is readable. */
+  /**
+   * Each slot's links to earlier changes of its key. It is `undefined` as long as no slot has an earlier change that is
+   * readable.
+   */
   private ancestry: Float64Array | undefined;
-  /** `undefined` while no slot has a large value. */
+  /** The reference and length of each slot's large value. It is `undefined` as long as no slot has a large value. */
   private stored: Float64Array | undefined;
   /** The key and the small value of each slot, one after the other. */
   private bytes: Buffer;
@@ -120,8 +133,8 @@ export class Segment {
   }
 
   /**
-   * A full segment that keeps these arrays.
-   * @throws MalformedInput if they do not fit together.
+   * Builds a full segment from the arrays in a snapshot, without copying them.
+   * @throws MalformedInput if the arrays do not fit together.
    */
   static of(columns: Columns): Segment {
     const { first, sequences, revisions, numbers, history, ancestry, stored, leases, bytes } =
@@ -161,7 +174,10 @@ export class Segment {
     return segment;
   }
 
-  /** The content as it was at a revision, which is not before that of the first slot. Valid until the next change. */
+  /**
+   * Returns the segment's content as it was at a revision, which must not be before the first slot's. The arrays are
+   * only valid until the next change.
+   */
   columnsAt(revision: number): Columns {
     let { count } = this;
     while (this.modAt(count - 1) > revision) count--;
@@ -237,13 +253,16 @@ export class Segment {
     return this.ancestry === undefined ? 0 : this.ancestry[slot * ANCESTRY + DEPTH]!;
   }
 
-  /** Whether a slot, which is at or before `revision`, is the newest such change to its key. */
+  /**
+   * Whether a slot's change was still the newest of its key at `revision`. The change must not be later than
+   * `revision`.
+   */
   isNewestAt(slot: number, revision: number): boolean {
     const until = this.history === undefined ? 0 : this.history[slot * HISTORY + UNTIL]!;
     return until === 0 || until > revision;
   }
 
-  /** Records the revision of the key's next change. */
+  /** Marks a slot as superseded by recording the revision of its key's next change. */
   supersede(slot: number, revision: number): void {
     const history = this.openHistory();
     history[slot * HISTORY + UNTIL] = revision;
@@ -267,7 +286,9 @@ export class Segment {
     return this.numbers[slot * NUMBERS + KEY_END]! - this.startOf(slot);
   }
 
-  /** Compares the key of a slot with another one, without creating a string: negative, 0 or positive. */
+  /**
+   * Compares a slot's key to `key` without creating a string, and returns a negative number, 0 or a positive number.
+   */
   compareKey(slot: number, key: Binary): number {
     const { bytes } = this;
     const start = this.startOf(slot);
@@ -299,13 +320,15 @@ export class Segment {
     return this.numbers[slot * NUMBERS + END]! - this.numbers[slot * NUMBERS + KEY_END]!;
   }
 
-  /** The work of reading the key and the value of a slot, in bytes. */
+  /**
+   * Estimates the work of reading a slot's key and value, as their size in bytes plus a surcharge for a disk access.
+   */
   readCostAt(slot: number): number {
     const access = this.refAt(slot) === 0 ? 0 : DISK_COST;
     return this.keyLengthAt(slot) + this.valueLengthAt(slot) + access;
   }
 
-  /** A small value, as a view that stays valid, since buffers are never reused. */
+  /** Returns a small value as a view of the segment's buffer. The view stays valid, since buffers are never reused. */
   smallValueAt(slot: number): Uint8Array {
     const { buffer, byteOffset } = this.bytes;
     const start = byteOffset + this.numbers[slot * NUMBERS + KEY_END]!;
@@ -329,16 +352,16 @@ export class Segment {
     return bytes.length + 8 * wide + 4 * numbers.length;
   }
 
-  /** Where the key of a slot begins. */
+  /** The offset in `bytes` at which a slot's key begins. */
   private startOf(slot: number): number {
     return slot === 0 ? 0 : this.numbers[(slot - 1) * NUMBERS + END]!;
   }
 
   /**
    * Appends a change.
-   * @param ancestry - `undefined` for the first change to the key.
-   * @param ref - That of the value, if it is large; else 0.
-   * @returns the slot.
+   * @param ancestry - The links to the key's earlier changes, or `undefined` for its first change.
+   * @param ref - The reference of the value if it is large, and otherwise 0.
+   * @returns The change's slot.
    */
   append(change: Change, hash: number, ancestry: Ancestry | undefined, ref: ValueRef): number {
     const { key, revision, create, version, lease, value } = change;
@@ -448,14 +471,14 @@ export class Segment {
     return history;
   }
 
-  /** The history of a key with this change only. */
+  /** Fills in a slot's history columns for a put that is the only change to its key. */
   private startHistory(history: Float64Array, slot: number): void {
     history[slot * HISTORY + CREATE] = this.revisions[slot]!;
     history[slot * HISTORY + VERSION] = 1;
   }
 }
 
-/** A copy with another length, in memory of its own. */
+/** Copies a buffer into a newly allocated one of another length. */
 function copyOf(from: Buffer, byteLength: number): Buffer {
   const copy = Buffer.alloc(byteLength);
   from.copy(copy);

@@ -24,7 +24,7 @@ function filled(): EtcdStore {
   return store;
 }
 
-/** Runs the work, and after each step `between`. */
+/** Runs the work to its end, and calls `between` after each step. */
 function interrupted<T>(work: Work<T>, between: (step: number) => void): T {
   for (let step = 0; ; step++) {
     const { done, value } = work.next();

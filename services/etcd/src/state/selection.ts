@@ -1,6 +1,7 @@
 /**
- * The key-value pairs of a result. Few are copied into the result. Many are only measured, and read again while they are
- * sent: a response of any size needs little memory, and a member that does not respond reads no values.
+ * The key-value pairs of a result. If there are few, they are copied into the result. If there are many, they are only
+ * measured, and read later while they are sent. So a response of any size needs little memory, and a member that
+ * applies a command without having to respond reads no such values.
  */
 
 import type { Work } from "@quorate/consensus";
@@ -18,20 +19,25 @@ export type KeyValues = readonly KeyValue[] | Selection;
 /** The items of a large result in pages, each of which is one step of work, with the pauses between them. */
 export type Pages<T> = Iterable<readonly T[] | Pause>;
 
-/** The memory of a pair besides its key and value. */
+/** Estimated memory of a pair in bytes, besides its key and value. */
 const PAIR_BYTES = 128;
-/** The memory of the pairs that are read at once. */
+/** Size of one page: the memory for the pairs that are read in one step. */
 const PAGE_BYTES = 256 << 10;
-/** The values of several pages are loaded together. */
+/**
+ * Read-ahead limits. The large values of several pages are loaded from disk together, up to this many bytes or pairs.
+ */
 const AHEAD_BYTES = 4 << 20;
 const AHEAD_PAIRS = 4096;
 
-/** What the result of one request may still copy. */
+/**
+ * The remaining allowance for pairs that one request may copy into its result. Beyond it, the result becomes a {@link
+ * Selection}.
+ */
 export class Room {
   private bytes: number = PAGE_BYTES;
   private cost: number = STEP_COST;
 
-  /** Whether a further pair fits. */
+  /** Charges a pair against the allowance, and returns whether it still fits. */
   take({ segment, slot }: LogPosition, keysOnly: boolean): boolean {
     this.bytes -= PAIR_BYTES + segment.keyLengthAt(slot);
     if (!keysOnly) {
@@ -44,15 +50,18 @@ export class Room {
 
 export interface Source {
   readonly keyspace: Keyspace;
-  /** The same puts at every call. */
+  /** Iterates over the selected puts. Every call must yield the same puts. */
   readonly places: () => Stepwise<LogPosition>;
   readonly keysOnly: boolean;
 }
 
-/** Pairs that are still in the store. Readable until the next command, or while a `Pin` from before it exists. */
+/**
+ * A large result whose pairs have not been copied out of the store. It is readable until the next command is applied,
+ * or for as long as a `Pin` from before that command exists.
+ */
 export class Selection {
   readonly length: number;
-  /** Length of the pairs as a repeated field of a response. */
+  /** Encoded length of the pairs as a repeated field of a response. */
   readonly byteLength: number;
   private readonly source: Source;
 
@@ -86,7 +95,7 @@ export class Selection {
 
 /**
  * Reads changes in pages, none of which is empty.
- * @param valuesOf - The changes with the values that `read` needs for a change.
+ * @param valuesOf - Returns the changes whose values `read` needs for a given change, so that they can be loaded ahead.
  */
 export function* pagesOf<T>(
   keyspace: Keyspace,
@@ -118,7 +127,7 @@ export function* pagesOf<T>(
   yield* flush();
 }
 
-/** The first `limit` pairs of a source, and whether it has more. */
+/** Selects the first `limit` pairs of a source, and reports whether it has more. */
 export function* select(
   source: Source,
   limit: number,
@@ -158,7 +167,7 @@ export function listOf(kvs: KeyValues): readonly KeyValue[] {
   return kvs instanceof Selection ? kvs.list() : kvs;
 }
 
-/** The encoded length of the pair of a change, for which its value is not read. */
+/** Computes the encoded length of a change's key-value pair without reading its value. */
 export function lengthAt({ segment, slot }: LogPosition, keysOnly: boolean = false): number {
   return pairLength(
     segment.keyLengthAt(slot),

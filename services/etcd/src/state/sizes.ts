@@ -2,7 +2,7 @@
 
 import type { Keyspace } from "./keyspace.ts";
 
-/** Bytes and counts. */
+/** A store's counts of keys and leases, and its sizes in bytes. */
 export interface StoreSizes {
   /** Number of existing keys. */
   readonly keys: number;
@@ -11,13 +11,13 @@ export interface StoreSizes {
   readonly live: number;
   /** Estimated memory for keys, leases and prepared transactions in the heap of the process. */
   readonly heap: number;
-  /** Estimated memory for all versions, with `heap`. */
+  /** Estimated memory for all versions of all keys, including `heap`. */
   readonly memory: number;
-  /** The same, and the values on disk. */
+  /** The whole size of the store: `memory` plus the large values on disk. */
   readonly total: number;
 }
 
-/** Reads only counters. */
+/** Computes the sizes. This is cheap, because it reads only counters. */
 export function sizesOf(keyspace: Keyspace): StoreSizes {
   const { tree, keys, leases, log, liveBytes, prepared, values } = keyspace;
   const heap = tree.footprint + leases.footprint + prepared.footprint;
@@ -29,6 +29,6 @@ export function sizesOf(keyspace: Keyspace): StoreSizes {
 /** {@link StoreSizes.total}, and the free space in the file of values. */
 export function allocatedBytes(keyspace: Keyspace): number {
   const { memory, total } = sizesOf(keyspace);
-  // The last values may not be in the file yet.
+  // Take the maximum, because the latest values may not have been written to the file yet.
   return Math.max(total, memory + keyspace.values.sizes().diskBytes);
 }

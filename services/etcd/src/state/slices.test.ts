@@ -12,7 +12,7 @@ import { EtcdStore } from "./store.ts";
 const KEYS = 10_501;
 const ALL = { key: "k", rangeEnd: "l" };
 
-/** The keys are put in another order than their own, and history is left to remove. */
+/** Builds a store whose keys were put out of order, and which has history left to sweep. */
 function filled(): EtcdStore {
   const store = new EtcdStore();
   const keys = Array.from({ length: KEYS }, (_, i) =>

@@ -1,7 +1,8 @@
 /**
- * Snapshots of a store: its leases, the segments of its log up to a revision, and the order of its keys. So reading one
- * searches nothing and hashes no value. Opening one copies nothing, since the log is append-only and nothing is removed
- * while a snapshot is open. Large values are not part of it: the replica adds them for other members.
+ * The snapshot format of a store: its leases, the segments of its log up to a revision, and the order of its keys. With
+ * these, reading a snapshot needs no searches and hashes no value. Opening a snapshot copies nothing, since the log is
+ * append-only and nothing is removed while a snapshot is open. Large values are not part of this format; the replica
+ * adds them when it sends a snapshot to another member.
  */
 
 import { PADDING, type RowSink, type RowSource, unknownRow, type Values } from "@quorate/consensus";
@@ -45,7 +46,7 @@ const LEASES_PER_ROW = 1000;
 
 interface Header {
   readonly revision: number;
-  /** One more than the compacted revision, which may be -1. */
+  /** The compacted revision plus one, because that revision may be -1 and the field is unsigned. */
   readonly compacted: number;
   readonly history: number;
 }
@@ -76,14 +77,14 @@ export class KeyspaceRows implements RowSource {
   private readonly compactRevision: number;
   private readonly leases: readonly Lease[];
   private readonly prepared: PreparedWork[];
-  /** `undefined` once it is written, or if there are no users and roles. */
+  /** The users and roles that remain to be written. It is `undefined` once they are written, or if there are none. */
   private auth: AuthState | undefined;
-  /** Those that are not written yet. */
+  /** The alarms that remain to be written. */
   private alarms: readonly Alarm[];
   private readonly digest: number;
   private nextLease = 0;
   private nextSegment = 0;
-  /** `undefined` after the last key. */
+  /** The key at which the next row of keys begins, or `undefined` after the last key. */
   private nextKey: Binary | undefined = "";
   private changes = 0;
 
@@ -153,7 +154,8 @@ export class KeyspaceRows implements RowSource {
       if (place !== undefined) sequences[count++] = place.segment.sequenceAt(place.slot);
       return true;
     });
-    // Many keys that are later than the snapshot take several steps.
+    // All examined keys were created after the snapshot's revision. Write a padding row, so that skipping many such
+    // keys is still spread over several steps.
     if (count === 0) return PADDING;
     float64s.write(writer, sequences.subarray(0, count));
     return KIND.keys;
@@ -174,7 +176,7 @@ export class KeyspaceReader implements RowSink {
   readonly keyspace: Keyspace = new Keyspace();
   private revision = 0;
   private changes = 0;
-  /** Of the last change. */
+  /** Sequence number, revision and position within that revision of the last change read, to check their order. */
   private lastSequence = 0;
   private lastRevision = 0;
   private lastSub = -1;
@@ -197,7 +199,7 @@ export class KeyspaceReader implements RowSink {
     if (kind === KIND.segment) return this.readSegment(reader);
     if (kind === KIND.keys) return this.readKeys(reader);
     if (kind === KIND.prepared) {
-      // What was decoded refers to bytes that are overwritten later.
+      // Copy the row, because the decoded values are views of a buffer that is overwritten later.
       const work = reader.take(reader.left).slice();
       return this.keyspace.prepared.add(decode(preparedCodec, work));
     }

@@ -1,9 +1,13 @@
-/** A stable merge sort with pauses, since a million keys take seconds. */
+/** A stable merge sort that pauses regularly, since sorting a million keys takes seconds. */
 
 /** The number of keys that one step examines or changes. */
 export const STEP_KEYS = 1000;
 
-/** @param mustPause - For an order that may take long: it is asked before each comparison. */
+/**
+ * Sorts a copy of `items`, and yields between steps.
+ * @param mustPause - For an order whose comparisons are expensive. It is called before each comparison, and the sort
+ *   pauses if it returns true.
+ */
 export function* sortInSteps<T>(
   items: readonly T[],
   order: (a: T, b: T) => number,
@@ -39,7 +43,7 @@ function* merge<T>(
   while (i < a.length && j < b.length) {
     if (mustPause?.(a[i]!, b[j]!) === true) yield;
     all.push(order(b[j]!, a[i]!) < 0 ? b[j++]! : a[i++]!);
-    // A comparison is much cheaper than a change.
+    // A step may do 16 times as many comparisons as changes, because a comparison is much cheaper.
     if (all.length % (16 * STEP_KEYS) === 0) yield;
   }
   return all.concat(a.slice(i), b.slice(j));

@@ -90,7 +90,7 @@ export interface LeaseInfo {
 type Begun = EtcdResult | Slices<EtcdResult>;
 
 const SWEPT_PER_STEP = 1024;
-/** A put takes as long as reading this many bytes of a snapshot. */
+/** Replaying a put takes about as long as reading this many bytes of a snapshot. */
 const PUT_COST = 800;
 
 export class EtcdStore implements StateMachine<EtcdResult> {
@@ -125,7 +125,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     try {
       return this.admit(command);
     } catch (error) {
-      // Malformed bytes are detected before any change.
+      // A malformed command is detected before it changes anything, so it can simply be rejected.
       if (!(error instanceof MalformedInput)) throw error;
       return FAILURES.malformed;
     }
@@ -135,9 +135,9 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return new LeasePreview(this.keyspace);
   }
 
-  // Reads for gateways. They see nothing of a command that is being applied in slices.
+  // The following methods are reads for gateways. They see nothing of a command that is still being applied in slices.
 
-  /** Keeps all that is readable now, for reads in steps and large results. It must be released. */
+  /** Pins everything that is readable now, for stepwise reads and large results. The caller must release the pin. */
   pin(): Pin {
     return new Pin(this.keyspace);
   }
@@ -189,7 +189,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return this.keyspace.alarms;
   }
 
-  /** What a user may do. */
+  /** Returns the permission checks for a caller. */
   accessOf(caller: Caller): Access {
     return new Access(this.keyspace.auth, this.keyspace.leases, caller);
   }
@@ -199,7 +199,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return this.keyspace.prepared.footprint;
   }
 
-  /** Atomic transactions that are prepared here. */
+  /** The ids of the atomic transactions that are prepared here. */
   get prepared(): readonly string[] {
     return this.keyspace.prepared.list().map(({ tx }) => tx);
   }
@@ -218,7 +218,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return this.keyspace.leases.list();
   }
 
-  /** The present keys, for a reader that takes one step. */
+  /** Returns a view of the current keys. It has no pin, so read it within one step. */
   view(): View {
     return new View(this.keyspace, this.revision);
   }
@@ -238,7 +238,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
 
   /**
    * Removes compacted history, in steps. Returns false if a reader still needs it.
-   * @param isThorough - Whether to remove it also where that frees little.
+   * @param isThorough - Whether to also rewrite the segments in which little would be freed.
    */
   *sweepInSteps(isThorough: boolean): Work<boolean> {
     if (isThorough) this.sweeper.restart(true);
@@ -263,17 +263,17 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   /**
-   * Continues to remove compacted history. Call it regularly. Does not affect responses, digests and
-   * hashes.
+   * Continues to remove compacted history. Call it regularly. It does not affect responses, digests or hashes.
    * @param budget - Number of changes to examine; Infinity removes everything.
-   * @returns Whether nothing can be removed now: all is, or a snapshot is open.
+   * @returns Whether there is nothing more to do now, because all is removed or because a snapshot or a pin still needs
+   *   it.
    */
   sweep(budget: number): boolean {
     this.sweeper.sweep(this.keyspace, budget);
     return this.sweeper.idle || this.keyspace.isPinned;
   }
 
-  // Damaged values.
+  // The following methods let the replica repair damaged values.
 
   nameValues(refs: ReadonlySet<ValueRef>): ReadonlyMap<ValueRef, ValueName> {
     return nameValues(this.keyspace, refs);
@@ -288,7 +288,8 @@ export class EtcdStore implements StateMachine<EtcdResult> {
       readNeededValues(this.keyspace, splitCaller(command)[1]);
     } catch (error) {
       if (error instanceof MalformedInput) return;
-      // A user who may not run the command must not learn the name of the key, and the command reads nothing.
+      // If the user may not run the command, do not report the damaged value. The error would reveal the key's name,
+      // and the command will be rejected without reading anything.
       const [caller, request] = splitCaller(command);
       const isChecked = error instanceof ValueLost && this.keyspace.auth.enabled;
       if (!isChecked || refuseCommand(this.accessOf(caller), request) === undefined) throw error;
@@ -309,17 +310,23 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     this.replace((state as RowSnapshotSink<KeyspaceReader>).rows.keyspace); // `receive` has created it.
   }
 
-  /** Opens the present state as a database that etcd restores. No command may be unfinished. */
+  /**
+   * Opens the current state as a database that etcd can restore. Do not call it while a command is being applied in
+   * slices.
+   */
   database(): DatabaseWriter {
     return new DatabaseWriter(this.keyspace);
   }
 
-  /** Replaces the state by that of an etcd's database ({@link readDatabase}). @throws MalformedInput */
+  /**
+   * Replaces the state with the content of an etcd database ({@link readDatabase}).
+   * @throws MalformedInput if the database is damaged.
+   */
   load(database: BoltSource, secret: string, disk?: ValueDisk): void {
     this.replace(readDatabase(database, secret, disk));
   }
 
-  /** Raises the revision and compacts all history. Only for the state with which a new cluster begins. */
+  /** Raises the revision and compacts all history. Use it only on the state with which a new cluster begins. */
   bumpRevision(amount: number): void {
     this.keyspace.revision += amount;
     this.compact(this.keyspace.revision);
@@ -406,7 +413,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     );
   }
 
-  /** Ends the revision after the work. */
+  /** Runs a command's work, and then commits its changes as one revision. */
   private *commit(work: Work<EtcdResult>): Work<EtcdResult> {
     const result = yield* work;
     this.keyspace.commit();
@@ -472,7 +479,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     for (const { id, renewals } of due) {
       const lease = keyspace.leases.get(id);
       if (lease === undefined || lease.renewals !== renewals) continue;
-      // The leader proposes it again.
+      // Skip a lease that a prepared transaction needs. The leader will propose its expiry again.
       if (this.holdsLocked(lease)) continue;
       yield* revoke(keyspace, lease);
       expired.push(id);

@@ -1,10 +1,9 @@
 /**
- * A B+tree of keys with order statistics: every node counts the existing keys below it, so counting
- * a range takes two descents instead of a scan.
+ * The ordered index of the keys: a B+tree whose leaves hold ids from the key table. Every node counts the existing
+ * (*live*) keys below it, so counting a range takes two descents instead of a scan.
  *
- * Deleted keys with readable history stay in the tree and are not counted. A node is merged with
- * its neighbour when both fit into one. Keys never move between siblings otherwise, so a node may
- * be small, but never empty.
+ * Deleted keys with readable history stay in the tree, but are not counted. A node is merged with its neighbour when
+ * both fit into one. Keys never move between siblings otherwise, so a node may be small, but never empty.
  */
 
 import { invariant } from "@quorate/kernel";
@@ -13,13 +12,13 @@ import { type KeyId, type KeyTable } from "./key-table.ts";
 import { isPut, type LogPosition } from "./log.ts";
 
 const MOST = 64;
-/** Keys in a leaf that was filled in ascending order. */
+/** Number of keys in a leaf that was filled in ascending order. */
 export const LEAF_KEYS: number = MOST - 4;
-/** Memory for each key: its id, free places in leaves, and the nodes above. */
+/** Estimated memory per key in bytes: its id, and its share of the leaves' unused space and of the inner nodes. */
 const KEY_BYTES = 16;
 
 interface Leaf {
-  /** In the order of the keys. */
+  /** The ids of the leaf's keys, in key order. */
   readonly ids: KeyId[];
   readonly children: undefined;
   live: number;
@@ -67,9 +66,9 @@ export class KeyTree {
   }
 
   /**
-   * Adds up to {@link LEAF_KEYS} keys in order, which are greater than all others.
-   * @param bound - The first of them.
-   * @param live - How many of them exist.
+   * Appends a leaf of up to {@link LEAF_KEYS} sorted keys, which must be greater than all keys in the tree.
+   * @param bound - The first of these keys.
+   * @param live - How many of these keys exist, as opposed to being deleted.
    */
   appendLeaf(ids: KeyId[], bound: Binary, live: number): void {
     const node: Leaf = { ids, children: undefined, live };
@@ -89,7 +88,7 @@ export class KeyTree {
     };
   }
 
-  /** A key in the tree was created again (+1) or deleted (-1). */
+  /** Updates the counts after a key in the tree was created again (+1) or deleted (-1). */
   enliven(key: Binary, by: 1 | -1): void {
     let node = this.root;
     while (node.children !== undefined) {
@@ -127,7 +126,9 @@ export class KeyTree {
     this.scanNode(this.root, from, end, visit);
   }
 
-  /** The put of the first existing key that is not less than `from`. Nodes with only deleted keys are skipped. */
+  /**
+   * Returns the put of the first existing key that is not less than `from`. Nodes with only deleted keys are skipped.
+   */
   firstLive(from: Binary, node: Node = this.root): LogPosition | undefined {
     if (node.live === 0) return undefined;
     if (node.children === undefined) {
@@ -167,7 +168,7 @@ export class KeyTree {
     if (node.children === undefined) {
       const { ids } = node;
       const { length } = ids;
-      // Keys often come in ascending order.
+      // Try the end of the leaf first, because keys often come in ascending order.
       const isLast = length === 0 || this.keys.compare(ids[length - 1]!, key) < 0;
       if (isLast) ids.push(id);
       else ids.splice(this.placeOf(node, key), 0, id);
@@ -181,7 +182,11 @@ export class KeyTree {
     return node.children.length > MOST ? splitInner(node) : undefined;
   }
 
-  /** @param isAscending - The last key was inserted now. Ascending insertions leave full leaves. */
+  /**
+   * Splits a full leaf.
+   * @param isAscending - Whether the key just inserted is the leaf's last. The left leaf then stays almost full, so
+   *   that ascending insertions do not leave half-empty leaves.
+   */
   private splitLeaf(node: Leaf, isAscending: boolean): Split {
     const ids = node.ids.splice(isAscending ? LEAF_KEYS : MOST >> 1);
     const live = this.countLive(ids);
@@ -240,7 +245,10 @@ function childFor(node: Inner, key: Binary): number {
   return low;
 }
 
-/** Makes a leaf the last one below `node`, or beside it. */
+/**
+ * Appends a leaf at the right edge of the subtree `node`. Returns a new right sibling for `node` if the leaf does not
+ * fit below it.
+ */
 function appendTo(node: Node, leaf: Split): Split | undefined {
   if (node.children === undefined) return leaf;
   node.live += leaf.node.live;
@@ -267,7 +275,7 @@ function sizeOf(node: Node): number {
   return node.children === undefined ? node.ids.length : node.children.length;
 }
 
-/** Merges child `at` with the next one if both fit into one with some space left. */
+/** Merges child `at` with the next child if both fit into one node with some space left. Returns whether it did. */
 function merged(node: Inner, at: number): boolean {
   const left = node.children[at]!;
   const right = node.children[at + 1]!;

@@ -20,7 +20,7 @@ import { type OpResult, type TxnResult } from "./results.ts";
 import { Room } from "./selection.ts";
 import { View } from "./view.ts";
 
-/** What the operations of a transaction pass on to the next one. */
+/** The state that each operation of a transaction passes on to the next. */
 interface Progress {
   view: View;
   readonly room: Room;
@@ -35,17 +35,18 @@ interface Path {
 }
 
 /**
- * The start of a deleted range without end. As in etcd, the check for keys that are both put and
- * deleted ignores such ranges, so a later put may ask to keep a value that no longer exists. (etcd
- * 3.4 panics then, on every member and again at every restart.)
+ * The lowest start of an open-ended range that the transaction has deleted so far. As in etcd, the check for keys that
+ * are both put and deleted ignores such ranges, so a later put may ask to keep a value that no longer exists. We reject
+ * that put. (etcd 3.4 panics instead, on every member and again at every restart.)
  */
 interface Emptied {
   from: Binary | undefined;
 }
 
 /**
- * Executes a transaction that has passed {@link checkTxn}, without a commit.
- * @param before - The state before it. One that only reads sees nothing else, so commands may be applied between its steps.
+ * Executes a transaction that has passed {@link checkTxn}. The caller must commit the revision.
+ * @param before - The state before the transaction. A read-only transaction sees only this view, so other commands may
+ *   be applied between its steps.
  */
 export function* transact(before: View, request: TxnRequest): Work<TxnResult | Failure> {
   const path = yield* pathOf(before, request);

@@ -15,8 +15,9 @@ import type { LogPosition } from "./log.ts";
 import { type KeyRange, View } from "./view.ts";
 
 /**
- * Only the first keys and bytes of a range are checked, because the check takes one step. That covers all that a command copies into
- * its result. A command that compares or sorts the values of a larger range can still meet damage halfway, which costs a snapshot.
+ * Only this many keys and bytes of a range are checked for damage, because the check must finish in one step. That
+ * covers everything that a command copies into its result. A command that compares or sorts the values of a larger
+ * range can still meet damage halfway, and the member then needs a snapshot.
  */
 const CHECKED_KEYS = 2048;
 const CHECKED_BYTES = 512 << 10;
@@ -39,7 +40,10 @@ export function nameValues(
   return names;
 }
 
-/** The value that another member has named. Undefined if this one does not have that change. @throws ValueLost */
+/**
+ * Returns the value that another member has asked for by name, or undefined if this member does not have that change.
+ * @throws ValueLost if this member's copy is damaged too.
+ */
 export function copyValue(keyspace: Keyspace, id: string): Uint8Array | undefined {
   const revision = Number.parseInt(id, 10);
   for (const position of keyspace.log.from(revision)) {
@@ -49,7 +53,10 @@ export function copyValue(keyspace: Keyspace, id: string): Uint8Array | undefine
   return undefined;
 }
 
-/** Reads the values that a command may need. @throws ValueLost, MalformedInput */
+/**
+ * Reads the values that a command may need, to find damage before the command is applied.
+ * @throws ValueLost if one of the values is damaged, or MalformedInput if the command cannot be decoded.
+ */
 export function readNeededValues(keyspace: Keyspace, command: Uint8Array): void {
   const [tag, end] = [command[0], command.length];
   if (tag === TAG.put) readForPut(keyspace, readPut(command, 1, end));
@@ -80,7 +87,10 @@ function readForTxn(keyspace: Keyspace, { compare, success, failure }: TxnReques
   }
 }
 
-/** @param revision - 0 for the current one. */
+/**
+ * Reads the first values of a range.
+ * @param revision - The revision at which to read, or 0 for the current one.
+ */
 function readRange(keyspace: Keyspace, range: KeyRange, revision: number = 0): void {
   const isPast = revision > 0 && revision < keyspace.revision;
   if (isPast && revision < keyspace.compactRevision) return;
@@ -92,7 +102,10 @@ function readRange(keyspace: Keyspace, range: KeyRange, revision: number = 0): v
   }
 }
 
-/** The hash covers the key and the value, so a member whose state has diverged cannot pass its own value on. */
+/**
+ * Builds a value's name from its change's revision, position and hash. The hash covers the key and the value, so a
+ * member whose state has diverged cannot pass its own value on.
+ */
 function idOf({ segment, slot }: LogPosition): string {
   return `${segment.modAt(slot)} ${segment.subAt(slot)} ${segment.hashAt(slot) >>> 0}`;
 }

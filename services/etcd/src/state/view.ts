@@ -1,6 +1,7 @@
 /**
- * The keys as they were at one moment: after a revision, or within the command that follows it. Later changes do not
- * affect a view, so it can be read in steps, and more than once. If commands are applied in between, it needs a `Pin`.
+ * A view shows the keys as they were at one moment: after a revision, or partway through the command that follows it.
+ * Later changes do not affect a view, so it can be read in steps, and more than once. If commands are applied in
+ * between, the reader also needs a `Pin`.
  */
 
 import type { Work } from "@quorate/consensus";
@@ -10,7 +11,7 @@ import type { Keyspace } from "./keyspace.ts";
 import { isPut, type LogPosition } from "./log.ts";
 import { STEP_KEYS } from "./sort.ts";
 
-/** As in requests: `rangeEnd` is "" for one key, and "\0" for no end. */
+/** A range as etcd's requests give it: `rangeEnd` is "" for a single key, and "\0" for a range without an end. */
 export interface KeyRange {
   readonly key: Binary;
   readonly rangeEnd: Binary;
@@ -19,14 +20,14 @@ export interface KeyRange {
 /** Items in order, with `undefined` wherever the reader should pause. */
 export type Stepwise<T> = Iterable<T | undefined>;
 
-/** Most readers need few keys, so the first scan of the tree is short. */
+/** Number of keys in the first scan of the tree. It is small because most readers need few keys; later scans grow. */
 const FIRST_KEYS = 16;
 
 export class View {
   readonly keyspace: Keyspace;
   /** The last complete revision. */
   private readonly complete: number;
-  /** The number of changes of the next revision. */
+  /** How many changes of the next, unfinished revision the view includes. */
   private readonly changes: number;
 
   constructor(keyspace: Keyspace, revision: number, changes: number = 0) {
@@ -35,17 +36,17 @@ export class View {
     this.changes = changes;
   }
 
-  /** With the changes that the current command has made so far. */
+  /** Creates a view of the current state, including the changes that the current command has made so far. */
   static now(keyspace: Keyspace): View {
     return new View(keyspace, keyspace.revision, keyspace.changes);
   }
 
-  /** The revision of the last change. */
+  /** The revision of the last change that the view includes. */
   get revision(): number {
     return this.changes > 0 ? this.complete + 1 : this.complete;
   }
 
-  /** The put of a key, if the key exists. */
+  /** Returns the position of the put that holds a key's value in this view, or undefined if the key does not exist. */
   get(key: Binary): LogPosition | undefined {
     const newest = this.keyspace.newest(key);
     return newest && this.putOf(newest);
@@ -58,7 +59,10 @@ export class View {
     return put === undefined ? [] : [put];
   }
 
-  /** The number of keys in a range. The tree has it for the present, and later changes are usually fewer than keys. */
+  /**
+   * Counts the keys in a range. It takes the current count from the tree and corrects it for the changes since this
+   * view, which are usually fewer than the keys.
+   */
   *count(range: KeyRange): Work<number> {
     const { keyspace } = this;
     const now = View.now(keyspace);
@@ -116,13 +120,13 @@ export class View {
   }
 }
 
-/** The number of keys in a range, with the changes of the current command. */
+/** Counts the keys in a range now, including the changes that the current command has made so far. */
 export function countNow({ tree }: Keyspace, range: KeyRange): number {
   const end = limitOf(range);
   return Math.max(0, (end === undefined ? tree.live : tree.rank(end)) - tree.rank(range.key));
 }
 
-/** The first key after a range; undefined if there is none. */
+/** Returns the first key after a range, or undefined if the range has no end. */
 export function limitOf({ key, rangeEnd }: KeyRange): Binary | undefined {
   return rangeEnd === "" ? `${key}\0` : endOf(rangeEnd);
 }

@@ -4,7 +4,10 @@ import type { Keyspace } from "./keyspace.ts";
 import type { LogPosition } from "./log.ts";
 import { type Segment, STEP_COST } from "./segment.ts";
 
-/** Between two steps of a long read. A promise resolves when the next values have been loaded from the disk. */
+/**
+ * What a long read yields between two steps. If it is a promise, the reader must wait until it resolves, when the next
+ * values have been loaded from disk.
+ */
 export type Pause = Promise<void> | undefined;
 
 /** Values are loaded in groups of this size. */
@@ -15,8 +18,8 @@ export function isPause(step: object | undefined): step is Pause {
 }
 
 /**
- * The wanted changes up to a revision, in order. Needs {@link Keyspace.hold}.
- * @param readsValues - Whether the caller does.
+ * Iterates over the wanted changes up to a revision, in order. The caller must have a {@link Keyspace.hold}.
+ * @param readsValues - Whether the caller reads the values, so that they should be loaded ahead.
  */
 export function* walk(
   keyspace: Keyspace,

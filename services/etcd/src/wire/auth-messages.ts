@@ -13,7 +13,7 @@ import {
 } from "@quorate/grpc";
 import { type HeaderMessage, headerMessage } from "./header.ts";
 
-/** `permType`: 0 read, 1 write, 2 both. */
+/** A permission for a range of keys. `permType` is 0 for read, 1 for write, and 2 for both. */
 export interface Permission {
   readonly permType: number;
   readonly key: Uint8Array;

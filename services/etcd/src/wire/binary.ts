@@ -38,7 +38,7 @@ export function writeBinary(writer: Writer, binary: Binary): void {
   writer.length += binary.length;
 }
 
-/** The end of a range without an end: `"\0"` requests every key from its start on. */
+/** The `rangeEnd` of an open-ended range: `"\0"` requests every key from the range's start on. */
 export const NO_END: Binary = "\0";
 
 /** The end of the range of all keys that begin with `prefix`. */

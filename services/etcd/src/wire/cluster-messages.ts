@@ -93,7 +93,7 @@ export const memberPromoteRequest: MessageCodec<MemberPromoteRequest> = message(
   },
 );
 
-/** Also the response to remove, update and promote. */
+/** The response to MemberList. MemberRemove, MemberUpdate and MemberPromote have responses of the same shape. */
 export interface MemberListResponse {
   readonly header: HeaderMessage | undefined;
   readonly members: readonly Member[];

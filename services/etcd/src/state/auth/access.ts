@@ -1,7 +1,7 @@
 /**
- * What a user may do, by etcd's rules: a transaction needs the permissions for all its comparisons and for both of its
- * branches, nested ones included; `prevKv` needs the permission to read. A lease belongs to the users that may write all
- * its keys.
+ * Decides what a user may do, by etcd's rules. A transaction needs the permissions for all its comparisons and for both
+ * of its branches, including nested ones. `prevKv` needs the permission to read. A lease belongs to the users that may
+ * write all its keys.
  */
 
 import { unreachable } from "@quorate/kernel";
@@ -20,15 +20,21 @@ import type { Span } from "./key-ranges.ts";
 
 /** The user of a request. */
 export interface Caller {
-  /** "" without a user. */
+  /** The user's name, or "" for an anonymous request. */
   readonly user: string;
-  /** The revision of the users and roles at which the user was identified; 0 without a user. */
+  /**
+   * The auth revision (the version of the users and roles) at which the user was identified, or 0 for an anonymous
+   * request.
+   */
   readonly authRevision: number;
 }
 
 export const ANONYMOUS: Caller = { user: "", authRevision: 0 };
 
-/** Each method returns why a request is rejected. */
+/**
+ * The permission checks for one caller. Each check returns the reason for rejecting a request, or undefined if it is
+ * allowed.
+ */
 export class Access {
   private readonly auth: AuthTable;
   private readonly leases: LeaseTable;
@@ -42,7 +48,7 @@ export class Access {
     this.user = auth.user(caller.user);
   }
 
-  /** For requests of every user. */
+  /** Checks that the caller is an existing user who was identified at the current auth revision. */
   known(): Failure | undefined {
     if (this.caller.authRevision === 0) return FAILURES.emptyUser;
     if (this.caller.authRevision < this.auth.revision) return FAILURES.oldAuthRevision;
@@ -50,8 +56,8 @@ export class Access {
   }
 
   /**
-   * For changes of users, roles and the cluster. As in etcd, they do not depend on the revision, so that an administrator
-   * can make several changes with one token.
+   * Checks that the caller has the root role, as changes of users, roles and the cluster require. As in etcd, the auth
+   * revision is not checked, so that an administrator can make several changes with one token.
    */
   root(): Failure | undefined {
     if (this.caller.authRevision === 0) return FAILURES.emptyUser;
@@ -59,12 +65,12 @@ export class Access {
     return this.isRoot ? undefined : FAILURES.permissionDenied;
   }
 
-  /** For information about a user. */
+  /** Checks access to information about a user, which only that user and root have. */
   about(name: string): Failure | undefined {
     return name === this.user?.name ? undefined : this.root();
   }
 
-  /** For information about a role. */
+  /** Checks access to information about a role, which only the role's users and root have. */
   aboutRole(name: string): Failure | undefined {
     return this.user?.roles.includes(name) === true ? undefined : this.root();
   }
@@ -76,7 +82,7 @@ export class Access {
   /** The parts of a span for which {@link read} succeeds, in order. */
   readable(span: Span): readonly Span[] {
     if (this.known() !== undefined) return [];
-    // `known` has found the user.
+    // The user exists, because `known` has succeeded.
     return this.isRoot ? [span] : this.auth.rightsOf(this.user!).reads.within(span);
   }
 
@@ -150,7 +156,7 @@ export class Access {
   private check(kind: "reads" | "writes", key: Binary, rangeEnd: Binary): Failure | undefined {
     const refused = this.known();
     if (refused !== undefined || this.isRoot) return refused;
-    // `known` has found the user.
+    // The user exists, because `known` has succeeded.
     const isCovered = this.auth.rightsOf(this.user!)[kind].covers({ key, rangeEnd });
     return isCovered ? undefined : FAILURES.permissionDenied;
   }

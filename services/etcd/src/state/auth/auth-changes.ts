@@ -10,7 +10,7 @@ export interface KeyPermission extends KeyRange {
 }
 
 export type AuthChange =
-  /** `secret`: random text, the key of the signatures of tokens. */
+  /** `secret` is random text that becomes the key for signing tokens. */
   | { readonly type: "enable"; readonly secret: string }
   | { readonly type: "disable" }
   | { readonly type: "addUser"; readonly name: string; readonly password: string }

@@ -1,9 +1,9 @@
 /**
- * The users and roles of a store, after etcd's: a user has roles, and a role has permissions to read or write ranges of
- * keys. Users with the role `root` may do everything.
+ * A store's users and roles, modelled on etcd's. A user has roles, and a role has permissions to read or write ranges
+ * of keys. Users with the `root` role may do everything.
  *
- * Every change increments the revision. Requests contain the revision at which their user was identified, and are
- * rejected after a change, since the same name may belong to another user by then.
+ * Every change increments the auth revision. A request carries the auth revision at which its user was identified. It
+ * is rejected if there has been a change since, because the same name may belong to another user by then.
  */
 
 import { bool, type Codec, encode, list, struct, text, uint, unreachable } from "@quorate/kernel";
@@ -20,15 +20,17 @@ export interface User {
   readonly name: string;
   /** The bcrypt hash of the password; "" rejects every password. */
   readonly password: string;
-  /** Sorted. */
+  /** The names of the user's roles, sorted. */
   readonly roles: readonly string[];
-  /** The revision at which the user was added or the password was last changed: earlier tokens are invalid. */
+  /**
+   * The auth revision at which the user was added or the password was last changed. Tokens from before it are invalid.
+   */
   readonly since: number;
 }
 
 interface Role {
   readonly name: string;
-  /** In the order of their keys. */
+  /** The role's permissions, sorted by key. */
   readonly permissions: readonly KeyPermission[];
 }
 
@@ -55,23 +57,23 @@ export const authStateCodec: Codec<AuthState> = struct<AuthState>({
   roles: list(struct<Role>({ name: text, permissions: list(permissionCodec) })),
 });
 
-/** The part of the table that only reads. */
+/** The read-only part of {@link AuthTable}. */
 export type Accounts = Pick<
   AuthTable,
   "enabled" | "revision" | "secret" | "user" | "userNames" | "roleNames" | "permissionsOf" | "state"
 >;
 
 export class AuthTable {
-  /** Whether requests are checked. */
+  /** Whether authentication is enabled, so that requests are checked. */
   enabled = false;
   revision = 1;
-  /** The key of signatures of tokens. It is replaced each time that authentication is enabled. */
+  /** The key that signs tokens. It is replaced each time authentication is enabled. */
   secret = "";
   private readonly users: Map<string, User> = new Map();
   private readonly roles: Map<string, Role> = new Map();
-  /** Computed from the roles when first needed after a change. */
+  /** Cache of each user's rights. They are computed from the roles when first needed after a change. */
   private readonly rights: Map<string, Rights> = new Map();
-  /** Computed when first needed after a change. */
+  /** Cache of {@link digest}, which is computed when first needed after a change. */
   private checksum: number | undefined;
 
   get state(): AuthState {
@@ -100,12 +102,12 @@ export class AuthTable {
     return this.users.get(name);
   }
 
-  /** Sorted. */
+  /** The names of all users, sorted. */
   get userNames(): readonly string[] {
     return [...this.users.keys()].toSorted();
   }
 
-  /** Sorted. */
+  /** The names of all roles, sorted. */
   get roleNames(): readonly string[] {
     return [...this.roles.keys()].toSorted();
   }
@@ -128,7 +130,7 @@ export class AuthTable {
     return rights;
   }
 
-  /** Executes a change; returns why it is rejected, without effect. */
+  /** Executes a change. If the change is rejected, it has no effect and the reason is returned. */
   apply(change: AuthChange): Failure | undefined {
     const outcome = this.execute(change);
     this.checksum = undefined;
@@ -214,7 +216,7 @@ export class AuthTable {
       this.users.set(user.name, withoutRole(user, role));
       return "changed";
     }
-    // As in etcd, the role root need not have been added.
+    // As in etcd, the root role can be granted without having been added.
     if (role !== ROOT && !this.roles.has(role)) return FAILURES.roleNotFound;
     if (isGranted) return "same";
     this.users.set(user.name, { ...user, roles: [...user.roles, role].toSorted() });

@@ -51,7 +51,7 @@ function guarded(): EtcdStore {
   return store;
 }
 
-/** The outcome of a command of a user. */
+/** Applies a command as a user, and returns its outcome. */
 function as(store: EtcdStore, user: string, command: Uint8Array): string {
   const { revision } = store.accounts;
   return refusal(store.apply(commandOf({ user, authRevision: revision }, command)));

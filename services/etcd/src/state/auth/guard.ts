@@ -1,6 +1,7 @@
 /**
- * Checks the commands in the log, so that all members decide the same, whatever the proposing member knew of the users.
- * A command of a client begins with its user; those that members propose themselves have none.
+ * Checks permissions when a command is applied from the log, so that all members decide alike, whatever the proposing
+ * member knew about the users. A client's command is prefixed with its user. Commands that members propose themselves
+ * have no user.
  */
 
 import { decode, Reader, text, Writer } from "@quorate/kernel";
@@ -10,7 +11,7 @@ import { callerCodec, TAG } from "../commands.ts";
 import { type Failure, FAILURES } from "../errors.ts";
 import { type Access, ANONYMOUS, type Caller } from "./access.ts";
 
-/** A command with the user that requests it. */
+/** Prefixes a command with the user that requests it. */
 export function commandOf(caller: Caller, command: Uint8Array): Uint8Array {
   const writer = new Writer();
   writer.reserve(command.length + caller.user.length + 16);
@@ -20,14 +21,17 @@ export function commandOf(caller: Caller, command: Uint8Array): Uint8Array {
   return writer.finish();
 }
 
-/** The reverse of {@link commandOf}. @throws MalformedInput */
+/**
+ * Splits a command into its user and the command proper, reversing {@link commandOf}.
+ * @throws MalformedInput if the prefix cannot be decoded.
+ */
 export function splitCaller(command: Uint8Array): readonly [Caller, Uint8Array] {
   if (command[0] !== TAG.as) return [ANONYMOUS, command];
   const reader = new Reader(command.subarray(1));
   return [callerCodec.read(reader), reader.take(reader.left)];
 }
 
-/** Why a command is rejected while authentication is enabled. */
+/** Returns the reason for rejecting a command while authentication is enabled, or undefined if it is allowed. */
 export function refuseCommand(access: Access, command: Uint8Array): Failure | undefined {
   const { length } = command;
   switch (command[0]) {
@@ -47,12 +51,14 @@ export function refuseCommand(access: Access, command: Uint8Array): Failure | un
     case TAG.auth:
     case TAG.alarm:
       return access.root();
-    // Proposed by members only. A transaction that was prepared before must end.
+    // These commands need no user, because only members propose them. In particular, a transaction that was prepared
+    // before authentication was enabled must still be settled.
     case TAG.leaseExpire:
     case TAG.settle:
     case TAG.autoCompact:
       return undefined;
-    // Clients of atomic transactions have no users here.
+    // Any other command, such as the preparation of an atomic transaction, is refused because its client has no etcd
+    // user.
     default:
       return FAILURES.emptyUser;
   }

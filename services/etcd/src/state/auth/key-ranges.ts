@@ -2,13 +2,16 @@
 
 import { type Binary, NO_END } from "../../wire/binary.ts";
 
-/** As in requests: without an end it is one key, and `NO_END` stands for all keys from there on. */
+/**
+ * A range as etcd's requests give it. An empty `rangeEnd` means the single key, and `NO_END` means all keys from `key`
+ * on.
+ */
 export interface KeyRange {
   readonly key: Binary;
   readonly rangeEnd: Binary;
 }
 
-/** The keys from `start` on that are less than `end`, if there is one. */
+/** The half-open range of keys from `start` to `end`. It is unbounded if `end` is undefined. */
 export interface Span {
   readonly start: Binary;
   readonly end: Binary | undefined;
@@ -58,12 +61,12 @@ export class KeyRanges {
 }
 
 function endOf({ key, rangeEnd }: KeyRange): Binary | undefined {
-  // The lowest string greater than the key ends a range of one key.
+  // A range of one key ends at the lowest string that is greater than the key.
   if (rangeEnd === "") return `${key}\0`;
   return rangeEnd === NO_END ? undefined : rangeEnd;
 }
 
-/** Compares two ends, of which `undefined` is the highest. */
+/** Whether `a <= b` for two range ends, where `undefined` means unbounded. */
 function isAtMost(a: Binary | undefined, b: Binary | undefined): boolean {
   return b === undefined || (a !== undefined && a <= b);
 }
