@@ -12,7 +12,7 @@ const ROOT = new URL("../../../", import.meta.url);
 
 const WIDTH = 34;
 
-/** A line of the command `show`. */
+/** Matches a line of output from a transcript's `show` command. */
 const isState = /; waits for [a-z ]+$/;
 
 /** Draws the messages and events of a transcript. */

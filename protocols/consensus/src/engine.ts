@@ -9,15 +9,22 @@ import type { InitialMembers } from "./membership/changes.ts";
 /** Settings that every engine accepts. Omitted ones take the defaults for a local network. */
 export type LogSettings = Partial<Omit<LeaderSettings, "initial">>;
 
-/** The tags of its messages and records differ from those of all other engines, so they identify the engine. */
+/**
+ * A consensus protocol that can replicate a group. The tags of its messages and records differ from those of all other
+ * engines, so a tag identifies the engine.
+ */
 export interface Engine<L extends LogVocabulary = LogVocabulary>
   extends EngineCodec<L>, Pick<LogletFactory, "repeatsVotes"> {
   create(initial: InitialMembers, settings: LogSettings): OrderedLog<L>;
   /**
-   * Returns the placeholder to recover instead of `record` if its bytes are damaged; it identifies the lost entries.
-   * Returns undefined if there is none, so that the node does not start.
+   * Returns a placeholder that recovery uses instead of `record` if the record's bytes are damaged on disk. The
+   * placeholder says which entries were lost. Returns undefined if the record cannot be repaired, in which case the
+   * node does not start.
    */
   placeholderOf(this: void, record: L["Record"]): L["Record"] | undefined;
-  /** See `Process.urgent`. */
+  /**
+   * Returns the form of `message` that may overtake data queued on its link, or undefined if it must wait. See
+   * `Process.urgent`.
+   */
   urgent(this: void, message: L["Message"]): L["Message"] | undefined;
 }

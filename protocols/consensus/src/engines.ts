@@ -22,14 +22,17 @@ export function isEngineName(name: string): name is EngineName {
   return Object.hasOwn(engines, name);
 }
 
-/** Creates a log that uses `engine`, or the one of existing data, and can switch to any other. */
+/**
+ * Creates a log that can switch between engines. A new log starts with `engine`, while a recovered log keeps the engine
+ * that wrote its data.
+ */
 export function virtualLog(
   engine: EngineName,
   initial: InitialMembers,
   settings: LogSettings,
   firstCandidate?: NodeId,
 ): VirtualLog {
-  // Only Zab has hierarchical quorums, so such a log refuses a switch.
+  // Only Zab supports hierarchical quorums, so a log with a hierarchy cannot switch to another engine.
   const usable = settings.hierarchy === undefined ? engines : { zab: zabEngine };
   const made = Object.entries<Engine>(usable).map(([name, row]) => {
     return [

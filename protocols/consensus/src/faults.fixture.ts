@@ -45,8 +45,9 @@ function simulationWithFaults<L extends LogVocabulary, P extends OrderedLog<L>>(
 }
 
 /**
- * Proposals, transfers, crashes, wipes of a learner, and partitions; then a phase without faults. @throws if an
- * invariant is violated.
+ * Runs one simulation with proposals, leadership transfers, crashes, wipes of a learner's disk and partitions, followed
+ * by a phase without faults.
+ * @throws if an invariant is violated.
  */
 export function play<L extends LogVocabulary, P extends OrderedLog<L>>(
   subject: SimulatedLog<L, P>,
@@ -105,8 +106,10 @@ export function play<L extends LogVocabulary, P extends OrderedLog<L>>(
 }
 
 /**
- * Runs a healed cluster for a minute in which links still lose messages, and then without any fault. While messages are
- * lost, a leader may lose its quorum at any time, so the logs must agree for four fifths of the second half of that minute.
+ * Runs a healed cluster for a minute in which links still lose messages, and then without any fault.
+ *
+ * While messages are lost, a leader may lose its quorum at any time. So the logs only have to agree for 80% of that
+ * minute's second half.
  */
 function recover<L extends LogVocabulary, P extends OrderedLog<L>>(
   simulation: Simulation<L, P>,

@@ -1,9 +1,9 @@
 /**
- * How the group of a new cluster begins with the state of another one: from a backup, or from the disk of a member of
- * a cluster that has lost its quorum for good.
+ * Starts a new cluster's group from the state of an old cluster. The state comes from a backup, or from a member's disk
+ * after the old cluster has lost its quorum for good.
  *
- * The new log continues after the index of that state, as if a snapshot had been installed. So it has no first entry,
- * and a node that joins later is sent the state, too.
+ * The new log continues after that state's index, as if a snapshot had been installed. The log therefore has no first
+ * entry, and a node that joins later also receives the state as a snapshot.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -30,8 +30,9 @@ export interface Foundation {
 }
 
 /**
- * Opens the applied state of a replica. Changes nothing there.
- * @param onLost - Decides about each value that cannot be read, because the other cluster has no member to fetch it from.
+ * Opens a replica's applied state for reading, without changing the replica.
+ * @param onLost - Decides what to do about each value that cannot be read, because the old cluster has no member left
+ *   to fetch it from.
  */
 export function openFoundation<L extends LogVocabulary, R>(
   { execution, log }: Pick<Replica<L, R>, "execution" | "log">,
@@ -44,10 +45,9 @@ export function openFoundation<L extends LogVocabulary, R>(
 }
 
 /**
- * Loads the pieces of a state into an empty `machine`, calls `change`, and returns the pieces of the changed state.
- * The values are passed on unread, so `change` must not use them.
- *
- * @throws MalformedInput if they are not those of this machine.
+ * Loads the pieces of a snapshot into an empty `machine`, calls `change`, and returns the pieces of the changed state.
+ * The large values are passed on unread, so `change` must not use them.
+ * @throws MalformedInput if the pieces were not written by this kind of state machine.
  */
 export async function* changeFoundation(
   pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
@@ -59,7 +59,8 @@ export async function* changeFoundation(
   for await (const piece of pieces) {
     if (isOfMachine) sink.write(piece);
     else yield piece;
-    // The replica's own state is between the values and the state machine.
+    // A snapshot has the large values first, then one piece with the replica's own state, then the state machine's
+    // pieces.
     isOfMachine ||= !isValuePiece(piece);
   }
   sink.finish?.();
@@ -73,7 +74,7 @@ export async function* changeFoundation(
   }
 }
 
-/** A group that continues the state at an index. */
+/** Describes a new group whose log continues after an existing state's index and term. */
 export interface NewGroup extends Pick<Foundation, "index" | "term"> {
   readonly engine: EngineName;
   readonly voters: readonly NodeId[];
@@ -81,7 +82,10 @@ export interface NewGroup extends Pick<Foundation, "index" | "term"> {
 
 type FoundingRecord = ReplicaRecord<VirtualLogVocabulary>;
 
-/** The records with which each member of the group begins, given the pieces of the state. Its values go to `values`. */
+/**
+ * Turns the pieces of a snapshot into the first records of each member of the new group. The snapshot's large values
+ * are written to `values`.
+ */
 export async function* foundingRecords(
   { index, term, engine, voters }: NewGroup,
   pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,

@@ -1,7 +1,7 @@
 /**
- * An old leader that was paused during the election of another one gets reports that members have
- * installed snapshots (replica-S7). These members now follow the new leader, so the old one must
- * not commit entries because of the reports.
+ * A leader is paused while another one is elected. When it resumes, it gets reports that members have installed
+ * snapshots (replica-S7). Those members now follow the new leader, so the old leader must not count the reports towards
+ * a commit.
  */
 
 import assert from "node:assert/strict";

@@ -13,7 +13,7 @@ export interface SentMessage<L extends LogVocabulary> {
   readonly to: NodeId;
   readonly message: L["Message"] & { readonly type: string };
   readonly eager: boolean;
-  /** The last persisted position when the effect was made. */
+  /** The position of the last record that the node had persisted when it sent the message. */
   readonly after: Position;
 }
 

@@ -11,10 +11,10 @@ import { expect } from "./engine.ts";
 interface Write {
   readonly command: string;
   readonly call: number;
-  /** `Infinity` while the outcome is unknown. */
+  /** Logical time of the response, or `Infinity` while the write's outcome is unknown. */
   ret: number;
   line: number | undefined;
-  /** Whether it definitely had no effect. */
+  /** Whether the write was rejected in a way that guarantees that it had no effect. */
   refused: boolean;
 }
 
@@ -98,10 +98,10 @@ export class ClientHistory {
     }
   }
 
-  /** A write that was answered before the call of another one precedes it. */
+  /** Checks real-time order: a write that was answered before another one was called comes first in the journal. */
   private checkOrder(): void {
     const known = this.writes.filter(({ line }) => line !== undefined);
-    // By line, no write may have been requested after the response to a later one.
+    // Walk the journal backwards. No write may have been called after the response to a write on a later line.
     const byLine = known.toSorted((a, b) => b.line! - a.line!);
     let earliest: Write | undefined;
     for (const write of byLine) {
@@ -113,7 +113,10 @@ export class ClientHistory {
     }
   }
 
-  /** A read sees all writes that were answered before it, no later ones, and at least as much as earlier reads. */
+  /**
+   * Checks that a read sees every write that was answered before it began, no write that was called after it returned,
+   * and at least as much as earlier reads.
+   */
   private checkReads(): void {
     const answers = this.writes
       .filter(({ line }) => line !== undefined)

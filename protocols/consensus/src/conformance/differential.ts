@@ -12,7 +12,9 @@ import type { LogVocabulary } from "../log/ordered-log.ts";
 import { type PendingResponse, encoded, randomFaults, TestCluster } from "./test-cluster.ts";
 import { type Engine, expect, type MakeSimulation } from "./engine.ts";
 
-/** One engine in a comparison, without its vocabulary. */
+/**
+ * An engine in a comparison. The interface hides the engine's message types, so that different engines fit in one list.
+ */
 export interface ComparedEngine {
   readonly name: string;
   /** Runs a workload and returns the responses to its client in order. */
@@ -181,7 +183,10 @@ class Run<L extends LogVocabulary> {
     this.answers.push(`read ${this.cluster.journal(reader).length} lines`);
   }
 
-  /** Sends a request to `node`, then to others; if it takes too long, all nodes are restarted. */
+  /**
+   * Retries a request until it succeeds, first at `node` and then at random nodes. After six attempts, it heals all
+   * faults.
+   */
   private persist(
     node: NodeId,
     ask: (node: NodeId) => PendingResponse,

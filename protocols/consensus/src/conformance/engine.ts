@@ -32,7 +32,7 @@ export interface InvariantCheck<L extends LogVocabulary> {
   check(nodes: readonly (readonly [NodeId, OrderedLog<L>])[]): string | undefined;
 }
 
-/** The probabilities of faults, in parts per thousand. */
+/** The network and disk conditions of a simulation. Probabilities are in parts per thousand. */
 export interface Conditions {
   readonly latencyMs: readonly [min: number, max: number];
   readonly lossPermille: number;
@@ -64,7 +64,7 @@ export interface SimulatedCluster<L extends LogVocabulary> {
     below(bound: number): number;
     chance(numerator: number, denominator: number): boolean;
   };
-  /** `undefined` while the node is down. */
+  /** Returns a node's replica, or `undefined` while the node is down. */
   process(id: NodeId): Replica<L, number> | undefined;
   /** Sends a request to a running node. If the node crashes, there is no response. */
   request(

@@ -31,7 +31,7 @@ import {
   workload,
 } from "./index.ts";
 
-/** Runs with seeds from 1 to this number: `QUORATE_SEEDS`, or the `usual` one. */
+/** Returns how many seeds to run, starting at seed 1. `QUORATE_SEEDS` overrides the `usual` number. */
 export function seedsOf(usual: number): number {
   return Number(process.env["QUORATE_SEEDS"] ?? usual);
 }
@@ -102,7 +102,7 @@ export function comparedEngineOf<L extends LogVocabulary>(engine: Engine<L>): Co
   return comparedEngine(engine, simulate());
 }
 
-/** A client gets the same responses from every engine. */
+/** Defines tests that a client gets the same responses from each of the engines. */
 export function compareAll(names: string, engines: readonly ComparedEngine[]): void {
   for (let seed = 1; seed <= seedsOf(5); seed++) {
     test(`${names} give a client the same responses (seed ${seed})`, () => {

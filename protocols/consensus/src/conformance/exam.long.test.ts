@@ -75,7 +75,7 @@ class VotesForAnyCandidate extends Raft {
 
 type Kind = new (config: LeaderSettings) => Raft;
 
-/** Each bug with the scenario that must find it, which saves time. */
+/** Each planted bug, with the scenario that must find it. Running only that scenario saves time. */
 const PLANTED: readonly (readonly [Kind, scenario: string])[] = [
   [CommitsWithoutQuorum, "crashes, partitions"],
   [ReadsWithoutConfirmation, "crashes, partitions"],

@@ -13,7 +13,7 @@ import type { Engine, MakeSimulation } from "./engine.ts";
 
 type Link = readonly [from: NodeId, to: NodeId];
 
-/** Both directions of every pair. */
+/** Returns the links between all pairs of nodes, in both directions. */
 function linksOf(nodes: readonly NodeId[]): readonly Link[] {
   return nodes.flatMap((from) =>
     nodes.filter((to) => to !== from).map((to) => [from, to] as const),

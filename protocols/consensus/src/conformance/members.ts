@@ -1,4 +1,4 @@
-/** Membership changes with clients and faults. */
+/** Conformance scenarios that change the membership while clients write and faults occur. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -210,7 +210,10 @@ const preferred: Scenario = {
   },
 };
 
-/** An earlier attempt without a response has succeeded. */
+/**
+ * Whether a change was refused because it is already in effect, which means that an earlier, unanswered attempt
+ * succeeded.
+ */
 function isAlreadySo(response: { readonly type: string; readonly problem?: string }): boolean {
   if (response.type !== "changeRefused") return false;
   return response.problem === "alreadyMember" || response.problem === "unknownMember";

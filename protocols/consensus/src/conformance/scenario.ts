@@ -4,7 +4,7 @@ import type { LogVocabulary } from "../log/ordered-log.ts";
 import type { Engine, MakeSimulation } from "./engine.ts";
 
 export interface Scenario {
-  /** A sentence that every engine must fulfil. */
+  /** The property that the scenario tests, as a sentence. */
   readonly name: string;
   /** Default number of seeds; scenarios without random events need one. */
   readonly seeds: number;

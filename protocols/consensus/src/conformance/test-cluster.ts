@@ -130,7 +130,7 @@ export class TestCluster<L extends LogVocabulary> {
     return this.nodes.filter((id) => this.simulation.process(id) !== undefined);
   }
 
-  /** A node that leads and that most others accept as the leader. */
+  /** The running node that has the leader role in the highest term, if any. */
   get leader(): NodeId | undefined {
     const leading = this.up.filter((id) => this.simulation.process(id)!.log.role === "leader");
     const newest = (a: NodeId, b: NodeId) =>
@@ -253,8 +253,8 @@ export class TestCluster<L extends LogVocabulary> {
   // Final checks.
 
   /**
-   * After the end of the faults, new writes succeed at every voter, all members have the same
-   * journal, and all responses to clients were correct.
+   * Heals all faults. Then checks that new writes succeed at every voter, that all members have the same journal, and
+   * that all responses to clients were correct.
    */
   checkFinalState(): void {
     this.endFaults();
@@ -299,7 +299,7 @@ export class TestCluster<L extends LogVocabulary> {
   }
 }
 
-/** Only for ASCII. */
+/** Converts ASCII text to bytes. */
 export function encoded(text: string): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }

@@ -1,4 +1,4 @@
-/** Writes, reads, sessions and snapshots, with and without faults. */
+/** Conformance scenarios for writes, reads, sessions and snapshots, with and without faults. */
 
 import type { NodeId } from "@quorate/kernel";
 

@@ -1,11 +1,11 @@
 /**
  * Detects a leader that cannot commit although its heartbeats are answered (log-L10).
  *
- * The check of the quorum only shows that small messages get through. With a wrong MTU, or a firewall that drops large
- * packets, they do while entries do not, and such a leader would block all writes for ever.
+ * The quorum check (CheckQuorum) only shows that small messages get through. With a wrong MTU, or a firewall that drops
+ * large packets, heartbeats arrive but entries do not, and the leader would block all writes for ever.
  *
- * A slow network must not be mistaken for that. So the leader counts as stalled only while nothing at all brings its
- * next commit closer, and it waits longer for large entries.
+ * A network that is merely slow must not trigger this. So the leader counts as stalled only while nothing at all brings
+ * its next commit closer, and it waits longer for large entries.
  */
 
 import type { Index } from "../log/entry.ts";
@@ -15,10 +15,13 @@ import type { LeaderSettings } from "./settings.ts";
 const STALL_TIMEOUTS = 3;
 /** Long enough for three retransmissions by TCP, and for several reports of the driver about a slow link. */
 const MIN_STALL_MS = 3000;
-/** The leader also waits for as long as the first entries would take at this speed, which is 100 kB/s. */
+/**
+ * The slowest link speed that we allow for, 100 kB/s. The stall timeout is extended by the time that the first
+ * uncommitted entries would take at this speed.
+ */
 const SLOWEST_BYTES_PER_MS = 100;
 
-/** What the leader knows at a check. */
+/** The leader's commit progress, as passed to each periodic check. */
 export interface CommitState {
   /** Whether the leader has anything to commit. */
   readonly isWaiting: boolean;
@@ -31,12 +34,17 @@ export interface CommitState {
 export class CommitWatch {
   /** Whether the leader has been without progress for so long that its health checks fail. */
   isStalled = false;
-  /** The present time without progress: when it began, at which `progress`, and the extra time for its entries. */
+  /**
+   * The current period without progress: when it began, the value of `progress` then, and the extra time allowed for
+   * sending the entries.
+   */
   private wait:
     | { readonly since: number; readonly progress: Index; readonly transferMs: number }
     | undefined;
 
-  /** Data is still arriving at a member that the next commit needs, so the wait begins anew. */
+  /**
+   * Restarts the stall timeout, because data is still arriving at a member whose acknowledgement the next commit needs.
+   */
   onArriving(): void {
     this.wait = undefined;
   }

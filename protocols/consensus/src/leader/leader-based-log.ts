@@ -40,16 +40,19 @@ export const NEVER: number = -Infinity;
 /** After a failed transfer, the leader starts no other one by itself for this many election timeouts. */
 const TRANSFER_PAUSE = 10;
 
-/** A leader that has stepped down because it could not commit leaves the elections to others for this many timeouts. */
+/** A leader that stepped down because it could not commit does not campaign for this many election timeouts. */
 export const ABSTENTION_TIMEOUTS = 10;
 
 /**
- * For this time it also counts as slow. So it is not given the leadership back, and if the next leader cannot commit
- * either, that one finds no healthy quorum to make way for: a fault of all members does not make the leadership flap.
+ * How long a leader that stepped down because it could not commit counts as slow. During that time nobody hands the
+ * leadership back to it.
+ *
+ * If the next leader cannot commit either, it finds no healthy quorum and stays in office. So a fault that affects all
+ * members does not make the leadership flap.
  */
 const SUSPECT_MS = 60_000;
 
-/** At most so much of the log is kept for the receivers of snapshots. */
+/** Upper limit on the log that is kept, in bytes, so that members can catch up after receiving a snapshot. */
 const TRANSFER_LOG_BYTES = 256 << 20;
 
 const NO_PROGRESS: ReadonlyMap<NodeId, never> = new Map<NodeId, never>();
@@ -63,14 +66,16 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     Log,
     "base" | "lastIndex" | "knownIndex" | "termAt" | "at" | "range" | "compact"
   >;
-  /** The configurations and the seal of the log. */
+  /** Tracks the configuration entries in the log, and the seal entry that ends the log. */
   protected abstract readonly control: ControlEntries;
 
   role: Role = "follower";
   leader: NodeId | undefined;
-  /** All entries up to this one are committed. */
+  /** Index of the highest entry known to be committed (Raft's `commitIndex`). */
   commitIndex: Index = 0;
-  /** Defined while this node leads. Zab's leader creates it earlier, before it has the role. */
+  /**
+   * The state that only a leader needs, or undefined on other nodes. A Zab leader creates it before it takes the role.
+   */
   leadership: Leadership<P> | undefined;
   /** Time of the last message from the current leader; `NEVER` if there was none, or if the leader has changed. */
   protected leaderContactAt: number = NEVER;
@@ -80,7 +85,10 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   protected slow = false;
   /** Until this time the node counts as slow, because it could not commit as the leader. */
   private suspectUntil = NEVER;
-  /** A transfer of leadership, until the new leader is known. `id`: the request for it, if there was one. */
+  /**
+   * The leadership transfer in progress, kept until the new leader is known. `id` is the request that asked for it, if
+   * any.
+   */
   protected transfer: { readonly id: RequestId | undefined; readonly to: NodeId } | undefined;
   /** Time before which the leader starts no transfer by itself. */
   private noTransferBefore = NEVER;
@@ -102,12 +110,15 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     return this.control.last.index;
   }
 
-  /** Whether the nodes for which `holds` returns true can commit an entry. */
+  /** Whether the nodes for which `holds` returns true form a quorum that can commit an entry. */
   protected isQuorum(holds: (node: NodeId) => boolean): boolean {
     return isQuorum(this.configuration, holds, this.config.hierarchy);
   }
 
-  /** Returns the highest value that a quorum has reached, given that of each node. */
+  /**
+   * Returns the highest number that a quorum has reached, where `reached` gives each node's number, such as its match
+   * index.
+   */
   protected reachedByQuorum(reached: (node: NodeId) => number): number {
     return reachedByQuorum(this.configuration, reached, this.config.hierarchy);
   }
@@ -116,7 +127,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     return votes(this.configuration, node);
   }
 
-  /** Whether other members are better suited to lead than this node. */
+  /** Whether this node should let others lead, because it is slow or recently failed to commit as the leader. */
   protected isSlow(ctx: LeaderContext): boolean {
     return this.slow || ctx.now < this.suspectUntil;
   }
@@ -142,33 +153,40 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   /** Restarts the timeout after which this node campaigns (raft-R7). */
   protected resetElectionTimer(ctx: LeaderContext): void {
     const { electionMs } = this.config;
-    // A slow node, or one of lower priority, defers to others.
+    // A slow node, or one with a lower priority, waits longer so that others campaign first.
     const defers = this.isSlow(ctx) || hasLowerPriority(this.configuration, ctx.self);
     ctx.setTimer("election", defers ? 2 * electionMs : electionMs, electionMs);
   }
 
-  /** Lets this node campaign soon. This is safe after a start, since voters that have a leader answer with its name. */
+  /**
+   * Makes this node campaign soon. That is harmless after a start, because voters that already have a leader answer
+   * with its name.
+   */
   protected shortenElectionTimer(ctx: LeaderContext): void {
     const { heartbeatMs } = this.config;
     ctx.setTimer("election", heartbeatMs, heartbeatMs);
   }
 
   /**
-   * Whether a leader sent a message within the minimum election timeout. Then this node votes for no candidate
-   * (raft-R5, paxos-M11), even if it no longer follows that leader: leases depend on every node that has answered.
+   * Whether this node leads, or has heard from a leader within the minimum election timeout. If so, it votes for no
+   * candidate (raft-R5, paxos-M11). That holds even if it no longer follows that leader, because the leader's lease
+   * relies on every node that has answered it.
    */
   protected hasRecentLeader(ctx: LeaderContext): boolean {
     return this.role === "leader" || ctx.now - this.leaderContactAt < this.config.electionMs;
   }
 
-  /** This node runs this log for the first time, so no lease can depend on it (raft-R5, paxos-M17, zab-B21). */
+  /**
+   * Declares that this node has never run this log before. No lease can rely on the node yet, so it may vote at once
+   * (raft-R5, paxos-M17, zab-B21).
+   */
   markNew(): void {
     this.leaderContactAt = NEVER;
   }
 
   /** The driver reports that a peer is down. If it was the leader, this node campaigns soon. */
   onUnreachable(ctx: LeaderContext, peer: NodeId): void {
-    // The leader's lease may outlast its connection (raft-R5, raft-R33).
+    // With lease reads, ignore the hint, because the leader's lease may outlast its connection (raft-R5, raft-R33).
     if (peer !== this.leader || this.config.leaseReads) return;
     this.leader = undefined;
     this.leaderContactAt = NEVER;
@@ -222,10 +240,10 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   private commitState({ progress: peers, uncommittedBytes }: Leadership<P>): CommitState {
     const next = this.commitIndex + 1;
     let progress = next;
-    // A voter that has the next entry already brings its commit no closer by taking later ones.
+    // Cap each match index at `next`, because acknowledging later entries does not bring the next commit closer.
     for (const [peer, { match }] of peers)
       if (this.isVoter(peer)) progress += Math.min(match, next);
-    // If an entry exceeds the size of a message, the driver's reports have to show that it is arriving.
+    // Allow time for one message at most. For a larger entry, the driver's `arriving` reports restart the timeout.
     const bytes = Math.min(uncommittedBytes, this.config.appendBytes);
     return { isWaiting: uncommittedBytes > 0 || !this.isReady, progress, bytes };
   }
@@ -260,7 +278,10 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
       this.advanceCommitIndex(ctx);
   }
 
-  /** Serves the reads before the last round of heartbeats that a quorum answered: no later leader existed then. */
+  /**
+   * Answers the reads that arrived before the latest heartbeat round that a quorum has confirmed. The confirmation
+   * proves that no newer leader existed when they arrived.
+   */
   protected serveReads(ctx: LeaderContext, { reads, progress }: Leadership<P>): void {
     const round = this.reachedByQuorum((node) =>
       node === ctx.self ? reads.last : (progress.get(node)?.confirmedRound ?? 0),
@@ -274,7 +295,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     for (const id of reads.abandon()) ctx.reply(id, this.rejected("lostLeadership", true));
   }
 
-  /** The outcome is unknown: another leader may commit these entries. */
+  /** Rejects the pending proposals with an unknown outcome, because another leader may still commit their entries. */
   protected rejectProposals(ctx: LeaderContext, { proposals }: Leadership<P>): void {
     for (const id of proposals.values()) ctx.reply(id, this.rejected("lostLeadership", false));
   }
@@ -296,19 +317,19 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
 
   /** A member needs compacted entries: asks the layer above to send it a snapshot. */
   protected requestSnapshot(ctx: LeaderContext, peer: NodeId, progress: Progress): void {
-    // A member that does not answer would not receive the snapshot.
+    // Send no snapshot to a member that has not answered recently, because it would not receive it.
     if (!progress.isRecent) return;
     progress.awaitSnapshot();
     ctx.note({ type: "lagging", peer });
     const { index: atLeast } = this.log.base;
-    // The leader has the highest load, so it is the last choice.
+    // Prefer followers as senders. The leader has the highest load, so it is the last choice.
     const sources = [...(this.leadership?.holdersOf(atLeast + 1, peer) ?? []), ctx.self];
     ctx.outputEagerly({ type: "snapshotWanted", to: peer, atLeast, sources });
   }
 
   protected onSnapshotFailed(to: NodeId): void {
     const progress = this.progress.get(to);
-    // The member's next answer causes another request.
+    // Go back to probing. The member's next answer triggers another request for a snapshot.
     if (progress?.state === "snapshot") progress.probeFrom(progress.match + 1);
   }
 
@@ -326,7 +347,8 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   compact(meta: SnapshotMeta, keepBytes: number, keepAfter: Index): void {
     invariant(meta.index <= this.commitIndex, "only committed entries are compacted");
     const wanted = compactionIndex(this.log, Math.min(meta.index, keepAfter), keepBytes);
-    // A receiver of a snapshot that is slower than that needs another one.
+    // Keep entries for a member that is receiving a snapshot, but only up to `TRANSFER_LOG_BYTES`. A receiver that
+    // falls further behind needs another snapshot.
     const isHeld = keepAfter < meta.index;
     const least = isHeld ? compactionIndex(this.log, meta.index, TRANSFER_LOG_BYTES) : 0;
     this.log.compact(Math.max(wanted, least));
@@ -346,7 +368,10 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     this.startTransfer(ctx, leadership, id, to);
   }
 
-  /** Accepts no more entries. Once `to` has the whole log, {@link onProgress} makes it campaign. */
+  /**
+   * Starts a leadership transfer, during which the leader accepts no entries. Once `to` has the whole log, {@link
+   * onProgress} makes it campaign.
+   */
   private startTransfer(
     ctx: LeaderContext,
     leadership: Leadership<P>,
@@ -373,7 +398,10 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     if (isBetter) this.startTransfer(ctx, leadership, undefined, to);
   }
 
-  /** This leader is no longer a voter, so another member must take over (raft-R29, paxos-M23). */
+  /**
+   * Transfers the leadership because this leader is no longer a voter, or steps down if there is no successor
+   * (raft-R29, paxos-M23).
+   */
   protected handOver(ctx: LeaderContext, leadership: Leadership<P>): void {
     if (this.transfer !== undefined) return;
     const to = this.bestSuccessor(leadership);
@@ -387,12 +415,12 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     const { id } = this.transfer;
     this.transfer = undefined;
     this.noTransferBefore = ctx.now + TRANSFER_PAUSE * this.config.electionMs;
-    // The target may still receive the request to campaign, and win.
+    // The outcome is unknown, because the target may still receive the request to campaign, and win.
     if (id !== undefined) ctx.reply(id, this.rejected("timeout", false));
     if (this.role === "leader" && !this.isVoter(ctx.self)) this.stepDown(ctx);
   }
 
-  /** Once another leader is known, the transfer is over, whichever member it is. */
+  /** Ends the transfer once another leader is known, even if that leader is not the intended target. */
   private finishTransfer(ctx: LeaderContext): void {
     if (this.transfer === undefined || this.role === "leader" || this.leader === undefined) return;
     const { id } = this.transfer;
@@ -480,14 +508,17 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   private onSeal(ctx: LeaderContext, id: RequestId, data: Uint8Array): void {
     const leadership = this.acceptingLeadership(ctx, id);
     if (leadership === undefined) return;
-    // The seal must contain the last configuration of this log.
+    // Refuse to seal during a membership change, because the next log starts with this log's final configuration.
     if (this.isChanging) {
       return ctx.reply(id, { type: "changeRefused", problem: "pending", node: undefined });
     }
     this.submit(ctx, leadership, { term: this.term, kind: "seal", data }, id);
   }
 
-  /** Returns `undefined`, after rejecting the request, unless this node leads and accepts entries. */
+  /**
+   * Returns the leader's state if this node leads and accepts entries. Otherwise rejects the request and returns
+   * `undefined`.
+   */
   private acceptingLeadership(ctx: LeaderContext, id: RequestId): Leadership<P> | undefined {
     if (this.role !== "leader") ctx.reply(id, this.rejected("notLeader", true));
     else if (this.transfer !== undefined) ctx.reply(id, this.rejected("transferring", true));
@@ -496,14 +527,14 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     return undefined;
   }
 
-  /** Returns the reason why no change of membership can start now. */
+  /** Returns the reason why a membership change cannot start now, or undefined if it can. */
   private changeProblem(basedOn: Index | undefined): ChangeProblem | undefined {
     if (!this.isReady) return "notReady";
     if (this.isChanging) return "pending";
     return basedOn === undefined || basedOn === this.configurationIndex ? undefined : "outdated";
   }
 
-  /** The log has ended and accepts no more entries. */
+  /** Whether the log has a seal entry, after which it accepts no more entries. */
   protected get isSealed(): boolean {
     return this.control.sealIndex > 0;
   }
@@ -518,14 +549,14 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     this.reconfigure(ctx, leadership, withPromoted(configuration, node), undefined);
   }
 
-  /** The configuration in force is committed, and the change is complete. */
+  /** Answers the request for a membership change, once its final configuration is committed. */
   protected replyReconfigured(ctx: LeaderContext, leadership: Leadership<P>): void {
     const { index, configuration } = this.control.last;
     const id = leadership.takeProposal(index);
     if (id !== undefined) ctx.replyEagerly(id, { type: "reconfigured", index, configuration });
   }
 
-  // Decisions of the engine.
+  // Hooks that each engine implements or overrides.
 
   /** Whether `node` may be elected. */
   protected mayLead(node: NodeId): boolean {
@@ -541,13 +572,16 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   /** Outputs the entries up to `index`, which are known to be committed. */
   protected abstract commitTo(ctx: LeaderContext, index: Index): void;
 
-  /** The leader becomes a follower without a later term. */
+  /** Turns the leader into a follower, although it has not seen a higher term. */
   protected abstract stepDown(ctx: LeaderContext, reason?: StepDownReason): void;
 
-  /** A member's log matches further than before. Continues a transfer to it once it has all entries. */
+  /**
+   * Called when a member's match index has advanced. If the member is the target of a leadership transfer and has all
+   * entries, the transfer continues.
+   */
   protected abstract onProgress(ctx: LeaderContext, peer: NodeId, progress: P): void;
 
-  /** Appends an entry. `id`: the request to answer once the entry is committed. */
+  /** Appends an entry as the leader. `id` is the request to answer once the entry is committed. */
   protected abstract submit(
     ctx: LeaderContext,
     leadership: Leadership<P>,
@@ -574,6 +608,6 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   /** Continues from a snapshot that this node has received. */
   protected abstract onInstall(ctx: LeaderContext, id: RequestId, meta: SnapshotMeta): void;
 
-  /** A member has received a snapshot. */
+  /** Called on the leader when member `to` has received a snapshot that ends at `index`. */
   protected abstract onSnapshotSent(ctx: LeaderContext, to: NodeId, index: Index): void;
 }

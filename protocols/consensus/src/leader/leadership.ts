@@ -12,18 +12,20 @@ import type { LeaderContext } from "./context.ts";
 import type { Progress } from "./progress.ts";
 import { ReadIndex } from "./read-index.ts";
 
-/** `P`: an engine can add fields to the progress of a member. */
+/**
+ * A leader's volatile state. With the type parameter `P`, an engine can add its own fields to each member's progress.
+ */
 export class Leadership<P extends Progress = Progress> {
   readonly progress: Map<NodeId, P> = new Map();
   readonly reads: ReadIndex = new ReadIndex();
   readonly commits: CommitWatch = new CommitWatch();
-  /** The last entry on this leader's own disk, since the leadership began. */
+  /** Index of the last entry that has become durable on the leader's own disk since this leadership began. */
   durableIndex: Index = 0;
-  /** Writes of the log in flight to the leader's own disk, in order, with the last entry of each. */
+  /** The leader's own log writes that are not durable yet, in order, each with the index of its last entry. */
   private writes: { readonly position: Position; readonly index: Index }[] = [];
   /** Size of the uncommitted entries in bytes. */
   uncommittedBytes: number;
-  /** Requests for entries that are not committed yet. */
+  /** The request to answer for each uncommitted entry, by the entry's index. */
   readonly proposals: Map<Index, RequestId> = new Map();
 
   /** @param uncommitted - The entries of earlier leaders that this one must commit. */
@@ -31,12 +33,14 @@ export class Leadership<P extends Progress = Progress> {
     this.uncommittedBytes = totalBytes(uncommitted);
   }
 
-  /** The log up to `index` is being written to the disk. */
+  /** Records that the entries up to `index` are being written, and will be durable once the disk reaches `position`. */
   persisted(position: Position, index: Index): void {
     this.writes.push({ position, index });
   }
 
-  /** The disk holds everything up to `position`. Returns whether that completed a write of the log. */
+  /**
+   * Records that everything up to `position` is durable. Returns whether that completed one of the leader's log writes.
+   */
   synced(position: Position): boolean {
     let done = 0;
     while (done < this.writes.length && this.writes[done]!.position <= position) {
@@ -46,12 +50,15 @@ export class Leadership<P extends Progress = Progress> {
     return done > 0;
   }
 
-  /** Whether no write of the log is in flight to the disk. */
+  /** Whether all of the leader's log writes are durable. */
   get isSynced(): boolean {
     return this.writes.length === 0;
   }
 
-  /** @param id - The request to answer once the entry is committed. */
+  /**
+   * Accounts for an entry that the leader has just appended.
+   * @param id - The request to answer once the entry is committed.
+   */
   appended(index: Index, entry: Entry, id: RequestId | undefined): void {
     this.uncommittedBytes += entryBytes(entry);
     if (id !== undefined) this.proposals.set(index, id);
@@ -64,7 +71,10 @@ export class Leadership<P extends Progress = Progress> {
     return id;
   }
 
-  /** Answers the requests for committed entries. That for a configuration waits until the change is complete. */
+  /**
+   * Answers the requests that proposed these newly committed entries. A membership change is answered elsewhere, once
+   * the whole change is complete.
+   */
   committed(ctx: LeaderContext, first: Index, entries: readonly Entry[]): void {
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i]!;
@@ -84,12 +94,12 @@ export class Leadership<P extends Progress = Progress> {
     return this.uncommittedBytes > 0 && this.uncommittedBytes + entryBytes(entry) > limitBytes;
   }
 
-  /** Returns whether `node` would not delay commits as a voter (raft-R30, paxos-M22). */
+  /** Whether `node` keeps up well enough to become a voter without delaying commits (raft-R30, paxos-M22). */
   isCaughtUp(node: NodeId, now: number, electionMs: number): boolean {
     return this.progress.get(node)?.isCaughtUp(now, electionMs) ?? false;
   }
 
-  /** Returns the healthy members that have the entry at `index`, without `except`. */
+  /** Returns the healthy members, other than `except`, that have the entry at `index`. */
   holdersOf(index: Index, except: NodeId): readonly NodeId[] {
     return [...this.progress]
       .filter(([node, { isRecent, slow, match }]) => {

@@ -1,4 +1,6 @@
-/** Selects the next leader, and the members that campaign later. */
+/**
+ * Applies the members' priorities: picks the target of a leadership transfer, and decides which members campaign later.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -6,7 +8,10 @@ import type { Configuration } from "../log/entry.ts";
 import { traitsOf } from "../membership/changes.ts";
 import type { Progress } from "./progress.ts";
 
-/** Returns the most suitable member: a healthy one first, then by priority, then by the length of the matching log. */
+/**
+ * Returns the best target for a leadership transfer. Members are ranked by health, then by priority, then by match
+ * index.
+ */
 export function bestSuccessor(
   progress: ReadonlyMap<NodeId, Progress>,
   configuration: Configuration,

@@ -1,10 +1,10 @@
 /**
- * The replication state of one member, as tracked by the leader: how far its log matches, and which
- * messages are in flight.
+ * The leader's view of one member: how far the member's log matches (Raft's `matchIndex` and `nextIndex`), and which
+ * messages are in flight to it. A member is in one of three states:
  *
- * - `probe`: the last matching entry is not known; one message at a time.
- * - `replicate`: it is known; messages are pipelined within a window.
- * - `snapshot`: the next entry is compacted; no entries are sent before a snapshot is installed.
+ * - `probe`: the last matching entry is unknown, so the leader sends one message at a time.
+ * - `replicate`: the last matching entry is known, so messages are pipelined within a window.
+ * - `snapshot`: the next entry is compacted, so no entries are sent until a snapshot is installed.
  */
 
 import type { Index } from "../log/entry.ts";
@@ -17,19 +17,22 @@ interface Inflight {
 export class Progress {
   state: "probe" | "replicate" | "snapshot" = "probe";
   /**
-   * The last entry up to which the member's durable log matches the leader's. Decreases only if the member's disk has
-   * lost entries.
+   * Raft's `matchIndex`: the member's durable log matches the leader's up to this index. It decreases only if the
+   * member's disk has lost entries.
    */
   match: Index = 0;
-  /** The first entry of the next append. Always above `match`. */
+  /** Raft's `nextIndex`: the index of the next entry to send to the member. Always above `match`. */
   next: Index;
   /** Whether a probe is in flight. The next heartbeat allows another one. */
   probing = false;
-  /** The leader's last round of heartbeats when it rewound. Answers up to that round report the same loss. */
+  /**
+   * The leader's latest heartbeat round when it last called `rewind`. Answers to rounds up to this one report the same
+   * loss again, so they must not cause another rewind.
+   */
   rewoundAt = 0;
   /** Whether the member has answered since the last quorum check. */
   active = true;
-  /** `active` before the last quorum check. */
+  /** The value that `active` had just before the last quorum check. */
   private wasActive = true;
   /** The latest round of heartbeats that the member has answered. */
   round = 0;
@@ -38,12 +41,12 @@ export class Progress {
   /** Whether the member reports that its disk or event loop is slow. */
   slow = false;
   /**
-   * Catching up is divided into rounds (dissertation, §4.2.1). A round ends when the member has this entry, which was
-   * the leader's last one when the round began. Undefined while the member has the whole log.
+   * The index that ends the member's current catch-up round (dissertation, §4.2.1): the leader's last index when the
+   * round began. Undefined while the member has the whole log.
    */
   private roundEnd: Index | undefined;
   private roundBegan: number;
-  /** Duration of the last complete round. */
+  /** Duration of the last completed catch-up round. */
   private roundMs = Infinity;
   private inflight: Inflight[] = [];
   private inflightBytes = 0;
@@ -55,23 +58,25 @@ export class Progress {
     this.roundBegan = now;
   }
 
-  /** The latest round of heartbeats that confirms the leader. */
+  /** The latest heartbeat round in which this member has confirmed the leader's authority. */
   get confirmedRound(): number {
     return this.round;
   }
 
-  /** The leader checks its quorum and starts another period. */
+  /** Called at each quorum check. The member has to answer again to count as active in the new period. */
   beginPeriod(): void {
     this.wasActive = this.active;
     this.active = false;
   }
 
-  /** The member has answered in this period or in the one before. */
+  /** Whether the member has answered since the last quorum check, or in the period before that check. */
   get isRecent(): boolean {
     return this.active || this.wasActive;
   }
 
-  /** The member has acknowledged entries: ends and starts rounds of catching up. */
+  /**
+   * Called when the member acknowledges entries. Ends its catch-up round if that is complete, and starts the next one.
+   */
   measureRound(lastIndex: Index, now: number): void {
     if (this.roundEnd !== undefined && this.match >= this.roundEnd) {
       // For a member with the whole log, the next round would take no time.
@@ -84,15 +89,15 @@ export class Progress {
   }
 
   /**
-   * Whether the member would not delay commits as a voter: its last round, and the present one so far, took less than
-   * an election timeout (raft-R30).
+   * Whether the member could vote without delaying commits. Both its last catch-up round and the current one must have
+   * taken less than `withinMs`, an election timeout (raft-R30).
    */
   isCaughtUp(now: number, withinMs: number): boolean {
     const keepsUp = this.roundEnd === undefined || now - this.roundBegan < withinMs;
     return this.isRecent && this.state === "replicate" && this.roundMs < withinMs && keepsUp;
   }
 
-  /** Whether the window allows another append. */
+  /** Whether the flow control window has room for another message with entries. */
   hasRoom(messages: number, bytes: number): boolean {
     if (this.state === "probe") return !this.probing;
     return this.inflight.length < messages && this.inflightBytes < bytes;
@@ -114,9 +119,9 @@ export class Progress {
   }
 
   /**
-   * The member's log matches up to `index`. Returns whether that is more than before.
-   * @param base - The last compacted entry of the leader's log. An old acknowledgement below it does not mean that a
-   * snapshot was installed.
+   * Records that the member's log matches up to `index`. Returns whether `match` has advanced.
+   * @param base - The last compacted index of the leader's log. An old acknowledgement below it does not mean that a
+   *   snapshot was installed.
    */
   matched(index: Index, base: Index): boolean {
     const news = index > this.match;
@@ -137,8 +142,8 @@ export class Progress {
   }
 
   /**
-   * The member does not hold the entry at `prevIndex`; the logs can match up to `hint`. Returns false if the refusal is
-   * outdated.
+   * Records that the member rejected an append because it lacks the entry at `prevIndex`. The logs can match up to
+   * `hint` at most. Returns false if the rejection is outdated.
    */
   rejected(prevIndex: Index, hint: Index): boolean {
     const stale =
@@ -148,7 +153,7 @@ export class Progress {
     return true;
   }
 
-  /** The member's disk has lost its entries from `index` on. */
+  /** Records that the member's disk has lost its entries from `index` on, so that they are sent again. */
   lost(index: Index): void {
     this.match = Math.min(this.match, index - 1);
     this.sentCommit = Math.min(this.sentCommit, index - 1);
@@ -162,8 +167,8 @@ export class Progress {
   }
 
   /**
-   * The member lacks the entries from `next` on, perhaps because its disk has lost them: they are sent again.
-   * Acknowledgements in flight no longer count.
+   * Sends the entries from `next` on again, because the member lacks them, perhaps after damage to its disk. The
+   * messages in flight are forgotten.
    */
   rewind(next: Index): void {
     this.next = next;

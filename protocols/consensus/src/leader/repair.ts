@@ -1,7 +1,8 @@
 /**
- * Repair of entries that a node's disk has lost (raft-R36, zab-B24; after Alagappan et al. 2018). A lost entry may be
- * committed, so it is replaced by the same entry of another node, or dropped once a quorum does not have it. How a node
- * finds that out is up to the engine.
+ * Repairs log entries that a node's disk has lost (raft-R36, zab-B24; after Alagappan et al. 2018).
+ *
+ * A lost entry may be committed, so the node cannot simply truncate it. The node fetches the entry from another node,
+ * and drops it only after learning that a quorum does not have it. Each engine has its own messages for that.
  */
 
 import type { Context, NodeId, VocabularyOf } from "@quorate/kernel";
@@ -10,16 +11,16 @@ import type { Entry, Index, Term } from "../log/entry.ts";
 import type { EntryRange, Log } from "../log/log.ts";
 import type { LeaderContext } from "./context.ts";
 
-/** Entry bytes in one answer. */
+/** Maximum bytes of entries in one answer to a repair request. */
 const ANSWER_BYTES = 1 << 20;
 
-/** The state of an entry that another node has lost, in this node's log. */
+/** What this node's log holds at the position of an entry that another node has lost. */
 type Lookup =
-  /** It is compacted. A snapshot up to `atLeast` covers it. */
+  /** The entry is compacted. A snapshot that ends at `atLeast` or later covers it. */
   | { readonly type: "compacted"; readonly atLeast: Index }
   /** The entry, and some that follow it. */
   | { readonly type: "known"; readonly entries: readonly Entry[] }
-  /** It is lost here, too. */
+  /** This node has lost the entry, too. */
   | { readonly type: "lost" }
   | { readonly type: "absent" };
 
@@ -42,7 +43,10 @@ type RepairContext = Context<
   }>
 >;
 
-/** Repairs `log` durably with those of `entries` that it has lost. Returns `undefined` if there are none. */
+/**
+ * Restores the entries that `log` has lost from `entries`, and persists them. Returns `undefined` if `entries` contains
+ * no lost entry.
+ */
 export function repairLog(
   ctx: RepairContext,
   log: Log,

@@ -11,9 +11,11 @@ export interface LeaderSettings {
   readonly initial: InitialMembers;
 
   /**
-   * The shortest time without a message of the leader before a follower campaigns. Each follower draws its own timeout
-   * between this and twice this. Lower values mean faster fail-over; if they are too low, a slow disk or a long garbage
-   * collection causes an election. At least three heartbeats.
+   * The minimum election timeout: how long a follower waits without hearing from the leader before it campaigns. Each
+   * follower picks a random timeout between this and twice this. Must be at least three heartbeats.
+   *
+   * Lower values mean faster failover. If the value is too low, a slow disk or a long garbage collection causes an
+   * election.
    */
   readonly electionMs: number;
 
@@ -33,8 +35,9 @@ export interface LeaderSettings {
   readonly uncommittedBytes: number;
 
   /**
-   * Allows `lease` reads: a leader with the answers of a quorum serves reads alone for `electionMs / (1 + drift)`. This
-   * relies on clocks. Without it, such reads need a round of heartbeats like linearizable ones.
+   * Enables lease reads. After a quorum has answered a heartbeat, the leader serves `lease` reads on its own for
+   * `electionMs / (1 + drift)`, which relies on clocks. If disabled, `lease` reads wait for a heartbeat round like
+   * linearizable ones.
    */
   readonly leaseReads: boolean;
 
@@ -42,8 +45,8 @@ export interface LeaderSettings {
   readonly clockDriftPermille: number;
 
   /**
-   * In Raft, names decide between overlapping pre-votes (raft-R6). Without this, nodes are symmetric, which the model
-   * checker uses.
+   * Whether Raft uses node names to break the tie between overlapping pre-votes (raft-R6). Turning this off makes all
+   * nodes interchangeable, which the model checker exploits.
    */
   readonly breaksTies: boolean;
 
@@ -58,14 +61,13 @@ export interface LeaderSettings {
 export const LEADER_TIMES = { electionMs: 500, heartbeatMs: 100 } as const;
 
 /**
- * After its start, a node repeats so many campaigns after one or two heartbeats each. Then it waits for the election
- * timeout, since the answers may take longer than that.
+ * How many campaigns a freshly started node makes in quick succession, one or two heartbeats apart. After that it waits
+ * for the full election timeout, because the answers may need more time.
  */
 export const QUICK_ROUNDS = 20;
 
 /**
- * For a local network, one machine or one region.
- *
+ * Returns the default settings, which suit one machine, a local network or one region.
  * @example
  * const config = { ...raftDefaults({ voters: ["a", "b", "c"] }), electionMs: 1000 };
  */
@@ -84,7 +86,8 @@ export function leaderDefaults(initial: InitialMembers): LeaderSettings {
 }
 
 /**
- * @param engine - Named in the error.
+ * Validates the settings.
+ * @param engine - The engine's name, for the error message.
  * @throws RangeError that names the invalid setting and the reason.
  */
 export function checkSettings(config: LeaderSettings, engine: string): void {

@@ -1,4 +1,7 @@
-/** A leader that cannot commit steps down although its heartbeats get through, and no other leader does (log-L10). */
+/**
+ * Tests that a leader that cannot commit steps down although its heartbeats get through, and that a leader that is
+ * merely slow stays (log-L10).
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +12,7 @@ import { ENGINE_NAMES, SimulatedGroup } from "../simulated-group.fixture.ts";
 
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 12);
 const MTU = 1400;
-/** Only on links with a speed does the simulator let urgent messages overtake the others. */
+/** A high link speed. The simulator lets urgent messages overtake others only on links that have a speed. */
 const FAST = 100_000;
 const STEPPED_DOWN = "steppedDown cannotCommit";
 
@@ -21,8 +24,8 @@ function payloadOf(value: unknown): number {
 }
 
 /**
- * Loses the large messages of some nodes.
- * @param isOrdered - As on a TCP connection, all later messages that are not urgent are stuck behind the first lost one.
+ * Drops the large messages that `senders` send.
+ * @param isOrdered - Also blocks all later non-urgent messages behind the first dropped one, as a TCP connection would.
  */
 function limitPackets(group: SimulatedGroup, senders: readonly NodeId[], isOrdered: boolean): void {
   const blocked = new Set<string>();
@@ -87,7 +90,7 @@ for (const engine of ENGINE_NAMES) {
   test(`on ${engine}, a stalled leader stays while the other members are overloaded`, () => {
     const group = new SimulatedGroup(engine);
     const { simulation, leader, nodes } = group;
-    // The leader is last, since it would hand over to a member that is not slow yet.
+    // Mark the leader as slow last, because it would otherwise hand over to a member that is not slow yet.
     for (const node of [...nodes.filter((each) => each !== leader), leader]) {
       simulation.request(node, { type: "health", slow: true });
       simulation.runFor(500);

@@ -15,7 +15,10 @@ const one = initialConfiguration({ voters: ["a"] });
 const two = initialConfiguration({ voters: ["a", "b"] });
 const three = initialConfiguration({ voters: ["a", "b", "c"] });
 
-/** `one` from the start, `two` from 5 on, `three` from 9 on. */
+/**
+ * Returns a history in which configuration `one` is in force from the start, `two` from index 5, and `three` from index
+ * 9.
+ */
 function history(): ControlEntries {
   const control = new ControlEntries(one);
   assert.ok(!control.append(4, { term: 1, kind: "noop", data: new Uint8Array(0) }));

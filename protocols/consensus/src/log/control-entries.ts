@@ -1,7 +1,8 @@
 /**
- * The entries that affect the log itself: configurations, and the `seal` that ends the log. A configuration is in
- * force as soon as its entry is appended, until that entry is truncated (Raft §6; rule raft-R25). The oldest one here
- * is committed, so a truncation always leaves one.
+ * Tracks the entries that affect the log itself: configurations, and the `seal` that ends the log.
+ *
+ * A configuration is in force as soon as its entry is appended, until that entry is truncated (Raft §6; raft-R25). The
+ * oldest tracked configuration is committed, so one always remains after a truncation.
  */
 
 import { decode, invariant } from "@quorate/kernel";
@@ -23,7 +24,7 @@ interface Dated {
 export class ControlEntries {
   /** Index of the first `seal`, in the log or in the snapshot before it; 0 if there is none. */
   sealIndex: Index = 0;
-  /** By index, ascending; never empty. */
+  /** The known configurations in ascending order of index. Never empty. */
   private configurations: Dated[];
 
   constructor(initial: Configuration) {
@@ -42,7 +43,7 @@ export class ControlEntries {
     return found;
   }
 
-  /** The fields of a snapshot's description that come from control entries up to `index`. */
+  /** Returns the configuration and the seal as of `index`, for a snapshot's metadata. */
   upTo(index: Index): Pick<SnapshotMeta, "configuration" | "configurationIndex" | "sealed"> {
     const { configuration, index: configurationIndex } = this.at(index);
     const sealed = this.sealIndex > 0 && this.sealIndex <= index;
@@ -54,7 +55,7 @@ export class ControlEntries {
     return this.configurations.findLast((one) => one.index < index)?.configuration;
   }
 
-  /** Returns whether another configuration is in force now. */
+  /** Tracks a newly appended entry. Returns whether it changes the configuration in force. */
   append(index: Index, entry: Entry): boolean {
     if (entry.kind === "seal" && this.sealIndex === 0) this.sealIndex = index;
     if (entry.kind !== "configuration") return false;
@@ -73,7 +74,7 @@ export class ControlEntries {
     return this.configurations.length < before;
   }
 
-  /** Inserts an entry that was lost. Returns whether it contains a configuration. */
+  /** Tracks an entry that the disk had lost and that is now repaired. Returns whether it contains a configuration. */
   insert(index: Index, entry: Entry): boolean {
     if (entry.kind === "seal") this.sealIndex = Math.min(this.sealIndex || index, index);
     if (entry.kind !== "configuration") return false;
@@ -89,9 +90,8 @@ export class ControlEntries {
   }
 
   /**
-   * Replaces everything up to `meta.index` by the state in the snapshot's description.
-   *
-   * @param keepsLater - The log keeps its entries after the snapshot.
+   * Replaces everything up to `meta.index` with the configuration and seal in a snapshot's metadata.
+   * @param keepsLater - Whether the log keeps its entries after the snapshot.
    */
   restore(meta: SnapshotMeta, keepsLater: boolean): void {
     const { index, configuration, configurationIndex, sealed } = meta;

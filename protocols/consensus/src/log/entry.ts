@@ -1,4 +1,4 @@
-/** Entries, configurations and descriptions of snapshots, with their encodings, for all engines. */
+/** Log entries, cluster configurations and snapshot metadata, with their encodings. All engines share these types. */
 
 import {
   bytes,
@@ -31,13 +31,17 @@ type EntryKind = "command" | "noop" | "configuration" | "seal";
 export interface Entry {
   readonly term: Term;
   readonly kind: EntryKind;
-  /** The bytes from the client or another node. Never changed, and copied only if necessary. */
+  /**
+   * The entry's payload, as received from the client or another node. It is never modified, and is copied only if
+   * necessary.
+   */
   readonly data: Uint8Array;
 }
 
 /**
- * The members and their roles. During a joint change (Raft §6), decisions need a majority of `voters` and one of
- * `outgoing`; otherwise `outgoing` is empty. Lists are sorted: the functions of membership/changes.ts do that.
+ * The cluster's members and their roles. During joint consensus (Raft §6), a decision needs both a majority of `voters`
+ * and a majority of `outgoing`, the previous voters. At other times `outgoing` is empty. The functions in
+ * membership/changes.ts keep all lists sorted.
  */
 export interface Configuration {
   readonly voters: readonly NodeId[];
@@ -69,28 +73,33 @@ export interface Traits {
   readonly priority: number;
 }
 
-/** Describes a snapshot, with all that a log needs to continue after it. */
+/** A snapshot's metadata: everything that a log needs in order to continue after the snapshot. */
 export interface SnapshotMeta {
-  /** The last entry that the snapshot covers. */
+  /**
+   * Index of the last entry that the snapshot covers (Raft's `lastIncludedIndex`). `term` is that entry's term
+   * (`lastIncludedTerm`).
+   */
   readonly index: Index;
   readonly term: Term;
   readonly configuration: Configuration;
-  /** Index of the entry that made the configuration; 0 for the initial one. */
+  /** Index of the entry that contains `configuration`, or 0 for the initial configuration. */
   readonly configurationIndex: Index;
-  /** The entries covered include a `seal`. */
+  /** Whether the snapshot covers a `seal`, the entry that ends a log. */
   readonly sealed: boolean;
-  /** Only in a virtual log, which consists of several logs. */
+  /** The part of a virtual log that the snapshot belongs to. Undefined for a plain log. */
   readonly generation?: Generation;
 }
 
-/** One of the logs that a virtual log consists of. */
+/** Identifies one part of a virtual log. Each part is the log of one engine. */
 export interface Generation {
   /** Increases by one with each change of the engine. The first is 1. */
   readonly number: number;
   readonly engine: string;
 }
 
-/** The size of an entry without its data (term, kind and lengths), for limits. */
+/**
+ * Bytes that each entry counts for in size limits, in addition to its data. They stand for its term, kind and lengths.
+ */
 const OVERHEAD_BYTES = 16;
 
 export function entryBytes(entry: Entry): number {
@@ -110,7 +119,10 @@ export function totalBytes(entries: readonly Entry[]): number {
   return bytes;
 }
 
-/** Indices and terms in messages are below this, so that the receiver can count on from there. */
+/**
+ * Upper bound on indices and terms in received messages. It leaves the receiver room to increment them without
+ * overflow.
+ */
 export const ORDINALS: number = 2 ** 48;
 export const ordinal: Codec<number> = uintBelow(ORDINALS);
 
@@ -120,7 +132,10 @@ const anyEntryCodec = struct<Entry>({
   data: bytes,
 });
 
-/** Accepts no configuration that could not be put in force: a log with one would be unusable. */
+/**
+ * Encodes an entry. Reading also checks that a configuration entry can be decoded, because a malformed one would make
+ * the log unusable.
+ */
 const entryCodec: Codec<Entry> = {
   write: (writer, entry) => anyEntryCodec.write(writer, entry),
   read(reader) {
@@ -153,7 +168,7 @@ const generationCodec: Codec<Generation> = struct<Generation>({
   engine: text,
 });
 
-/** Flags at the end of a snapshot's description. */
+/** Flag bits in the byte that follows a snapshot's basic metadata. */
 const SEALED = 1;
 const HAS_GENERATION = 2;
 

@@ -23,17 +23,20 @@ import type {
   OrderedLog,
 } from "./ordered-log.ts";
 
-/** Writes the bytes of a command. */
+/** Formats a command's bytes as text. */
 export type DataText = (data: Uint8Array) => string;
 
-/** Of a longer list, only the last entries are shown. */
+/** How many entries of a list are shown. A longer list shows only its last entries. */
 const SHOWN = 16;
 
 export function placeText(index: Index, term: Term): string {
   return `${index}@${term}`;
 }
 
-/** @param term - The term of the message, which is omitted for entries of the same term. */
+/**
+ * Formats a list of entries.
+ * @param term - The message's term. Entries of this term are shown without their term.
+ */
 export function entriesText(list: readonly Entry[], term: Term, data: DataText): string {
   const hidden = Math.max(0, list.length - SHOWN);
   const shown = list.slice(hidden).map((entry) => {
@@ -59,7 +62,7 @@ function entryText(entry: Entry, data: DataText): string {
   }
 }
 
-/** The entries of a log; `?` for lost ones. */
+/** Formats a log's entries, with `?` for those that the disk has lost. */
 export function logText(log: Log, data: DataText): string {
   const first = Math.max(log.firstIndex, log.lastIndex - SHOWN + 1);
   const shown = log.slice(first, Infinity).map((entry, i) => {
@@ -69,7 +72,10 @@ export function logText(log: Log, data: DataText): string {
   return `[${shown.join(" ")}]`;
 }
 
-/** `a b +c +d! with e`: a and b vote, c learns, d learns and is to vote, e votes until the joint change ends. */
+/**
+ * Formats a configuration. In `a b +c +d! with e`, a and b are voters, c is a learner, d is a learner that will be
+ * promoted, and e votes until the joint change ends.
+ */
 function configurationText(c: Configuration): string {
   const learners = c.learners.map((node) =>
     c.promotable.includes(node) ? `+${node}!` : `+${node}`,
@@ -169,7 +175,9 @@ function outputText(o: LogOutput, data: DataText): string {
   }
 }
 
-/** An engine's format has these, and its own messages, records, notes and state. */
+/**
+ * Returns the formatters that all engines share. Each engine adds those for its own messages, records, notes and state.
+ */
 export function logFormat(
   data: DataText = bytesText,
 ): Pick<Format<LogVocabulary, OrderedLog<LogVocabulary>>, "request" | "response" | "output"> {

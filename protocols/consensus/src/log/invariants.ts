@@ -16,7 +16,7 @@ export interface ObservedLog {
   readonly term: Term;
   readonly commitIndex: Index;
   readonly configuration: Configuration;
-  /** Undefined for majorities. */
+  /** The groups and weights of hierarchical quorums, or undefined if quorums are majorities. */
   readonly hierarchy?: Hierarchy | undefined;
   /** Entries that the disk has lost and that have not been received again. */
   readonly damaged?: ReadonlySet<Index> | undefined;
@@ -81,7 +81,7 @@ export class StateMachineSafety extends LogInvariant implements Invariant<Observ
   /** The entry that was committed first at each index. */
   private readonly committed: BoundedMap<Index, Entry> = new BoundedMap(ENTRIES);
   private lastIndex: Index = 0;
-  /** The last checked index of each node since its start. */
+  /** For each node, the last index that was checked since the node started. */
   private readonly checked: Map<NodeId, Index> = new Map();
 
   check(node: NodeId, process: ObservedLog, restarted: boolean): string | undefined {
@@ -132,7 +132,7 @@ export class LeaderCompleteness extends LogInvariant implements Invariant<Observ
   }
 }
 
-/** Lost entries are unknown: a node neither leads nor commits based on them. */
+/** A node that has lost entries from its disk does not lead, and does not commit at or beyond a lost entry. */
 export class LostIsUnknown extends LogInvariant implements Invariant<ObservedLog> {
   check(node: NodeId, { role, term, commitIndex, damaged }: ObservedLog): string | undefined {
     if (damaged === undefined || damaged.size === 0) return undefined;

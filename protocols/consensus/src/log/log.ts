@@ -1,10 +1,9 @@
 /**
- * The in-memory part of a replicated log. Log compaction removes the entries up to the *base*. The configurations in
- * the entries are part of the log.
+ * The in-memory part of a replicated log (Raft's `log[]`), including the configurations that its entries contain. Log
+ * compaction removes the entries up to an index called the *base*.
  *
- * Entries can be *lost*: after damage to the disk, only their index and term are known. A lost entry may be
- * committed, so it keeps its place (rules raft-R36, zab-B24). An empty no-op takes its place until the log is
- * repaired with the entry from another node.
+ * An entry is *lost* if damage to the disk has left only its index and term. A lost entry may be committed, so it keeps
+ * its position (raft-R36, zab-B24). An empty no-op stands in for it until another node sends the real entry.
  */
 
 import { invariant } from "@quorate/kernel";
@@ -19,7 +18,10 @@ import {
   type Term,
 } from "./entry.ts";
 
-/** Maximum size of the entries in a record of a checkpoint, unless one alone is larger: records are written one by one. */
+/**
+ * Maximum bytes of entries in one checkpoint record, unless a single entry is larger. Records are written one at a
+ * time, so they are kept small.
+ */
 export const CHECKPOINT_RECORD_BYTES: number = 256 << 10;
 
 /** Consecutive entries. */
@@ -63,25 +65,27 @@ export class Log {
     return this.entries[this.entries.length - 1]?.term ?? this.baseTerm;
   }
 
-  /** The last entry before the first lost one. */
+  /** Index of the last entry before the first lost one, or `lastIndex` if no entry is lost. */
   get knownIndex(): Index {
     return Math.min(this.lastIndex, this.firstLost - 1);
   }
 
-  /** `undefined` if the entry is compacted or does not exist yet. */
+  /**
+   * Returns the term of the entry at `index`, or `undefined` if that entry is before the base or does not exist yet.
+   */
   termAt(index: Index): Term | undefined {
     if (index === this.baseIndex) return this.baseTerm;
     return this.entries[index - this.baseIndex - 1]?.term;
   }
 
-  /** Whether this log holds that entry, known or lost. */
+  /** Whether this log has an entry with this index and term, even a lost one. */
   matches(index: Index, term: Term): boolean {
     return this.termAt(index) === term;
   }
 
   at(index: Index): Entry {
     const entry = this.entries[index - this.baseIndex - 1];
-    // The condition is checked first, so that the text is not made on every call.
+    // Test the condition first, so that the message string is not built on every call.
     if (entry === undefined) invariant(false, `entry ${index} is in the log`);
     return entry;
   }
@@ -91,7 +95,7 @@ export class Log {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);
   }
 
-  /** Returns whether another configuration is in force now. */
+  /** Appends an entry. Returns whether it changes the configuration in force. */
   append(entry: Entry): boolean {
     this.push(entry);
     return this.control.append(this.lastIndex, entry);
@@ -103,7 +107,7 @@ export class Log {
     this.bytes += entryBytes(entry);
   }
 
-  /** Appends entries of which only the terms are known. */
+  /** Appends placeholders for lost entries, whose terms are all that is known about them. */
   appendLost(terms: readonly Term[]): void {
     for (const term of terms) {
       this.push({ term, kind: "noop", data: new Uint8Array(0) });
@@ -115,7 +119,7 @@ export class Log {
     return this.lostIndices;
   }
 
-  /** `Infinity` if no entry is lost. */
+  /** Index of the first lost entry, or `Infinity` if no entry is lost. */
   get firstLost(): Index {
     let first = Infinity;
     if (this.lostIndices.size === 0) return first;
@@ -123,7 +127,10 @@ export class Log {
     return first;
   }
 
-  /** Returns `entries` from the first one on that is lost here; `undefined` if there is none. */
+  /**
+   * Returns the part of `entries` that can repair this log: the matching entries, starting at the first one that is
+   * lost here. Returns `undefined` if none of them is lost.
+   */
   lostAmong({ index, entries }: EntryRange): EntryRange | undefined {
     if (this.lostIndices.size === 0) return undefined;
     const same = entries.slice(0, this.countMatching(index, entries));
@@ -131,7 +138,10 @@ export class Log {
     return skip < 0 ? undefined : { index: index + skip, entries: same.slice(skip) };
   }
 
-  /** Restores the lost ones among `entries`. Returns whether one of them made a configuration. */
+  /**
+   * Replaces lost entries with their counterparts in `entries`. Returns whether a repaired entry contains a
+   * configuration.
+   */
   repair({ index: first, entries }: EntryRange): boolean {
     let reconfigured = false;
     for (const [i, entry] of entries.entries()) {
@@ -177,9 +187,10 @@ export class Log {
   }
 
   /**
-   * Entries from `from` on, up to `maxBytes`, but at least one if there is one.
-   *
-   * @param fresh - Entries that were just read. They are returned if they are the result: most members lack the same.
+   * Returns the entries from index `from` on, up to `maxBytes` in total. The first entry is returned even if it is
+   * larger.
+   * @param fresh - A range that the caller has just read. If it equals the result, its array is reused. That saves
+   *   copies, because most members need the same entries.
    */
   slice(from: Index, maxBytes: number, fresh?: EntryRange): readonly Entry[] {
     const start = from - this.baseIndex - 1;
@@ -195,7 +206,7 @@ export class Log {
     return this.entries.slice(start, end);
   }
 
-  /** Like {@link slice}, up to the next lost entry. The one at `from` must be known. */
+  /** Like {@link slice}, but stops before the next lost entry. The entry at `from` must not be lost. */
   knownFrom(from: Index, maxBytes: number): readonly Entry[] {
     const entries = this.slice(from, maxBytes);
     let end = 1;
@@ -203,14 +214,17 @@ export class Log {
     return entries.slice(0, end);
   }
 
-  /** Counts the leading `entries` that this log holds from `from` on, known or lost. */
+  /** Counts how many of `entries`, which start at index `from`, this log already has. Lost entries count, too. */
   countMatching(from: Index, entries: readonly Entry[]): number {
     let same = 0;
     while (same < entries.length && this.matches(from + same, entries[same]!.term)) same++;
     return same;
   }
 
-  /** All entries from `from` on, divided into records of a checkpoint. Lost entries are separate from known ones. */
+  /**
+   * Splits the entries from `from` on into ranges that each fit one checkpoint record. A range has either only lost
+   * entries or none.
+   */
   ranges(from: Index): readonly (EntryRange & { readonly lost: boolean })[] {
     const ranges: (EntryRange & { readonly lost: boolean })[] = [];
     let index = from;
@@ -230,7 +244,7 @@ export class Log {
     return ranges;
   }
 
-  /** Entries `first` to `last`, both included, none of which is lost. */
+  /** Returns the entries from `first` to `last` inclusive. None of them may be lost. */
   range(first: Index, last: Index): readonly Entry[] {
     invariant(first > this.baseIndex && last <= this.lastIndex, "the range is in the log");
     invariant(
@@ -254,7 +268,7 @@ export class Log {
     this.control.compact(index);
   }
 
-  /** Drops everything. The next entry follows `index`, which had an entry of `term`. */
+  /** Drops all entries, and makes `index` and `term` the new base. */
   reset(index: Index, term: Term): void {
     this.entries = [];
     this.lostIndices.clear();
@@ -264,7 +278,10 @@ export class Log {
     this.persistedIndex = index;
   }
 
-  /** Continues from a snapshot. Entries after it stay if the last entry that it covers is in this log. */
+  /**
+   * Continues the log from a snapshot. If the log has the snapshot's last entry, it keeps the later entries. Otherwise
+   * it drops all entries.
+   */
   restore(meta: SnapshotMeta): void {
     const isPrefix = this.matches(meta.index, meta.term);
     if (!isPrefix) this.reset(meta.index, meta.term);
@@ -287,7 +304,10 @@ export class Log {
   }
 }
 
-/** Returns the last entry to compact, at most `last`, so that `keepBytes` of the entries up to `last` stay. */
+/**
+ * Returns the index up to which the log can be compacted while keeping the last `keepBytes` of the entries up to
+ * `last`.
+ */
 export function compactionIndex(
   log: Pick<Log, "base" | "at">,
   last: Index,

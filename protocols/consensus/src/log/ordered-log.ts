@@ -36,7 +36,7 @@ export type LogRequest =
   | { readonly type: "seal"; readonly data: Uint8Array }
   /** Continues from a snapshot that was received completely. */
   | { readonly type: "install"; readonly meta: SnapshotMeta }
-  /** The outcome of a `snapshotWanted` output ({@link LogOutput}). Not answered. */
+  /** Reports the outcome of the transfer that a `snapshotWanted` output asked for ({@link LogOutput}). Not answered. */
   | { readonly type: "snapshotSent"; readonly to: NodeId; readonly index: Index }
   | { readonly type: "snapshotFailed"; readonly to: NodeId }
   /**
@@ -51,14 +51,15 @@ export type LogRequest =
    */
   | { readonly type: "arriving"; readonly at: NodeId }
   /**
-   * Follows the start: before its restart, this node had persisted the entries up to `index` and knew that they were
-   * committed. The log outputs them without waiting for a leader, up to the first that its disk has lost. Not answered.
+   * Sent right after a restart, to say that this node had persisted the entries up to `index` and knew them to be
+   * committed. The log outputs them without waiting for a leader, and stops at the first entry that the disk has lost.
+   * Not answered.
    */
   | { readonly type: "committed"; readonly index: Index };
 
 /**
- * A request was rejected. `definite`: it had no effect and never will. Otherwise the outcome is unknown: the command
- * may still be committed.
+ * A rejected request. If `definite` is true, the request had no effect and never will. Otherwise its outcome is
+ * unknown, and the command may still be committed.
  */
 export interface Rejected {
   readonly type: "rejected";
@@ -106,9 +107,9 @@ export type LogOutput =
       readonly leader: NodeId | undefined;
     }
   /**
-   * The configuration of the entry at `index` is in force now: output when it comes into force, also when a later one
-   * is truncated, and once more when it is committed. The driver connects to its members. Not output for a recovered
-   * configuration.
+   * The configuration at `index` is now in force, and the driver should connect to its members. The log outputs this
+   * when the configuration takes effect, including when a later one is truncated, and again when it is committed. It is
+   * not output for a configuration recovered from disk.
    */
   | {
       readonly type: "configuration";
@@ -117,8 +118,8 @@ export type LogOutput =
       readonly committed: boolean;
     }
   /**
-   * A member needs entries that are compacted, and so a snapshot of the state at `atLeast` or later. `sources`: the
-   * members that can send one, this node included, the least busy first.
+   * The member `to` needs entries that are compacted, so it must be sent a snapshot at index `atLeast` or later.
+   * `sources` lists the members that can send one, including this node, with the least busy first.
    */
   | {
       readonly type: "snapshotWanted";
@@ -151,7 +152,7 @@ export interface LogVocabulary extends Vocabulary {
 /** The replication state of a member, as tracked by the leader. */
 export interface PeerStatus {
   readonly node: NodeId;
-  /** The member's log matches the leader's up to here, durably. */
+  /** The member's durable log matches the leader's up to this index (Raft's `matchIndex`). */
   readonly match: Index;
   /** Whether the member has answered recently. */
   readonly active: boolean;
@@ -170,13 +171,13 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
   /** This node holds all entries up to this one, committed or not. */
   readonly knownIndex: Index;
   /**
-   * Entries that the disk has lost, until another node has sent them again. Undefined if the log does not start with
-   * lost entries.
+   * Indices of the entries that the disk has lost and no other node has sent again yet. Undefined for an engine that
+   * refuses to start with lost entries.
    */
   readonly damaged?: ReadonlySet<Index> | undefined;
   /** The configuration in force, committed or not. Joint while `outgoing` has members. */
   readonly configuration: Configuration;
-  /** Index of the entry that made the configuration; 0 for the initial one. */
+  /** Index of the entry that contains `configuration`, or 0 for the initial configuration. */
   readonly configurationIndex: Index;
   /** The replication state of the other members. Empty unless this node leads. */
   readonly peers: readonly PeerStatus[];
@@ -184,26 +185,29 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
   readonly isStalled?: boolean;
 
   /**
-   * Called right after the start if this node has never run this log before: then no lease relies on an earlier answer
-   * of this node. A log without leases does not need it.
+   * Called right after the start if this node has never run this log before. No lease can rely on an earlier answer
+   * from this node, so it may vote at once. A log without leases need not implement this.
    */
   markNew?(): void;
 
   /** Returns the entries `first` to `last`, both included, which must be in this log. */
   entries(first: Index, last: Index): readonly Entry[];
 
-  /** The first index that {@link snapshotMeta} can describe; 0 if undefined. */
+  /** The first index that {@link snapshotMeta} accepts. Defaults to 0. */
   readonly start?: Index;
 
   /** Describes a snapshot of the state after the entry at `index`, which must be committed. */
   snapshotMeta(index: Index): SnapshotMeta;
 
   /**
-   * Drops entries up to `meta.index`, which a snapshot covers, but not the last `keepBytes` of them, and none after
-   * `keepAfter`.
+   * Drops the entries up to `meta.index`, which a snapshot covers. It keeps the last `keepBytes` of them, and those
+   * after `keepAfter`.
    */
   compact(meta: SnapshotMeta, keepBytes: number, keepAfter: Index): void;
 
-  /** Returns records that recover the snapshot of `meta` and the log after it. */
+  /**
+   * Returns the records for a checkpoint. Recovering them restores the snapshot position in `meta` and the log after
+   * it.
+   */
   image(meta: SnapshotMeta): readonly L["Record"][];
 }

@@ -1,7 +1,8 @@
 /**
- * Changes of membership as pure functions: they check a change and compute the next configuration. Each engine applies
- * them in its own way (Raft: joint consensus, §6, or a single-server change, §4.1 of the dissertation; Multi-Paxos: a
- * stop-sign; Zab: quorums of both).
+ * Pure functions that validate a membership change and compute the next configuration.
+ *
+ * Each engine puts the result in force in its own way. Raft uses joint consensus (§6) or a single-server change
+ * (dissertation, §4.1). Multi-Paxos uses a stop-sign, and Zab needs quorums of both the old and the new configuration.
  */
 
 import { type NodeId, unreachable } from "@quorate/kernel";
@@ -13,7 +14,8 @@ import { members } from "./quorum.ts";
 /** One step of a change. A request contains several; all are made, or none. */
 export type MembershipChange =
   /**
-   * A new node receives the log. As a `voter`, it votes once it has caught up; a `configuration` output reports that.
+   * Adds a node, which starts as a learner. With `as: "voter"`, it is promoted once it has caught up, which a
+   * `configuration` output reports.
    */
   | ({ readonly type: "add"; readonly node: NodeId; readonly as: "learner" | "voter" } & About)
   /** A learner becomes a voter. Refused while it lags. */
@@ -27,7 +29,7 @@ export type MembershipChange =
   /** Changes the address or the priority of a member. */
   | ({ readonly type: "describe"; readonly node: NodeId } & About);
 
-/** Omitted fields remain as they are, or take the default. */
+/** A member's address and priority. An omitted field keeps its current value, or takes the default for a new member. */
 interface About {
   readonly address?: string | undefined;
   readonly priority?: number | undefined;
@@ -46,7 +48,7 @@ export type ChangeProblem =
   | "unknownMember"
   /** The member already has the requested role. */
   | "alreadyMember"
-  /** The name of a former member, which cannot be reused. */
+  /** The name belonged to a former member, and names cannot be reused. */
   | "usedName"
   /** Only learners are promoted, and only voters demoted. With hierarchical quorums, the voters are fixed. */
   | "wrongRole"
@@ -243,7 +245,10 @@ function sorted(configuration: Configuration): Configuration {
   };
 }
 
-/** Sorted, so that all nodes encode it alike; frozen, so that copies of the state share it. */
+/**
+ * Returns a sorted, frozen copy. Sorting makes all nodes encode it alike, and freezing lets copies of a node's state
+ * share it.
+ */
 function frozen(configuration: Configuration): Configuration {
   const result = sorted(configuration);
   for (const list of Object.values(result)) Object.freeze(list);

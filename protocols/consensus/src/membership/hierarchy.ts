@@ -30,7 +30,7 @@ export function isQuorumIn(hierarchy: Hierarchy, holds: (node: NodeId) => boolea
   return groupsAhead > 0;
 }
 
-/** Returns the highest value that a quorum has reached, given that of each node. */
+/** Returns the highest index that a hierarchical quorum has reached, where `reached` gives each node's index. */
 export function reachedIn(hierarchy: Hierarchy, reached: (node: NodeId) => Index): Index {
   let [best, value] = [0, 0];
   const holds = (node: NodeId): boolean => reached(node) >= value;

@@ -15,7 +15,7 @@ const configuration = fc.record({
   learners: fc.constant<string[]>([]),
 });
 
-/** By definition: more than half of the voters in each configuration. */
+/** The reference implementation: a quorum has more than half of the voters in each configuration. */
 function isQuorumSlowly({ voters: incoming, outgoing }: Voting, yes: readonly string[]) {
   return [incoming, outgoing].every(
     (nodes) =>

@@ -42,7 +42,7 @@ export function isQuorum(
   );
 }
 
-/** Returns the highest value that a quorum has reached, given that of each node. */
+/** Returns the highest index that a quorum has reached, where `reached` gives each node's index. */
 export function reachedByQuorum(
   configuration: Voting,
   reached: (node: NodeId) => Index,
@@ -64,7 +64,7 @@ function reachedByMajority(nodes: readonly NodeId[], reached: (node: NodeId) => 
   return reachedBy(nodes, (nodes.length >> 1) + 1, reached);
 }
 
-/** The values in a call of {@link reachedBy}, which is made for each acknowledgement and allocates nothing. */
+/** Scratch array for {@link reachedBy}, which runs for every acknowledgement and so must not allocate. */
 const values: Index[] = [];
 
 /** Returns the highest value that `count` of the nodes have reached. */

@@ -1,4 +1,4 @@
-/** What holds for the entries that any correct leader sends (kernel K20). */
+/** Validates an AppendEntries message, so that entries that no correct leader would send are rejected (kernel K20). */
 
 import { demand } from "@quorate/kernel";
 
@@ -7,9 +7,10 @@ import type { Log } from "../log/log.ts";
 import type { Message } from "./messages.ts";
 
 /**
- * @param commitIndex - That of the receiver. A leader without these entries relies on a member that has forgotten them,
- * or is hostile.
- * @throws MalformedInput
+ * Checks that the entries' terms are in order, and that the entries agree with what the receiver has committed. A
+ * leader that disagrees was either elected by a member that has forgotten entries, or is hostile.
+ * @param commitIndex - The receiver's commit index.
+ * @throws MalformedInput if a check fails.
  */
 export function checkAppend(
   { entries, prevIndex, prevTerm, term: leaderTerm }: Extract<Message, { type: "append" }>,

@@ -18,7 +18,7 @@ import { Raft } from "./raft.ts";
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 30);
 const NODES = ["a", "b", "c"];
 
-/** Loses some of the entries that it recovers. */
+/** A Raft node that treats some of the entries that it recovers as damaged. */
 class Damaged extends Raft {
   private readonly losses: Random;
   private readonly kind: Kind;
@@ -49,7 +49,7 @@ class Damaged extends Raft {
   }
 }
 
-/** `drops` is a bug: the node forgets a damaged entry and all later ones. */
+/** How a node handles a damaged entry. `drops` is a planted bug: the node forgets that entry and all later ones. */
 type Kind = "repairs" | "drops";
 
 function play(seed: number, kind: Kind): { readonly damaged: number; readonly committed: number } {
@@ -80,7 +80,7 @@ function play(seed: number, kind: Kind): { readonly damaged: number; readonly co
   for (let i = 0; i < 300; i++) {
     const node = NODES[random.below(NODES.length)]!;
     const process = damagedNode === undefined ? undefined : simulation.process(damagedNode);
-    // Test: another node's disk may lose entries once this log is repaired.
+    // Only one node is damaged at a time. Another node's disk may lose entries once this log is repaired.
     if (process instanceof Damaged && process.isWhole) damagedNode = undefined;
     if (simulation.process(node) === undefined) {
       if (damagedNode === undefined && random.chance(1, 2)) {

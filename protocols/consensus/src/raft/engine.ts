@@ -18,7 +18,10 @@ export const raftEngine: Engine<RaftVocabulary> = {
   urgent: (message) => (URGENT.has(message.type) ? message : undefined),
 };
 
-/** A lost entry is replaced by its term (raft-R36). A lost vote has no replacement: the node could vote twice. */
+/**
+ * Returns what recovery uses instead of a damaged record. For lost entries, their terms are enough (raft-R36). A lost
+ * vote has no placeholder, because the node could vote twice.
+ */
 function placeholderOf(record: Record): Record | undefined {
   switch (record.type) {
     case "entries": {

@@ -21,13 +21,13 @@ export function command(text: string, term: Term): Entry {
   return { term, kind: "command", data: new TextEncoder().encode(text) };
 }
 
-/** Entries of these terms, from index 1 on. */
+/** Returns one entry for each of `terms`, starting at index 1. */
 export function entriesOf(...terms: readonly Term[]): readonly Entry[] {
   return terms.map((term, i) => command(`${i + 1}`, term));
 }
 
 export class Harness extends LogHarness<RaftVocabulary, Raft> {
-  /** Starts a node in the last of `terms`, with one entry of each of them. */
+  /** Starts a node whose log has one entry for each of `terms`. Its current term is the last of them. */
   constructor(
     terms: readonly Term[] = [],
     members: InitialMembers = three,

@@ -1,6 +1,9 @@
 /**
- * The vocabulary of Raft. Names follow the paper (figure 2) and the dissertation: pre-vote (§9.6), ReadIndex (§6.4),
- * leadership transfer (§3.10).
+ * Raft's messages, records and notes. They follow figure 2 of the paper, and the dissertation for pre-vote (§9.6),
+ * ReadIndex (§6.4) and leadership transfer (§3.10). Where our name differs, the comment gives the paper's.
+ *
+ * The paper's `InstallSnapshot` is not here, because the replica transfers snapshots for all engines
+ * (replica/snapshot-sender.ts).
  */
 
 import type { NodeId, VocabularyOf } from "@quorate/kernel";
@@ -9,6 +12,10 @@ import type { Entry, Index, SnapshotMeta, Term } from "../log/entry.ts";
 import type { LeaderNote, LeaderTimer } from "../leader/context.ts";
 import type { LogOutput, LogRequest, LogResponse } from "../log/ordered-log.ts";
 
+/**
+ * The paper's `RequestVote` RPC. `lastIndex` and `lastTerm` are its `lastLogIndex` and `lastLogTerm`, and the sender is
+ * `candidateId`.
+ */
 export interface RequestVote {
   readonly type: "requestVote";
   /** The candidate's term. With `pre`, the term of the election that would follow. */
@@ -17,21 +24,29 @@ export interface RequestVote {
   readonly lastTerm: Term;
   /** A pre-vote asks whether the receiver would grant its vote, and changes no state (§9.6). */
   readonly pre: boolean;
-  /** The leader has requested this election, so its recent heartbeats do not prevent it (§3.10). */
+  /**
+   * Whether the leader asked for this election in a leadership transfer. Voters then vote even though they have
+   * recently heard from that leader (§3.10).
+   */
   readonly transfer: boolean;
   /** Number of the candidate's campaign, so that answers to an earlier one are recognized. */
   readonly round: number;
 }
 
+/** The answer to `RequestVote`. `granted` is the paper's `voteGranted`. */
 interface Vote {
   readonly type: "vote";
-  /** The term of the request for a granted pre-vote, otherwise the sender's. */
+  /** The sender's current term. A granted pre-vote carries the request's term instead. */
   readonly term: Term;
   readonly pre: boolean;
   readonly granted: boolean;
   readonly round: number;
 }
 
+/**
+ * The paper's `AppendEntries` RPC. `prevIndex` and `prevTerm` (`prevLogIndex`, `prevLogTerm`) identify the entry just
+ * before `entries`, which the follower must have. `commit` is the leader's commit index (`leaderCommit`).
+ */
 interface Append {
   readonly type: "append";
   readonly term: Term;
@@ -41,7 +56,7 @@ interface Append {
   readonly entries: readonly Entry[];
 }
 
-/** The sender's log matches the leader's up to `index`, durably. */
+/** The answer to `AppendEntries` with `success` true: the sender's durable log matches the leader's up to `index`. */
 interface Appended {
   readonly type: "appended";
   readonly term: Term;
@@ -49,8 +64,8 @@ interface Appended {
 }
 
 /**
- * The sender's log has no entry of `prevTerm` at `prevIndex`. It can match the leader's up to
- * `hintIndex`, of term `hintTerm`, at most.
+ * The answer to `AppendEntries` with `success` false: the sender has no entry with `prevTerm` at `prevIndex`. Its log
+ * can match the leader's up to `hintIndex` at most, where it has an entry of `hintTerm`.
  */
 interface Refused {
   readonly type: "refused";
@@ -60,6 +75,10 @@ interface Refused {
   readonly hintTerm: Term;
 }
 
+/**
+ * The leader's periodic sign of life. The paper uses an empty `AppendEntries` for this. Here `commit` never exceeds
+ * what the follower has acknowledged, so a heartbeat needs no consistency check.
+ */
 interface Heartbeat {
   readonly type: "heartbeat";
   readonly term: Term;
@@ -76,7 +95,10 @@ interface HeartbeatAck {
   readonly slow: boolean;
 }
 
-/** The receiver has the leader's whole log and is to campaign at once. */
+/**
+ * `TimeoutNow` (dissertation, §3.10): tells the target of a leadership transfer to campaign at once, because it has the
+ * leader's whole log.
+ */
 interface TimeoutNow {
   readonly type: "timeoutNow";
   readonly term: Term;
@@ -90,12 +112,12 @@ interface Lost {
   readonly index: Index;
 }
 
-/** The sender has no leader, and its disk has lost the entry at `index`. */
+/** Asks for the entry at `index`, which the sender's disk has lost. Sent only while the sender has no leader. */
 interface Fetch {
   readonly type: "fetch";
   /**
-   * Later than the entry's. A node that answers `absent` adopts it, and so will not accept the entry from an earlier
-   * leader.
+   * A term later than the lost entry's. A node that answers `absent` adopts it, so that it will never accept the entry
+   * from an earlier leader.
    */
   readonly term: Term;
   readonly round: number;
@@ -134,7 +156,7 @@ export type Message =
   | Absent;
 
 export type Record =
-  /** Term and vote. */
+  /** The paper's `currentTerm` and `votedFor`, which are always written together. */
   | { readonly type: "state"; readonly term: Term; readonly votedFor: NodeId | undefined }
   /** The log begins after this entry; a snapshot covers everything before. */
   | { readonly type: "base"; readonly index: Index; readonly term: Term }
@@ -142,9 +164,12 @@ export type Record =
   | { readonly type: "entries"; readonly index: Index; readonly entries: readonly Entry[] }
   /** The terms of entries from `index` on that the disk has lost. Written by the driver. */
   | { readonly type: "damaged"; readonly index: Index; readonly terms: readonly Term[] }
-  /** The same entries, received from another node. */
+  /** Entries that the disk had lost, as received again from another node. */
   | { readonly type: "repaired"; readonly index: Index; readonly entries: readonly Entry[] }
-  /** A snapshot covers everything up to `meta.index`. A log without that entry begins after it. */
+  /**
+   * A snapshot covers everything up to `meta.index`. If the log lacks that entry, it is dropped and restarts after the
+   * snapshot.
+   */
   | { readonly type: "snapshot"; readonly meta: SnapshotMeta };
 
 export type Timer = LeaderTimer;

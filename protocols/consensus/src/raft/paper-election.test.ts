@@ -366,7 +366,7 @@ test("a follower asks for pre-votes soon after a hint that the leader is unreach
 test("raft-I1: a second vote in a term is an error", () => {
   const harness = new Harness();
   harness.receive("b", ask(1, 0, 0));
-  // No sequence of messages leads to this state.
+  // No sequence of messages causes a second vote, so the test calls `voteFor` directly.
   const { persistent } = harness.raft as unknown as { persistent: PersistentState };
   assert.throws(() => persistent.voteFor("c"), /raft-I1/);
 });

@@ -108,7 +108,7 @@ test("raft-R24: compaction keeps some bytes of the log, and the entries after a 
   other.acknowledge("b", 5);
   other.raft.compact(other.raft.snapshotMeta(5), 1, 3);
   assert.equal(other.raft.log.base.index, 3);
-  // A slow transfer does not keep more than 256 MiB.
+  // The leader keeps at most 256 MiB of log for a slow snapshot transfer.
   const data = new Uint8Array(8 << 20);
   for (let index = 6; index < 46; index++) {
     other.ask({ type: "propose", data });

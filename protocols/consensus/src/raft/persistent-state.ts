@@ -8,8 +8,9 @@ import { initialConfiguration, type InitialMembers } from "../membership/changes
 import type { Record } from "./messages.ts";
 
 export class PersistentState {
+  /** The latest term that this node has seen (the paper's `currentTerm`). */
   term: Term = 0;
-  /** The candidate that received this node's vote in `term`. */
+  /** The candidate that received this node's vote in the current term, if any (the paper's `votedFor`). */
   votedFor: NodeId | undefined;
   readonly log: Log;
 
@@ -22,14 +23,17 @@ export class PersistentState {
     this.votedFor = undefined;
   }
 
-  /** A node votes for one candidate in a term (raft-R2). */
+  /** Records this node's vote. A node votes for at most one candidate in a term (raft-R2). */
   voteFor(candidate: NodeId): void {
     const isFree = this.votedFor === undefined || this.votedFor === candidate;
     invariant(isFree, "raft-I1: a node votes for one candidate in a term");
     this.votedFor = candidate;
   }
 
-  /** Term and vote are one record: if only one of them survived a crash, the node could vote twice (raft-R1). */
+  /**
+   * The record that persists term and vote. They share one record, because the node could vote twice if only one of
+   * them survived a crash (raft-R1).
+   */
   get state(): Record {
     return { type: "state", term: this.term, votedFor: this.votedFor };
   }
@@ -64,7 +68,10 @@ export class PersistentState {
     this.log.markPersisted();
   }
 
-  /** Records that recover the snapshot and all after it, in place of all that were persisted before. */
+  /**
+   * Returns the records for a checkpoint, which replace all earlier ones: the snapshot's position, the entries after
+   * it, and term and vote.
+   */
   records(snapshot: SnapshotMeta): readonly Record[] {
     const entries = this.log.ranges(snapshot.index + 1).map((range): Record => {
       const { index } = range;

@@ -1,4 +1,10 @@
-/** The leader's state in one term: it sends the log to the other members, each from its own position (§5.3). */
+/**
+ * The sending side of Raft's log replication (§5.3), and the state that a leader keeps for one term.
+ *
+ * For each member, the leader tracks `nextIndex` and `matchIndex` (`next` and `match` in `Progress`). It probes with
+ * one small `AppendEntries` at a time until it finds where the two logs match. From there on it pipelines entries
+ * within a window.
+ */
 
 import { type Context, invariant, type NodeId } from "@quorate/kernel";
 
@@ -11,7 +17,10 @@ import type { RaftVocabulary } from "./messages.ts";
 
 type Ctx = Context<RaftVocabulary>;
 
-/** Maximum entry bytes in a probe, which may conflict with the member's log, and is repeated until it is answered. */
+/**
+ * Maximum bytes of entries in a probe. Probes are small because they may conflict with the member's log, and are
+ * repeated until they are answered.
+ */
 const PROBE_BYTES = 256;
 
 export class RaftLeadership extends Leadership {
@@ -42,12 +51,13 @@ export class RaftLeadership extends Leadership {
     const { lastIndex, firstIndex } = log;
     while (progress.next <= lastIndex && progress.hasRoom(inflightMessages, inflightBytes)) {
       if (progress.next < firstIndex) return true;
-      // If the logs conflict, the follower discards the entries of a probe, so there are few.
+      // Keep a probe small, because the follower discards its entries if the logs conflict.
       const most = progress.state === "probe" ? Math.min(appendBytes, PROBE_BYTES) : appendBytes;
       const entries = log.slice(progress.next, most, fresh);
-      // A probe without entries also waits for its answer.
+      // Mark the probe as in flight here, because `send` does so only if it has entries.
       progress.probing = progress.state === "probe";
-      // A larger entry follows that answer: a copy with each heartbeat would fill a slow link.
+      // Hold back a large entry until the probe is answered. Repeating it with every heartbeat would saturate a slow
+      // link.
       const isTooLarge = progress.probing && totalBytes(entries) > PROBE_BYTES;
       this.send(ctx, peer, progress, log, commit, isTooLarge ? [] : entries);
     }
@@ -57,8 +67,8 @@ export class RaftLeadership extends Leadership {
   }
 
   /**
-   * Sends the commit index without entries, and so detects whether the member lacks some. Returns whether it needs a
-   * snapshot.
+   * Sends an `AppendEntries` without entries. It carries the commit index, and the member rejects it if earlier entries
+   * were lost. Returns whether the member needs a snapshot.
    */
   probe(ctx: Ctx, peer: NodeId, progress: Progress, log: Log, commit: Index): boolean {
     if (progress.next < log.firstIndex) return true;
@@ -75,7 +85,10 @@ export class RaftLeadership extends Leadership {
     }
   }
 
-  /** Does not wait for the leader's own disk: followers persist the entries on theirs. */
+  /**
+   * Sends an `AppendEntries` without waiting for the leader's own disk, because followers persist the entries
+   * themselves.
+   */
   private send(
     ctx: Ctx,
     peer: NodeId,

@@ -1,4 +1,7 @@
-/** The commands of transcripts for Raft, and for any log: settings, requests, a damaged disk. */
+/**
+ * Lets transcripts drive Raft: parses their settings and requests, and simulates a damaged disk. The other engines
+ * reuse parts of this.
+ */
 
 import type { ScriptAdapter } from "@quorate/lab";
 
@@ -20,7 +23,7 @@ function names(settings: ReadonlyMap<string, string>, name: string): readonly st
     .filter((id) => id !== "");
 }
 
-/** The settings of `cluster`: members, and Raft's settings by name. */
+/** Parses the settings of a transcript's `cluster` command: the members, and Raft's settings by name. */
 export function raftConfig(
   nodes: readonly string[],
   settings: ReadonlyMap<string, string>,
@@ -40,7 +43,10 @@ export function raftConfig(
   return config as unknown as LeaderSettings;
 }
 
-/** `add:d`, `learner:d`, `promote:d`, `demote:d`, `remove:d`, `replace:a,b,c` or `priority:a,2`. */
+/**
+ * Parses a membership change: `add:d`, `learner:d`, `promote:d`, `demote:d`, `remove:d`, `replace:a,b,c` or
+ * `priority:a,2`.
+ */
 function change(word: string): MembershipChange {
   const [verb, about = ""] = word.split(":");
   const [node = "", value] = about.split(",");
@@ -149,7 +155,7 @@ class ScriptedRaft extends Raft {
   }
 }
 
-/** Created for each script. */
+/** Creates the adapter for one transcript. Each transcript needs a new one. */
 export function raftScriptAdapter(): ScriptAdapter<RaftVocabulary, Raft> {
   const lost = losesOnce();
   return {

@@ -1,4 +1,7 @@
-/** The commands that a node received during one turn: one entry of the log. */
+/**
+ * A batch holds the commands that one node received during one turn of its event loop. Each batch becomes one log
+ * entry.
+ */
 
 import {
   bytes,
@@ -15,7 +18,7 @@ import {
 import type { ReplicaRequest } from "./messages.ts";
 
 export interface Item {
-  /** The client session of the command, `""` for none, or {@link OPEN_SESSION}. */
+  /** The command's client session, `""` if it has none, or {@link OPEN_SESSION}. */
   readonly session: string;
   readonly sequence: number;
   readonly command: Uint8Array;
@@ -23,10 +26,10 @@ export interface Item {
 
 /** An item with this session name opens a session. */
 export const OPEN_SESSION = "*";
-/** Takes the place of a withdrawn command. It has no effect, since no session has this name. */
+/** Replaces a withdrawn command in a batch. It has no effect, because no session has this name. */
 export const WITHDRAWN: Item = { session: "-", sequence: 0, command: new Uint8Array(0) };
 
-/** Returns `undefined` if the request names a session that has a special meaning in batches. */
+/** Converts a request to a batch item. Returns `undefined` if the request uses a reserved session name. */
 export function itemOf(
   request: Extract<ReplicaRequest, { type: "execute" | "open" }>,
 ): Item | undefined {
@@ -40,17 +43,17 @@ export function itemOf(
 export interface Batch {
   /** The node that received the commands. */
   readonly client: NodeId;
-  /** Number of the node's start. */
+  /** The node's epoch: how many times it has started. */
   readonly epoch: number;
-  /** Number of the batch in its epoch, from 1. */
+  /** The batch's number within the node's epoch, starting at 1. */
   readonly sequence: number;
-  /** The node has received the results of all batches up to this one. */
+  /** The node has the results of all its batches up to this number, so the replicas can forget them. */
   readonly acknowledged: number;
   readonly timeMs: number;
   readonly items: readonly Item[];
 }
 
-/** Written by hand, since every node encodes or decodes each command several times. */
+/** This codec is written by hand for speed, because every node encodes or decodes each command several times. */
 const itemCodec: Codec<Item> = {
   write(writer, { session, sequence, command }) {
     text.write(writer, session);
@@ -73,7 +76,7 @@ export const batchCodec: Codec<Batch> = struct<Batch>({
   items: list(itemCodec),
 });
 
-/** Decodes a batch. Returns `undefined` if the bytes are not one. */
+/** Decodes a batch. Returns `undefined` if the bytes are malformed. */
 export function readBatch(data: Uint8Array): Batch | undefined {
   try {
     return decode(batchCodec, data);

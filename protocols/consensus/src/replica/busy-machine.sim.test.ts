@@ -1,4 +1,7 @@
-/** A state machine that queues its work and does it outside the replica's steps, as the one behind `open` does. */
+/**
+ * Tests replicas whose state machine queues its work and does it outside the replica's steps, as the machine behind the
+ * `open` API does.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,7 +27,10 @@ const CONFIG = {
   keepBytes: 1,
 };
 const TICK_MS = 50;
-/** Longer than a transfer may be silent, so that the test shows that a waiting one stays alive. */
+/**
+ * Ticks that a slow snapshot takes to prepare. This exceeds a transfer's idle timeout, to show that a waiting transfer
+ * stays alive.
+ */
 const SNAPSHOT_TICKS = 500;
 
 class Queued extends Blobs {
@@ -77,7 +83,7 @@ class Trio {
   readonly restored: string[] = [];
   readonly checkpoints: string[] = [];
   roles = 0;
-  /** The most committed bytes and the most commands that have waited in one member. */
+  /** The peak backlog that any member has had, in committed bytes and in commands. */
   mostBytes = 0;
   mostCommands = 0;
   snapshotTicks = 3;
@@ -101,7 +107,10 @@ class Trio {
     return this.simulation.process(node)!;
   }
 
-  /** In each tick, the `callers` submit two commands each, and the `slow` members work off one in every fourth tick. */
+  /**
+   * Runs for some ticks. In each tick, every caller submits two commands. The `slow` members process only one command
+   * in every fourth tick.
+   */
   run(ticks: number, callers: readonly string[], slow: readonly string[] = []): void {
     for (let tick = 0; tick < ticks; tick++) {
       for (const node of [...callers, ...callers]) {

@@ -15,7 +15,7 @@ import { Replica } from "./replica.ts";
 import type { StateSource } from "./replicated-state.ts";
 import type { ReplicaResponse, ReplicaVocabulary } from "./messages.ts";
 
-/** Requests checkpoints until one is rejected. Returns the others. */
+/** Requests checkpoints until the queue is full. Returns the ids of the accepted requests. */
 function fill(checkpoints: Checkpoints): readonly number[] {
   const asked: number[] = [];
   for (let id = 1; checkpoints.request(id); id++) {

@@ -12,17 +12,23 @@ import type { ReplicaRecord } from "./messages.ts";
 import type { StateSource } from "./replicated-state.ts";
 import type { StateMachine } from "./state-machine.ts";
 
-/** Maximum number of requests that wait for a checkpoint, which an incoming snapshot delays. */
+/** Maximum number of requests that may wait for a checkpoint. They pile up while an incoming snapshot delays it. */
 const MAX_WAITING = 1_000;
-/** Memory of a small entry besides its data, in the log and during a restart. */
+/** Estimated memory overhead of one log entry besides its data, in the log and during a restart. */
 const ENTRY_BYTES = 512;
-/** Minimum number of small entries after which a checkpoint is written. */
+/** The number of entries alone makes a checkpoint due only from this count on. */
 const MIN_ENTRIES = 100_000;
-/** The log of a growing state becomes at most this many times as large as the last checkpoint (Raft thesis §5.1.2). */
+/**
+ * While the state grows, the log may reach this multiple of the last checkpoint's size before the next one is due (Raft
+ * thesis §5.1.2).
+ */
 const MAX_LOG_FACTOR = 4;
-/** Number of small entries that stay in memory beside a small state, and after which the log is shortened again. */
+/**
+ * The in-memory log is shortened after at most this many new entries. With a small state, about as many entries are
+ * kept.
+ */
 const KEPT_ENTRIES = 10_000;
-/** Log in memory that a single member drops at once. */
+/** In a group with one member, the in-memory log is dropped whenever it has grown by this many bytes. */
 const ALONE_BYTES = 1 << 20;
 
 type Sized = Pick<StateMachine<unknown>, "sizeBytes" | "replayBytes" | "values">;
@@ -32,15 +38,15 @@ export class Checkpoints {
   private loggedBytes = 0;
   /** Bytes of entries applied since the log in memory was last shortened. */
   private keptBytes = 0;
-  /** The numbers of these entries. */
+  /** Number of entries counted in `loggedBytes`. `keptEntries` counts those in `keptBytes`. */
   private loggedEntries = 0;
   private keptEntries = 0;
-  /** The state in the last checkpoint, for its size. */
+  /** The last checkpoint's state, kept to know its size. */
   lastState: StateSource | undefined;
-  /** The state machine's `replayBytes` and `sizeBytes` at that time. */
+  /** The state machine's `replayBytes` and `sizeBytes` at the last checkpoint. */
   private lastReplayBytes = 0;
   private lastSizeBytes = 0;
-  /** Bytes that the state had appended to its values when the last checkpoint began. */
+  /** Total bytes of large values that had been written when the last checkpoint began. */
   private appendedBytes = 0;
   private requests: RequestId[] = [];
 
@@ -56,7 +62,7 @@ export class Checkpoints {
     return true;
   }
 
-  /** An entry of this size was applied. */
+  /** Counts an applied entry of this size towards the next checkpoint. */
   logged(bytes: number): void {
     this.loggedBytes += bytes;
     this.keptBytes += bytes;
@@ -65,9 +71,10 @@ export class Checkpoints {
   }
 
   /**
-   * Returns how many bytes of the log should stay in memory, if it has grown enough since the last such result. No other
-   * replica needs the log of a single member. With few writes and a small state, a short log is enough: it covers a long
-   * time, and a snapshot is cheap.
+   * Returns how many bytes of the log to keep in memory, or undefined if it has not grown enough to be shortened again.
+   *
+   * A group with one member keeps nothing, because no other replica needs its log. With few writes and a small state, a
+   * short log is enough: it covers a long time, and a snapshot is cheap.
    */
   shortenTo(
     { voters, outgoing, learners }: Configuration,
@@ -83,26 +90,27 @@ export class Checkpoints {
     return isAlone ? 1 : Math.min(keepBytes, usefulBytes);
   }
 
-  /** Makes the next checkpoint due, because it would free much disk space. */
+  /** Makes a checkpoint due at once. Used when a checkpoint would free much disk space, or one was abandoned. */
   hasten(): void {
     this.loggedBytes = Infinity;
   }
 
   /**
-   * A checkpoint is due when the log has grown to the size of the state, on the disk or in memory, or takes as long to
-   * replay as the state to read.
-   *
+   * Whether a checkpoint is due. It is when one was requested, when the log has grown to the state's size on disk or in
+   * memory, or when replaying the log takes as long as reading the state.
    * @param minBytes - Minimum size of the log for a checkpoint.
    */
   isDue(minBytes: number, machine: Sized = {}): boolean {
     if (this.requests.length > 0) return true;
     if (this.loggedBytes >= minBytes && this.isSlowToReplay(machine)) return true;
     const lastBytes = this.lastState?.length ?? 0;
-    // Small commands may replace large values, which only a checkpoint frees.
+    // Small commands may replace large values, so the value file can grow while the log stays small. Only a checkpoint
+    // frees that space.
     const appendedBytes = (machine.values?.appendedBytes ?? 0) - this.appendedBytes;
     if (appendedBytes >= MAX_LOG_FACTOR * Math.max(minBytes, lastBytes)) return true;
     if (!this.hasLogged(minBytes, lastBytes)) return false;
-    // If the state has grown with the log, a checkpoint would be as large as what it replaces.
+    // If the state has grown along with the log, wait longer, because a checkpoint would be as large as the log that it
+    // replaces.
     const grownBytes = (machine.sizeBytes ?? 0) - this.lastSizeBytes;
     return this.hasLogged(minBytes, Math.min(lastBytes + grownBytes, MAX_LOG_FACTOR * lastBytes));
   }
@@ -116,7 +124,7 @@ export class Checkpoints {
     return hasMany || this.loggedBytes >= Math.max(minBytes, bytes);
   }
 
-  /** Returns the requests that the current checkpoint answers, and clears the queue. */
+  /** Starts a checkpoint: resets the counters, and returns the waiting requests that it will answer. */
   begin(machine: Sized = {}): readonly RequestId[] {
     this.appendedBytes = machine.values?.appendedBytes ?? 0;
     const { requests } = this;
@@ -126,7 +134,7 @@ export class Checkpoints {
     return requests;
   }
 
-  /** Sets the state that is written with the current checkpoint. */
+  /** Remembers the sizes of the state that was just handed to the driver as a checkpoint. */
   offered(state: StateSource, machine: Sized = {}): void {
     this.lastState = state;
     this.lastSizeBytes = machine.sizeBytes ?? 0;
@@ -177,7 +185,7 @@ export class CheckpointRecords<L extends LogVocabulary> implements IterableItera
     this.state.completed();
   }
 
-  /** The driver abandons the checkpoint. */
+  /** Called when the driver abandons the checkpoint. Closes the state's snapshot. */
   return(): IteratorResult<ReplicaRecord<L>> {
     if (this.stage !== "log") this.state.close();
     this.stage = "log";

@@ -1,12 +1,15 @@
-/** What the members of a group have agreed on through their log (rules replica-S14 and replica-S18). */
+/**
+ * The settings that a group's members agree on through their log: the cluster version and the quotas (replica-S14,
+ * replica-S18).
+ */
 
 import { type Codec, decode, decodes, encode, struct, uint } from "@quorate/kernel";
 
-/** Sizes above which members reject commands that add data; 0 for none. */
+/** Size limits above which members reject commands that add data. 0 means no limit. */
 export interface Quotas {
-  /** Of the whole state, in memory and on disk. */
+  /** Limit on the size of the whole state, in memory and on disk. */
   readonly quotaBytes: number;
-  /** Of its part in memory. */
+  /** Limit on the size of the state's in-memory part. */
   readonly memoryQuotaBytes: number;
 }
 
@@ -17,7 +20,7 @@ export interface ClusterSettings extends Quotas {
   readonly version: number;
 }
 
-/** Of a log that has no entry with settings. */
+/** The settings in force until the log has a settings entry. */
 export const FIRST_SETTINGS: ClusterSettings = Object.freeze({ version: 1, ...NO_QUOTAS });
 
 export const clusterSettingsCodec: Codec<ClusterSettings> = struct<ClusterSettings>({
@@ -34,7 +37,7 @@ export function areEqual(a: ClusterSettings, b: ClusterSettings): boolean {
   );
 }
 
-/** The first byte of an entry with settings. That of a batch is the length of a node's name. */
+/** The first byte of a settings entry. A batch starts with the length of a node's name, which is never 0. */
 const MARK = 0;
 
 /** The data of an entry that changes the settings. */
@@ -42,7 +45,7 @@ export function settingsEntry(settings: ClusterSettings): Uint8Array {
   return Uint8Array.of(MARK, ...encode(clusterSettingsCodec, settings));
 }
 
-/** Returns `undefined` for the data of any other entry. */
+/** Decodes a settings entry. Returns `undefined` if `data` belongs to any other kind of entry. */
 export function readSettingsEntry(data: Uint8Array): ClusterSettings | undefined {
   if (data[0] !== MARK || !decodes(clusterSettingsCodec, data.subarray(1))) return undefined;
   return decode(clusterSettingsCodec, data.subarray(1));

@@ -22,7 +22,10 @@ type Ctx = Pick<
 export class CommitMark {
   /** The last index that was persisted or recovered. */
   index: Index = 0;
-  /** Whether the next `onIdle` writes the mark. The replica sets it when the log persists a record, since they then share a sync. */
+  /**
+   * Whether the next `onIdle` should write the commit index. The replica sets this when the log persists a record, so
+   * that both share one fsync.
+   */
   isDue = false;
   /** The value of `index` when the timer was set; undefined while it is not armed. */
   private armedAt: Index | undefined;
@@ -44,7 +47,7 @@ export class CommitMark {
     }
   }
 
-  /** Lets the next `onIdle` write the mark, unless one was written since the timer was set. */
+  /** Makes the next `onIdle` write the commit index, unless it was written since the timer was set. */
   onTimer(): void {
     this.isDue ||= this.armedAt === this.index;
     this.armedAt = undefined;

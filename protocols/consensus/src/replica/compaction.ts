@@ -1,6 +1,8 @@
 /**
- * Shortens the log of a replica: on the disk by checkpoints (replica-S5), and in memory between them. A checkpoint refers to
- * values in their file, so it is offered only when those are durable (replica-S20). Entries are applied meanwhile.
+ * Compacts a replica's log: on disk by writing checkpoints (replica-S5), and in memory between checkpoints.
+ *
+ * A checkpoint only refers to large values, which live in their own file. So it is offered to the driver only once
+ * those values are durable (replica-S20). The replica keeps applying entries while it waits.
  */
 
 import type { Context, RequestId } from "@quorate/kernel";
@@ -14,10 +16,10 @@ import type { ReplicaVocabulary } from "./messages.ts";
 import type { Original } from "./outgoing.ts";
 import type { StateSource } from "./replicated-state.ts";
 
-/** Interval at which a replica looks whether its values have reached the disk. */
+/** How often a replica checks whether its large values have reached the disk. */
 export const VALUES_POLL_MS = 2;
 
-/** Values are costly to send from this many windows of a transfer on. */
+/** A snapshot counts as costly once its large values fill this many transfer windows (`transferBytes`). */
 const COSTLY_WINDOWS = 32;
 
 type Parts<L extends LogVocabulary, R> = Original<L, R> & { readonly epoch: number };
@@ -26,9 +28,9 @@ export class Compaction {
   readonly checkpoints: Checkpoints = new Checkpoints();
   readonly lagging: LaggingMembers = new LaggingMembers();
   private readonly config: ReplicaConfig;
-  /** The state of the next checkpoint. */
+  /** The snapshot for the next checkpoint, while it waits for its values to become durable. */
   private opened: { readonly index: Index; readonly source: StateSource } | undefined;
-  /** The requests that it answers. */
+  /** The `checkpoint` requests that the next checkpoint will answer. */
   private requests: readonly RequestId[] = [];
 
   constructor(config: ReplicaConfig) {
@@ -36,8 +38,10 @@ export class Compaction {
   }
 
   /**
-   * @param keepAfter - The entries after this one are needed by receivers of snapshots.
-   * @param isReceiving - A checkpoint would replace the stored pieces of an incomplete snapshot.
+   * Starts, offers or abandons a checkpoint as needed, and shortens the in-memory log.
+   * @param keepAfter - Members that are receiving a snapshot need the entries after this index.
+   * @param isReceiving - Whether a snapshot is arriving. No checkpoint is taken then, because it would replace the
+   *   stored pieces.
    */
   onIdle<L extends LogVocabulary, R>(
     ctx: Context<ReplicaVocabulary<L, R>>,
@@ -50,14 +54,15 @@ export class Compaction {
     const start = log.start ?? 0;
     // A virtual log cannot describe a state before its current generation (virtual-log-G7).
     if (isReceiving || execution.stop || (this.opened?.index ?? start) < start) this.abandon();
-    // A machine that is slower than its callers never catches up, and its log must be shortened all the same.
+    // Checkpoint a busy machine, too. If it is slower than its callers it never becomes idle, but its log must still be
+    // shortened.
     const isBehind =
       execution.machine.isBusy === true && !execution.stop && !execution.isUnfinished;
     const canOpen = execution.isIdle || (isBehind && execution.applied >= start);
     const isPossible = this.opened === undefined && canOpen && !isReceiving;
     if (isPossible && checkpoints.isDue(config.checkpointBytes, execution.machine)) {
       this.requests = [...this.requests, ...checkpoints.begin(execution.machine)];
-      // A node that joins has no members yet, and receives its first state from others.
+      // A joining node has nothing to checkpoint. It knows no members yet, and gets its first state from the others.
       if (execution.applied === 0 && log.configuration.voters.length === 0) this.answer(ctx, 0);
       else this.opened = { index: execution.applied, source: execution.snapshot("stored") };
     }
@@ -95,7 +100,10 @@ export class Compaction {
     this.answer(ctx, index);
   }
 
-  /** The entries after this one spare a member a costly snapshot. */
+  /**
+   * Returns the index after which entries should be kept, so that no lagging member needs a costly snapshot. `Infinity`
+   * if snapshots are cheap.
+   */
   private neededAfter<L extends LogVocabulary, R>(
     { log, execution }: Original<L, R>,
     nowMs: number,

@@ -22,7 +22,7 @@ interface Release {
 
 const OLD: Release = { version: 1, feature: undefined };
 const NEW: Release = { version: 2, feature: 2 };
-/** Has the feature, and has forgotten the version. */
+/** A faulty release that added the feature without raising the version. */
 const CARELESS: Release = { version: 1, feature: 1 };
 
 class VersionedJournal extends Journal {
@@ -105,7 +105,7 @@ class Cluster {
     return { type: "execute", command, timeMs: Math.floor(this.sim.now), once: undefined };
   }
 
-  /** The type of the response, or the reason of a rejection. */
+  /** Sends a request, and returns the response's type, or the reason if it is rejected. */
   ask(node: NodeId, request: ReplicaRequest | string): string {
     let response: ReplicaResponse<number> | undefined;
     const asked = typeof request === "string" ? this.execution(request) : request;
@@ -129,7 +129,10 @@ class Cluster {
     }
   }
 
-  /** Commands, crashes and partitions; `slip` adds a fault of its own. Ends with all nodes connected. */
+  /**
+   * Runs random commands, crashes and partitions. `slip` injects an extra fault. All nodes are connected again at the
+   * end.
+   */
   disturb(slip: (node: NodeId) => void): void {
     const { sim, nodes } = this;
     const { random } = sim;
@@ -286,7 +289,7 @@ for (const engine of Object.keys(engines) as EngineName[]) {
     test(`${engine}: members become equal again when the state of one is damaged under faults (seed ${seed})`, () => {
       const cluster = new Cluster(engine, seed, nodes);
       cluster.disturb((node) => {
-        // With several wrong states, none may have a majority.
+        // Corrupt only one node. With several wrong states, no state might have a majority.
         if (node !== "a") return;
         if (seed % 2 === 0) cluster.journal(node).push("wrong");
         else cluster.sim.request(node, { type: "refresh", reason: "damaged" });

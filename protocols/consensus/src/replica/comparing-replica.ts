@@ -1,10 +1,11 @@
 /**
- * A replica that never differs from the others in silence. Rules replica-S14–replica-S18 of PROTOCOL.md.
+ * A replica that detects when its state has diverged from the other members' (replica-S14 to replica-S18 of
+ * PROTOCOL.md).
  *
- * Each member regularly sends the others a report: the version that it supports, the quota that it was given, and digests
- * of its state. From these the leader derives the cluster's settings, and each member whether its own state is that of the
- * majority. If it is not, the member stops to apply entries and to serve, and fetches a snapshot. Its log is not affected,
- * so it still counts for quorums.
+ * Each member regularly sends the others a report with the version that it supports, its configured quota, and digests
+ * of its state. The leader derives the cluster's settings from these reports, and each member checks that its own state
+ * matches the majority's. A member that differs stops applying entries and serving clients, and fetches a snapshot. Its
+ * log is not affected, so it still counts for quorums.
  *
  * Nothing is written to the log unless the settings change. Digests detect bugs, not a member that lies.
  */
@@ -40,7 +41,7 @@ import { ValueRepair } from "./value-repair.ts";
 type Ctx<L extends LogVocabulary, R> = Context<ReplicaVocabulary<L, R>>;
 
 const REPORT_MS = 1000;
-/** Intervals for which a difference may wait for the reports that decide it. */
+/** How many report intervals the digests may disagree without a majority before this replica stops serving clients. */
 const DISPUTE_INTERVALS = 3;
 
 /** A command that this replica has not proposed yet, because it needs a lost value. */
@@ -51,24 +52,35 @@ interface HeldCommand {
 }
 
 export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> {
-  /** Why this replica serves no client; "" if it does. */
+  /** The reason why this replica refuses clients, or "" while it serves them. */
   fault = "";
   readonly repair: ValueRepair = new ValueRepair();
   private held: HeldCommand[] = [];
   private readonly quotas: Quotas;
   private readonly reports: Reports = new Reports();
   private readonly commitMark: CommitMark = new CommitMark();
-  /** Whether the driver has reported that this node is slow, and what the log was last told. */
+  /**
+   * Whether the driver has reported that this node is slow. `isReportedSlow` is what this replica last told its log.
+   */
   private isSlow = false;
   private isReportedSlow = false;
-  /** Successive intervals in which another voter has differed and no digest has had a majority, and the details. */
+  /**
+   * Set while another voter's digest differs and no digest has a majority: for how many report intervals that has
+   * lasted, and a description.
+   */
   private dispute: { readonly intervals: number; readonly reason: string } | undefined;
   /** Whether this leader has proposed settings in the current interval. */
   private hasProposed = false;
-  /** Members for which the log has wanted a snapshot while this replica had no usable state. */
+  /**
+   * Members that the log wanted to send a snapshot to while this replica had no usable state. They are reported as
+   * failed at the next report interval.
+   */
   private readonly unsent: NodeId[] = [];
 
-  /** @param quotas - Those that this member asks for. */
+  /**
+   * @param quotas - The quotas that this member is configured with. The leader derives the cluster's quotas from all
+   *   members' reports.
+   */
   constructor(
     log: OrderedLog<L>,
     machine: StateMachine<R>,
@@ -99,7 +111,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     super.onStart(ctx);
     const { index } = this.commitMark;
     if (index > 0) this.report(ctx, { type: "committed", index });
-    // Gateways and health checks wait for this, so it cannot be left to the first local read.
+    // Start catching up now rather than at the first local read, because gateways and health checks wait for it.
     this.reads.catchUp();
     ctx.setTimer("report", 0);
     this.showFault(ctx);
@@ -113,7 +125,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const isFirst = !this.reports.has(from);
     this.reports.add(from, message);
     if (isFirst) this.sendReport(ctx, [from]);
-    // The entry with that version may be in a snapshot, which this release cannot read.
+    // Halt on the leader's report of a newer cluster version. The entry that raised it may only arrive inside a
+    // snapshot, which this release cannot read.
     const { supported } = this.execution;
     if (from === this.leader && message.version > supported) {
       this.execution.stop = {
@@ -131,7 +144,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (timer !== "report") return super.onTimer(ctx, timer);
     ctx.setTimer("report", REPORT_MS);
     const { execution } = this;
-    // Without new entries, all replicas reach the same index.
+    // Take a digest when idle, too. Without new entries all replicas reach the same index, so their digests are
+    // comparable.
     if (execution.isIdle) execution.digests?.take(this.applied, this.machine);
     this.reports.age();
     this.reportHealth(ctx);
@@ -167,7 +181,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const { checkpoints } = this.compaction;
     const before = checkpoints.lastState;
     super.onIdle(ctx);
-    // A checkpoint replaces the mark along with all other records, and may contain fewer entries in its state.
+    // A checkpoint replaces all records, including the commit mark, and its state may end before the mark. So write the
+    // mark again.
     if (checkpoints.lastState !== before) this.commitMark.index = 0;
     this.commitMark.onIdle(ctx, this.execution.lastCommitted, this.config.commitMarkMs);
     this.showFault(ctx);
@@ -175,7 +190,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
 
   override output(ctx: Ctx<L, R>, value: LogOutput): void {
     super.output(ctx, value);
-    // A new leader proposes settings without delay, but not within this step of the log.
+    // A new leader should propose settings at once. Use a timer, because the log is still in the middle of its step.
     if (value.type === "role" && value.role === "leader") ctx.setTimer("report", 0);
   }
 
@@ -187,8 +202,10 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   // Lost values (replica-S22).
 
   /**
-   * Keeps a command out of the log while this member lacks a value that it needs, and returns whether it does. Every command
-   * in the log has thus had a good copy of its values on some member. Otherwise all replicas would wait at it for ever.
+   * Holds a command back if it needs a large value that this member has lost, and returns whether it did.
+   *
+   * This way a command enters the log only if some member had good copies of its values. Otherwise every replica could
+   * wait at that command for ever.
    */
   private holdsBack(ctx: Ctx<L, R>, id: RequestId, request: HeldCommand["request"]): boolean {
     const ref = this.execution.lackOf(request.command);
@@ -220,7 +237,10 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     }
   }
 
-  /** Why this replica applies no entries, if a command in the log needs a value that no member has sent; "" otherwise. */
+  /**
+   * An explanation if this replica is stuck because a committed command needs a lost value that no member has sent.
+   * Otherwise "".
+   */
   private get lackOfValue(): string {
     const { awaited, machine, applied } = this.execution;
     const value = awaited === undefined ? undefined : machine.values?.lost.all.get(awaited);
@@ -230,7 +250,10 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
 
   // Reports.
 
-  /** A follower that takes no entries counts as slow, so that its leader does not blame itself and step down (log-L10). */
+  /**
+   * Tells the log whether this node is slow. A congested follower counts as slow, so that its leader does not blame
+   * itself for the stalled commits and step down (log-L10).
+   */
   private reportHealth(ctx: Ctx<L, R>): void {
     const slow = this.isSlow || this.isCongested;
     if (slow === this.isReportedSlow) return;
@@ -253,7 +276,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   private sendReport(ctx: Ctx<L, R>, to: readonly NodeId[]): void {
-    // Eagerly, because it describes only the release and committed entries.
+    // Send without waiting for the disk, because a report describes only the release and committed entries.
     for (const member of to) if (member !== ctx.self) ctx.sendEagerly(member, this.ownReport);
   }
 
@@ -297,7 +320,7 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     ctx.outputEagerly({ type: "fault", reason: fault, isPermanent: stop?.type === "halted" });
   }
 
-  // A fresh snapshot (replica-S17).
+  // Replacing a discarded state with a snapshot (replica-S17).
 
   private discard(ctx: Ctx<L, R>, reason: string): void {
     if (this.execution.stop !== undefined) return;
@@ -311,16 +334,20 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   private fetchSnapshot(ctx: Ctx<L, R>): void {
-    // The gateway of a leader has duties, such as expiring sessions.
+    // Hand over the leadership, because a leader's gateway has duties, such as expiring sessions, that need a usable
+    // state.
     if (this.log.role === "leader") this.report(ctx, { type: "transfer", to: undefined });
     const { sources } = this.reports;
     if (sources.length === 0 || this.receiver.isReceiving) return;
     const request = { type: "sendSnapshot", to: ctx.self, atLeast: this.applied } as const;
-    // Eagerly, because it is a request for information.
+    // Send without waiting for the disk, because this only asks for data.
     ctx.sendEagerly(sources[ctx.choose(sources.length)]!, request);
   }
 
-  /** The log keeps its entries, so a snapshot that it does not need replaces only the state. */
+  /**
+   * Receives a snapshot piece. After the state was discarded, the log still has its entries, so a snapshot that the log
+   * does not need replaces only the state.
+   */
   protected override onPiece(ctx: Ctx<L, R>, from: NodeId, message: PieceMessage): void {
     const { execution } = this;
     if (execution.stop?.type !== "discarded") return super.onPiece(ctx, from, message);
@@ -337,7 +364,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
 
   protected override sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
     if (this.execution.stop === undefined) return super.sendSnapshot(ctx, to, requestedBy);
-    // Another node that has asked for it gives up after a timeout.
+    // Only the log's own request needs a failure report. Another node that asked for the snapshot gives up after a
+    // timeout.
     if (requestedBy === undefined) this.unsent.push(to);
   }
 }

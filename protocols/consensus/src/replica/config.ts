@@ -9,26 +9,32 @@ export interface ReplicaConfig {
   readonly queuedBytes: number;
   /** Maximum bytes of batches in flight to the leader. */
   readonly windowBytes: number;
-  /** Reads are rejected as `overloaded` while more than this wait. */
+  /** Reads are rejected as `overloaded` while more than this many are waiting. */
   readonly waitingReads: number;
   /** Minimum interval before unanswered messages are sent again; the maximum is twice as long. */
   readonly retryMs: number;
   /** Maximum entry bytes applied in one step. A higher value delays heartbeats. */
   readonly applyBytes: number;
   /**
-   * Size of the log at which the state is checkpointed, or the size of the state if that is larger. Many small entries
-   * cause a checkpoint earlier: 100,000, or one for each 512 bytes of the state if that is more. The size of the state
-   * is that of the last checkpoint, and the growth of the state machine's `sizeBytes` since then.
-   * A lower value means faster restarts and less disk space, a higher one fewer writes.
+   * A checkpoint is written when the log reaches this size, or the state's size if that is larger. A lower value means
+   * faster restarts and less disk space, and a higher one means fewer writes.
+   *
+   * Many small entries trigger a checkpoint earlier: 100,000 entries, or one for each 512 bytes of state if that is
+   * more. The state's size is taken as the last checkpoint's size plus the growth of the state machine's `sizeBytes`
+   * since then.
    */
   readonly checkpointBytes: number;
-  /** Maximum bytes of log kept in memory, for replicas that lag slightly, each time that it is shortened. */
+  /**
+   * Maximum bytes of entries that stay in memory when the log is compacted, so that slightly lagging replicas need no
+   * snapshot.
+   */
   readonly keepBytes: number;
   /** Maximum bytes of a snapshot in flight to this replica. */
   readonly transferBytes: number;
   /**
-   * The commit index is persisted together with the next entries, or by itself if none follow within this time. A higher
-   * value saves that sync between rare writes, but the backup of a last survivor may then lack the writes of that time.
+   * The commit index is persisted together with the next entries, or on its own if none follow within this time. A
+   * higher value saves that extra fsync when writes are rare. In return, a backup from the last surviving member may
+   * lack the writes of this period.
    */
   readonly commitMarkMs: number;
   /** Maximum number of client sessions. */

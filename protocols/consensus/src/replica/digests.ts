@@ -1,7 +1,9 @@
 /**
- * The latest digests of a replica's state, each with the index after which it was taken. Only digests with the same
- * index can be compared, so all replicas choose the same indices, without an entry or a message for it: the first
- * entry in each second of the log's time, and every so many entries in case that time stands still.
+ * The latest digests (checksums) of a replica's state, each with the log index at which it was taken.
+ *
+ * Only digests with the same index can be compared, so all replicas pick the same indices without any coordination.
+ * They take one at the first entry in each second of log time, and one every `PERIOD_ENTRIES` entries in case log time
+ * stands still.
  */
 
 import type { Index } from "../log/entry.ts";
@@ -9,7 +11,7 @@ import type { StateMachine } from "./state-machine.ts";
 
 export interface Digest {
   readonly index: Index;
-  /** 32 bits. */
+  /** The state's checksum, as a 32-bit number. */
   readonly value: number;
 }
 
@@ -17,14 +19,17 @@ type Digested = Pick<StateMachine<unknown>, "digest">;
 
 const PERIOD_MS = 1000;
 const PERIOD_ENTRIES = 8192;
-/** A replica that lags by more is compared when it has caught up. */
+/** Number of digests to keep. A replica that lags further than they reach is compared once it has caught up. */
 const KEPT = 12;
 
 export class Digests {
-  /** The newest first. */
+  /** The kept digests, newest first. */
   latest: Digest[] = [];
 
-  /** The entry at `index` was applied, and has moved the time of the log from `beforeMs` to `afterMs`. */
+  /**
+   * Called after the entry at `index` was applied and moved log time from `beforeMs` to `afterMs`. Takes a digest if
+   * one is due.
+   */
   applied(index: Index, beforeMs: number, afterMs: number, machine: Digested): void {
     const isNewPeriod = Math.floor(afterMs / PERIOD_MS) > Math.floor(beforeMs / PERIOD_MS);
     if (isNewPeriod || index % PERIOD_ENTRIES === 0) this.take(index, machine);

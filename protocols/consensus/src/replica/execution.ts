@@ -20,7 +20,7 @@ import { type Admission, Sessions } from "./sessions.ts";
 import { Slices } from "./slices.ts";
 import type { StateMachine } from "./state-machine.ts";
 
-/** From this number on, applied entries are removed from the queue when they are half of it. */
+/** Applied entries are removed from the queue in bulk, once there are this many and they make up half of the queue. */
 const MIN_DONE = 4_096;
 
 /** A committed batch, and whether it was executed. */
@@ -29,7 +29,10 @@ export interface Executed<R> {
   readonly admission: Admission<Outcome<R>>["type"];
 }
 
-/** Why no entry is applied. `halted`: this release cannot. `discarded`: the state is wrong, until a snapshot replaces it. */
+/**
+ * Why the replica has stopped applying entries. `halted` means that this release cannot apply them. `discarded` means
+ * that the state is wrong and waits for a snapshot to replace it.
+ */
 export interface Stop {
   readonly type: "halted" | "discarded";
   readonly reason: string;
@@ -39,13 +42,13 @@ export interface Stop {
 interface Running<R> {
   readonly entry: Entry;
   readonly batch: Batch;
-  /** The time of the log before it. */
+  /** The log's time before this batch was admitted. */
   readonly timeMs: number;
-  /** Of its first commands. */
+  /** The outcomes of the batch's commands that have finished so far. */
   readonly outcomes: Outcome<R>[];
-  /** Of the next command, once that has begun. */
+  /** The remaining work of the current command, if it is a long one that runs in slices. */
   slices: Slices<R> | undefined;
-  /** Behind that command. */
+  /** Previews the commands that are queued behind the unfinished one, so that some can be answered early. */
   lookahead?: Lookahead<R> | undefined;
   /** The lost value without which the next command cannot begin. */
   awaited?: ValueRef | undefined;
@@ -53,10 +56,10 @@ interface Running<R> {
 
 export class Execution<R> {
   readonly machine: StateMachine<R>;
-  /** Index of the last entry applied. */
+  /** Index of the last applied entry (Raft's `lastApplied`). */
   applied: Index = 0;
   stop: Stop | undefined;
-  /** Set by a replica that compares them. */
+  /** The state's recent digests. Only a `ComparingReplica` sets this. */
   digests: Digests | undefined;
   private readonly outcome: Codec<Outcome<R>>;
   private readonly sessions: number;
@@ -64,12 +67,15 @@ export class Execution<R> {
   /** Committed entries, of which the first `done` are applied. */
   private committed: Entry[] = [];
   private done = 0;
-  /** Bytes of the data of the others. */
+  /** Total data bytes of the committed entries that are not applied yet. */
   queuedBytes = 0;
   private disk: ValueDisk | undefined;
-  /** The values of earlier states, which a restart needs until a checkpoint of a later state is complete. */
+  /**
+   * The large values of states that a snapshot has replaced. A restart still needs them until a checkpoint of a later
+   * state is complete.
+   */
   private replaced: Values[] = [];
-  /** Defined between steps only while a command is applied in slices, or waits for a lost value. */
+  /** The batch in progress. Between steps, it is set only while a command runs in slices or waits for a lost value. */
   private running: Running<R> | undefined;
 
   /** @param sessions - Maximum number of client sessions. */
@@ -80,14 +86,17 @@ export class Execution<R> {
     this.state = new ReplicatedState(sessions, machine.version ?? 1);
   }
 
-  /** Keeps large values on this disk. Call it before the recovery. */
+  /** Sets the disk on which the state machine keeps large values. Call this before recovery. */
   attach(disk: ValueDisk): void {
     if (this.machine.values === undefined) return;
     this.disk = disk;
     this.machine.values.attach(disk);
   }
 
-  /** The recovered records are durable, so all values can be deleted that their last state does not contain. */
+  /**
+   * Deletes the large values that the recovered state does not refer to. That is safe, because the recovered records
+   * are durable.
+   */
   onStart(): void {
     for (const values of this.replaced.splice(0)) values.drop();
     this.machine.values?.collect();
@@ -95,7 +104,10 @@ export class Execution<R> {
     this.checkValues();
   }
 
-  /** Returns false if only a snapshot can repair the values. It then discards the state, with any part of a command (replica-S22). */
+  /**
+   * Checks for damage to the large values that only a snapshot can repair. If there is any, discards the state,
+   * including a half-applied command, and returns false (replica-S22).
+   */
   checkValues(): boolean {
     const reason = this.machine.values?.damage ?? "";
     if (reason === "") return true;
@@ -104,7 +116,10 @@ export class Execution<R> {
     return false;
   }
 
-  /** Whether further entries must wait, until the disk has taken values, a lost one is repaired, or the machine has worked off its queue. */
+  /**
+   * Whether further entries must wait: the disk is behind with large values, the next command needs a lost value, or
+   * the state machine is busy.
+   */
   get isBlocked(): boolean {
     const { values } = this.machine;
     const { awaited } = this;
@@ -132,7 +147,7 @@ export class Execution<R> {
     }
   }
 
-  /** The last entry of the log, once it is applied. Later entries have no effect. */
+  /** The seal entry that ends the log, once it is applied. Later entries have no effect. */
   get seal(): Seal | undefined {
     return this.state.seal;
   }
@@ -185,15 +200,19 @@ export class Execution<R> {
     return this.running !== undefined;
   }
 
-  /** The entry to finish, or the committed one to apply next; none of those while there is a {@link stop}. */
+  /**
+   * The unfinished entry, or else the next committed entry to apply. No new entry is returned while {@link stop} is
+   * set.
+   */
   get next(): Entry | undefined {
     if (this.running !== undefined) return this.running.entry;
     return this.stop === undefined ? this.committed[this.done] : undefined;
   }
 
   /**
-   * Applies {@link next}, or a slice of it, or halts before it. Returns the batch in a finished entry, if there is one.
-   * @param onOutcome - Called before the next command is applied.
+   * Applies {@link next} or one slice of it, or halts before it. Returns the entry's batch if the entry is finished and
+   * has one.
+   * @param onOutcome - Called with each command's outcome, before the next command is applied.
    */
   applyNext(onOutcome?: OnOutcome<R>): Executed<R> | undefined {
     if (this.running !== undefined) return this.execute(this.running, onOutcome);
@@ -215,7 +234,7 @@ export class Execution<R> {
     const { timeMs } = state;
     if (entry.kind === "seal") state.seal ??= { index, data: entry.data };
     if (settings !== undefined) {
-      // A leader may propose settings before it has applied earlier ones.
+      // Never lower the version. A leader may propose settings before it has applied earlier ones.
       const version = Math.max(settings.version, state.settings.version);
       state.settings = Object.freeze({ ...settings, version });
     }
@@ -228,7 +247,10 @@ export class Execution<R> {
     return executed;
   }
 
-  /** An entry is applied completely or not at all, so that a later release can continue with it (replica-S15). */
+  /**
+   * Returns a reason to halt if this release cannot apply the whole entry. Halting before the entry lets a later
+   * release continue with it (replica-S15).
+   */
   private haltAt(
     batch: Batch | undefined,
     settings: ClusterSettings | undefined,
@@ -242,10 +264,10 @@ export class Execution<R> {
   }
 
   /**
-   * Applies recovered entries that no quorum has confirmed, for a cluster that has lost it for good. The replica must
-   * not be started afterwards. Check {@link stop} for whether all were applied.
-   *
-   * @param onLost - Called for a lost value that a command needs. It repairs the value, throws, or returns to skip that command.
+   * Applies recovered entries that no quorum has confirmed, for a cluster that has lost its quorum for good. The
+   * replica must not be started afterwards. Check {@link stop} to see whether all entries were applied.
+   * @param onLost - Called for a lost value that a command needs. It repairs the value, throws, or returns to skip that
+   *   command.
    */
   applyUnconfirmed(entries: readonly Entry[], onLost: (ref: ValueRef) => void): void {
     this.commit(this.applied + 1, entries);
@@ -259,7 +281,10 @@ export class Execution<R> {
     }
   }
 
-  /** Reports the outcomes that are certain although they follow an unfinished command, for about `bytes` of further entries. */
+  /**
+   * While a command runs in slices, reports the outcomes of later commands that are already certain (replica-S24).
+   * Examines about `bytes` of entries in one call.
+   */
   lookAhead(bytes: number, onOutcome: OnOutcome<R>): void {
     const { running, machine, applied } = this;
     if (running === undefined || machine.preview === undefined || this.stop !== undefined) return;
@@ -282,7 +307,7 @@ export class Execution<R> {
     return this.state.nodes.admitBatch(batch);
   }
 
-  /** Applies the rest of a batch, unless a command pauses. */
+  /** Applies the rest of a batch. Returns undefined if a command pauses between slices or lacks a value. */
   private execute(
     running: Running<R>,
     onOutcome: OnOutcome<R> | undefined,
@@ -313,7 +338,7 @@ export class Execution<R> {
     return { batch, admission: "next" };
   }
 
-  /** Runs a command or its next slice. Returns undefined if that has lost a value. */
+  /** Runs a command or its next slice. Returns undefined if it ran into a lost value. */
   private step(
     { slices, entry }: Running<R>,
     item: Item,
@@ -328,7 +353,7 @@ export class Execution<R> {
       if (error instanceof ValueLost && values?.lastFailure) return undefined;
       throw error;
     } finally {
-      // The state machine may also have caught the error, and made it a result.
+      // Check for a failed read here, because the state machine may have caught the error and turned it into a result.
       if (values?.lastFailure) values.damage ||= values.lastFailure;
     }
   }
@@ -356,7 +381,7 @@ export class Execution<R> {
 
   private record({ session, sequence }: Item, result: R): Outcome<R> {
     const outcome = { type: "executed", result } as const;
-    // A client sends its next command after it has the result of the last one.
+    // Keep only this result. A client sends its next command only after it has received the previous result.
     if (session !== "") this.state.clients.record(session, sequence, sequence - 1, [outcome]);
     return outcome;
   }
@@ -381,7 +406,7 @@ export class Execution<R> {
 
   private open(head: Uint8Array, omitted: Omitted, onLost?: OnLost): StateSource {
     invariant(!this.isUnfinished, "replica-S19: a snapshot contains whole entries");
-    // First, since it may append and release values.
+    // Take the machine's snapshot first, because doing so may append and release values.
     const rows = this.machine.snapshot();
     const { values } = this.machine;
     const source = new StateSource(values && new ValueSource(values, omitted, onLost), head, rows);
@@ -390,12 +415,15 @@ export class Execution<R> {
     return source;
   }
 
-  /** The latest time of any batch. */
+  /** The log's time: the latest timestamp of any applied batch. */
   get timeMs(): number {
     return this.state.timeMs;
   }
 
-  /** Opens the current state for another cluster, in which no node has proposed a batch yet. */
+  /**
+   * Opens a snapshot for founding another cluster. It leaves out the nodes' sessions, because no node has proposed a
+   * batch there yet.
+   */
   snapshotForOthers(onLost: OnLost): StateSource {
     const { state, outcome } = this;
     return this.open(state.write(outcome, new Sessions(Infinity)), 0, onLost);
@@ -409,8 +437,8 @@ export class Execution<R> {
   }
 
   /**
-   * Replaces the current state by a complete one, after the entry at `index`. An unfinished command is abandoned with the
-   * old state. Later entries stay queued.
+   * Replaces the current state with a completely received snapshot at `index`. An unfinished command is abandoned with
+   * the old state, and later entries stay queued.
    */
   install(index: Index, { state, machine }: StateSink<R>): void {
     if (this.machine.values?.file !== undefined) this.replaced.push(this.machine.values);

@@ -1,4 +1,7 @@
-/** The text format of a replica's values, around those of its log, in transcripts and simulator traces. */
+/**
+ * Formats a replica's messages, records and state as text, for transcripts and simulator traces. It wraps the log's own
+ * format.
+ */
 
 import { bytesText, type Format, plainText, unreachable } from "@quorate/kernel";
 

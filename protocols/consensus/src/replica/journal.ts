@@ -9,7 +9,7 @@ import { type Codec, crc32c, list, Reader, struct, text, uint, Writer } from "@q
 import type { SnapshotSink, SnapshotSource, StateMachine } from "./state-machine.ts";
 
 interface Piece {
-  /** Index of the first of `commands`, from 0. */
+  /** Position of the first element of `commands` in the whole journal, counted from 0. */
   readonly first: number;
   readonly commands: readonly string[];
 }
@@ -57,7 +57,7 @@ class JournalSink implements SnapshotSink {
   }
 }
 
-/** Answers each command with its index, from 0. */
+/** A state machine that records every command, and answers with the command's position, counted from 0. */
 export class Journal implements StateMachine<number> {
   readonly results: Codec<number> = uint;
   /** Index of the oldest command that is kept. */
@@ -111,10 +111,10 @@ export class Journal implements StateMachine<number> {
   }
 }
 
-/** Of a longer journal, only the last commands are shown. */
+/** How many commands are shown. A longer journal shows only its last ones. */
 const SHOWN = 16;
 
-/** `journal [x y]` */
+/** Formats a journal, such as `journal [x y]`. */
 export function journalText(machine: StateMachine<number>): string {
   const { length, commands } = machine as Journal;
   const hidden = length - Math.min(commands.length, SHOWN);

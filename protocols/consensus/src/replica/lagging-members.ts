@@ -1,7 +1,9 @@
 /**
- * How far the other members have come, at a leader. If a snapshot is costly, the leader keeps its entries for those that lag, within
- * the bound for receivers of snapshots. Otherwise one that has just installed a snapshot could need the next before it has caught
- * up (replica-S21).
+ * Tracks, at the leader, how far each other member's log has come.
+ *
+ * If snapshots are costly, the leader keeps the entries that lagging members need, up to the same limit as for members
+ * that are receiving a snapshot. Otherwise a member that has just installed one snapshot could need another before it
+ * has caught up (replica-S21).
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -9,7 +11,7 @@ import type { NodeId } from "@quorate/kernel";
 import type { Index } from "../log/entry.ts";
 import type { PeerStatus } from "../log/ordered-log.ts";
 
-/** Nothing is kept for a member that has made no progress for this long. */
+/** The leader stops keeping entries for a member that has made no progress for this long. */
 const PATIENCE_MS = 60_000;
 
 export class LaggingMembers {
@@ -17,13 +19,19 @@ export class LaggingMembers {
   private readonly reached: Map<NodeId, { readonly index: Index; readonly atMs: number }> =
     new Map();
 
-  /** A member has the log up to `index`. Some logs learn only later that it has installed a snapshot. */
+  /**
+   * Records that a member has the log up to `index`. The replica also calls this after a snapshot, because some engines
+   * notice that only later.
+   */
   onProgress(node: NodeId, index: Index, nowMs: number): void {
     if (index > (this.reached.get(node)?.index ?? 0))
       this.reached.set(node, { index, atMs: nowMs });
   }
 
-  /** The entries after this one are needed. */
+  /**
+   * Returns the lowest index that a member has reached, ignoring members that have stalled. The entries after it must
+   * be kept.
+   */
   oldestIndex(peers: readonly PeerStatus[], nowMs: number): Index {
     const needed = peers.map(({ node, match }) => {
       this.onProgress(node, match, nowMs);

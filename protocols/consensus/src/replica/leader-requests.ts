@@ -23,13 +23,16 @@ export type Requester =
 const MAX_WAITING = 1000;
 
 export class LeaderRequests {
-  /** Requesters by the id of the request to the log. */
+  /** Who is waiting for each pending request to the local log, by that request's id. */
   private readonly waiting: Map<RequestId, Requester> = new Map();
-  /** Ids of forwarded local requests by their number. */
+  /** The ids of this node's requests that were forwarded to the leader, by their forwarding number. */
   private readonly forwarded: Map<number, RequestId> = new Map();
   private numbers = 0;
 
-  /** @param epoch - Number of this node's start. */
+  /**
+   * Forwards a local request to the leader.
+   * @param epoch - How many times this node has started, so that a response from before a restart is ignored.
+   */
   forward(
     ctx: PartContext,
     epoch: number,
@@ -51,7 +54,7 @@ export class LeaderRequests {
     this.waiting.set(id, requester);
   }
 
-  /** Forwards the log's response to the requester. Returns false if it belongs to another kind of request. */
+  /** Passes the log's response on to the requester. Returns false if `id` is not one of the requests tracked here. */
   settle(ctx: PartContext, id: RequestId, response: LogResponse): boolean {
     const requester = this.waiting.get(id);
     if (requester === undefined) return false;
@@ -76,7 +79,7 @@ export class LeaderRequests {
     ctx.reply(id, message.answer);
   }
 
-  /** The leader has changed: the outcome of forwarded requests is unknown. */
+  /** Rejects the forwarded requests with an unknown outcome, because the leader has changed. */
   abandon(ctx: PartContext, leader: NodeId | undefined): void {
     for (const id of this.forwarded.values()) {
       ctx.reply(id, { type: "rejected", reason: "lostLeadership", leader, definite: false });

@@ -1,6 +1,7 @@
 /**
- * Passes the committed commands behind a command in slices to the state machine's preview: exactly those that will be
- * executed, in their order (replica-S24).
+ * While a long command runs in slices, later commands queue up behind it. This passes them to the state machine's
+ * preview, which may know their results early. The preview gets exactly the commands that will be executed, in order
+ * (replica-S24).
  */
 
 import type { Entry, Index } from "../log/entry.ts";
@@ -15,7 +16,7 @@ export type OnOutcome<R> = (batch: Batch, offset: number, outcome: Outcome<R>) =
 export class Lookahead<R> {
   /** The last entry that was examined. */
   index: Index;
-  /** Undefined from the first entry or command with an uncertain effect on. */
+  /** The state machine's preview. Dropped at the first entry or command whose effect is uncertain. */
   private preview: Preview<R> | undefined;
   private readonly nodes: Sessions<never>;
 
@@ -40,7 +41,7 @@ export class Lookahead<R> {
     for (let offset = first; offset < batch.items.length; offset++) {
       const { session, command } = batch.items[offset]!;
       if (session === OPEN_SESSION || session === WITHDRAWN.session) continue;
-      // The command of a client's session may be a repeated one.
+      // Stop previewing, because a command in a client session may be a retry that will not be executed.
       if (session !== "") this.preview = undefined;
       const result = this.preview?.next(command);
       if (result !== undefined) onOutcome(batch, offset, { type: "executed", result });

@@ -1,5 +1,6 @@
 /**
- * The vocabulary of a replica: requests of its users, and messages between replicas that do not belong to their logs.
+ * The types that a replica exchanges with the outside: its users' requests and responses, its records, and the messages
+ * that replicas send each other apart from those of their logs.
  */
 
 import type { Context, NodeId } from "@quorate/kernel";
@@ -21,7 +22,7 @@ export type ReplicaRequest =
       /** The command is executed at most once, however often it is submitted with this session and sequence. */
       readonly once: Once | undefined;
     }
-  /** Opens a session for `once`. */
+  /** Opens a client session, whose name later commands pass in `once`. */
   | { readonly type: "open"; readonly timeMs: number }
   /**
    * Answered when a read of the state machine has the given consistency. `lease` is linearizable as
@@ -32,7 +33,10 @@ export type ReplicaRequest =
    */
   | { readonly type: "read"; readonly level: ReadLevel }
   | { readonly type: "checkpoint" }
-  /** A `ComparingReplica` discards its state, and fetches that of another member. `stale` if none has a usable one. */
+  /**
+   * Makes a `ComparingReplica` discard its state and fetch another member's. Rejected as `stale` if no member has a
+   * usable state.
+   */
   | { readonly type: "refresh"; readonly reason: string }
   | LeaderRequest
   | Extract<LogRequest, { type: "health" | "arriving" }>;
@@ -42,7 +46,10 @@ export type LeaderRequest = Extract<LogRequest, { type: "transfer" | "reconfigur
 
 export type LeaderResponse = Exclude<LogResponse, { type: "committed" | "readable" | "installed" }>;
 
-/** The n-th command of a session. */
+/**
+ * Identifies a command by its client session and its sequence number in that session, so that a retry is executed only
+ * once.
+ */
 export interface Once {
   readonly session: string;
   readonly sequence: number;
@@ -75,7 +82,10 @@ export type ReplicaOutput =
   | { readonly type: "restored"; readonly index: Index }
   /** The state is at least as new as any that this member had before its start, and may be shown from now on. */
   | { readonly type: "caughtUp"; readonly index: Index }
-  /** The replica serves no client, or again if `reason` is "". `isPermanent`: only another release can continue. */
+  /**
+   * The replica has stopped serving clients, or serves them again if `reason` is "". With `isPermanent`, only another
+   * release can continue.
+   */
   | { readonly type: "fault"; readonly reason: string; readonly isPermanent: boolean }
   /** The log has ended: commands that were not executed are refused as `sealed`. */
   | ({ readonly type: "sealed" } & Seal);
@@ -85,7 +95,7 @@ export type ReplicaNote =
   | { readonly type: "snapshotSending"; readonly to: string; readonly index: Index }
   | { readonly type: "snapshotSent"; readonly to: string; readonly index: Index }
   | { readonly type: "snapshotFailed"; readonly to: string; readonly reason: string }
-  /** A large snapshot has arrived up to this size. */
+  /** Reports the progress of a large incoming snapshot: `bytes` have arrived so far. */
   | { readonly type: "snapshotArriving"; readonly from: string; readonly bytes: number }
   | { readonly type: "restored"; readonly index: Index }
   /** The received snapshot is not a valid state of this service. */
@@ -104,27 +114,27 @@ export type ReplicaNote =
   | { readonly type: "valueUnavailable"; readonly value: string }
   | Discarded;
 
-/** The state is wrong, until a snapshot replaces it. */
+/** The replica has found its state to be wrong, and does not use it until a snapshot replaces it. */
 interface Discarded {
   readonly type: "discarded";
   readonly reason: string;
 }
 
-/** What each member regularly sends to the others, with the quotas that it asks for. */
+/** The status that each member regularly sends to the others, including the quotas that it is configured with. */
 export interface Report extends Quotas {
   readonly type: "report";
-  /** The latest cluster version that its release supports. */
+  /** The latest cluster version that the sender's release supports. */
   readonly supported: number;
-  /** The cluster version in its state. */
+  /** The cluster version in the sender's state. */
   readonly version: number;
-  /** Whether it can send a snapshot. */
+  /** Whether the sender's state is usable, so that it can send a snapshot. */
   readonly isUsable: boolean;
-  /** Whether it leads but cannot commit. The health checks of its followers fail then, too. */
+  /** Whether the sender leads but cannot commit. Its followers then fail their health checks, too. */
   readonly isStalled: boolean;
   readonly digests: readonly Digest[];
 }
 
-/** The last entry of a log. */
+/** The entry that ends a log. Later entries have no effect. */
 export interface Seal {
   readonly index: Index;
   readonly data: Uint8Array;
@@ -133,29 +143,32 @@ export interface Seal {
 /** Identifies one transfer of a snapshot. */
 export interface TransferId {
   readonly node: NodeId;
-  /** Number of the sender's start. */
+  /** The sender's epoch: how many times it has started. */
   readonly epoch: number;
-  /** Number of the transfer in its epoch. */
+  /** The transfer's number within the sender's epoch. */
   readonly stream: number;
 }
 
-/** Follows the last byte of a snapshot. */
+/** The trailer that follows a snapshot's last byte. */
 export interface SnapshotEnd {
   readonly meta: SnapshotMeta;
   /** The `transferChecksum` of all pieces. */
   readonly checksum: number;
 }
 
-/** Part of a snapshot in transfer. */
+/** One chunk of a snapshot in transfer, as in Raft's `InstallSnapshot`. */
 export interface Piece {
   /** Offset of the piece in the snapshot. */
   readonly offset: number;
   readonly data: Uint8Array;
-  /** Only in the last piece, which has no data. */
+  /** The snapshot's trailer. Only the last piece has it, and that piece has no data. */
   readonly end: SnapshotEnd | undefined;
 }
 
-/** Follows pieces, to show that they should have arrived. */
+/**
+ * An empty piece that is sent after real ones. When it arrives, any earlier piece that is still missing must have been
+ * lost.
+ */
 export const MARK: Piece = {
   offset: Number.MAX_SAFE_INTEGER,
   data: new Uint8Array(0),
@@ -172,7 +185,7 @@ export type PieceMessage = {
   readonly type: "piece";
   /** Index of the last entry that the snapshot covers. */
   readonly index: Index;
-  /** `sentAt` of the request for this piece, 0 if there was none. */
+  /** The `sentAt` of the request that this piece answers, or 0 if it was not requested. */
   readonly requestSentAt: number;
 } & Transfer &
   Piece;
@@ -180,9 +193,9 @@ export type PieceMessage = {
 /** Asks for the bytes of a lost value from `offset` on. */
 export interface ValueRequest {
   readonly type: "valueRequest";
-  /** The name of the value among the members. */
+  /** The name by which all members know the value. */
   readonly id: string;
-  /** The reference of the value at the member that asks. The answer repeats it. */
+  /** The asking member's local reference to the value. The answer repeats it. */
   readonly ref: ValueRef;
   readonly offset: number;
 }
@@ -192,7 +205,7 @@ export interface ValuePart extends Omit<ValueRequest, "type"> {
   readonly type: "valuePart";
   /** The last entry that the sender has applied completely. */
   readonly applied: Index;
-  /** Some bytes, with the length and the CRC-32C of the whole value. Undefined if the sender has no good copy. */
+  /** The requested bytes, with the length and CRC-32C of the whole value. Undefined if the sender has no good copy. */
   readonly part:
     | { readonly length: number; readonly checksum: number; readonly data: Uint8Array }
     | undefined;
@@ -202,7 +215,10 @@ export interface ValuePart extends Omit<ValueRequest, "type"> {
 export type ReplicaPeerMessage =
   /** A batch for the leader to propose. */
   | { readonly type: "forward"; readonly batch: Uint8Array }
-  /** Follows the batches up to `sequence`. If the leader lacks one, it answers with `batchLost`. */
+  /**
+   * Asks the leader whether it has received the sender's batches up to `sequence`. If one is missing, the leader
+   * answers with `batchLost`.
+   */
   | {
       readonly type: "forwarded";
       readonly epoch: number;
@@ -236,8 +252,11 @@ export type ReplicaPeerMessage =
   | ValuePart
   | PieceMessage
   /**
-   * Requests the pieces that start at `from` or later and before `to`; an empty range requests a {@link MARK},
-   * or means with `sentAt` 0 that the receiver is busy with another snapshot. All bytes before `stored` are on the receiver's disk.
+   * Requests the pieces whose offsets are at least `from` and below `to`. All bytes before `stored` are on the
+   * receiver's disk.
+   *
+   * An empty range requests a {@link MARK}. An empty range with `sentAt` 0 means that the receiver is busy with another
+   * snapshot.
    */
   | ({
       readonly type: "pieceRequest";
@@ -251,7 +270,10 @@ export type ReplicaPeerMessage =
   | ({ readonly type: "transferEnded"; readonly index: Index } & Transfer)
   /** The leader asks a follower to send a third node a snapshot of the state at `atLeast` or later. */
   | { readonly type: "sendSnapshot"; readonly to: NodeId; readonly atLeast: Index }
-  /** The status of that transfer. The snapshot is of the state at `index`. */
+  /**
+   * A follower's report to the leader about a snapshot that it was asked to send. The snapshot holds the state at
+   * `index`.
+   */
   | {
       readonly type: "snapshotStatus";
       readonly to: NodeId;
@@ -267,7 +289,10 @@ export type ReplicaMessage<L extends LogVocabulary> =
 export interface PieceRecord {
   readonly type: "piece";
   readonly first: boolean;
-  /** In the first piece of a snapshot that another node sends: a restarted receiver resumes the transfer. */
+  /**
+   * Identifies the transfer, so that a restarted receiver can resume it. Set only in the first piece of a snapshot from
+   * another node.
+   */
   readonly origin: TransferId | undefined;
   readonly data: Uint8Array;
 }
@@ -280,7 +305,7 @@ export interface CommittedRecord {
 
 export type ReplicaRecord<L extends LogVocabulary> =
   | { readonly type: "log"; readonly record: L["Record"] }
-  /** Number of this replica's start. */
+  /** Records the replica's epoch, which increases with each start. */
   | { readonly type: "boot"; readonly epoch: number }
   | PieceRecord
   | CommittedRecord

@@ -1,7 +1,7 @@
 /**
- * Commands of this node that are not executed yet: collected in one batch per turn, sent to the leader in order
- * within a window, and sent again after a loss or a change of leader. Replicas execute each batch once (see {@link
- * Sessions}).
+ * Holds this node's commands until they are executed. The commands of one event loop turn form a batch. Batches are
+ * sent to the leader in order, within a window, and are sent again after a loss or a change of leader. Resending is
+ * safe because replicas execute each batch once (see {@link Sessions}).
  */
 
 import { decode, encode, type NodeId, type RequestId } from "@quorate/kernel";
@@ -15,18 +15,18 @@ export interface OwnBatch {
   readonly sequence: number;
   readonly data: Uint8Array;
   readonly ids: readonly RequestId[];
-  /** As `ids`, with undefined for requests that are answered. */
+  /** A copy of `ids` in which each request is replaced by undefined once it is answered. */
   readonly waiting: (RequestId | undefined)[];
 }
 
 export class Outbox {
-  /** Number of this replica's start. */
+  /** This replica's epoch: how many times it has started. */
   epoch = 0;
-  /** Size of all commands here. */
+  /** Total size of the commands in the outbox. */
   bytes = 0;
-  /** The last batch closed. */
+  /** Sequence number of the last closed batch. */
   private sequence = 0;
-  /** The batches up to this one are executed, and their outcomes are known here. */
+  /** The batches up to this sequence number are executed, and this node knows their outcomes. */
   private applied = 0;
   /** The value of `applied` at the last call of `checkIfStuck`. */
   private appliedBefore = 0;
@@ -34,7 +34,10 @@ export class Outbox {
   private gapAt = -1;
   /** Number of the last check for lost batches. */
   private round = 0;
-  /** The value of `round` when sending last restarted. Answers up to that round concern batches that were sent again. */
+  /**
+   * The value of `round` at the last `rewind`. Loss reports up to that round are ignored, because their batches were
+   * already sent again.
+   */
   private rewoundAt = 0;
   /** The last batch sent to the current leader. */
   private sent = 0;
@@ -43,7 +46,7 @@ export class Outbox {
   /** Bytes of batches that were sent but not executed. */
   private inflightBytes = 0;
   private readonly batches: Map<number, OwnBatch> = new Map();
-  /** Requests behind commands that must not be sent again. */
+  /** Requests whose commands were withdrawn, and so must not be sent again. */
   private readonly withdrawn: Set<RequestId> = new Set();
   private items: Item[] = [];
   private ids: RequestId[] = [];
@@ -87,11 +90,11 @@ export class Outbox {
   }
 
   /**
-   * The command of a request is not sent from now on. It may still be executed if it was sent before. Its batch keeps
-   * its number, and replicas execute only the first batch with a number.
-   *
-   * @param isOrdered - Later commands must not be executed without it. So it stays if it was sent: a delayed copy of a
-   *   later batch may still arrive. This needs increasing ids.
+   * Withdraws a request's command, so that it is not sent from now on. It may still be executed if it was sent before,
+   * because its batch keeps its number, and replicas execute the first batch with that number.
+   * @param isOrdered - Whether later commands must not be executed without this one. Such a command is not withdrawn
+   *   once it was sent, because a delayed copy of a later batch may still arrive. This relies on increasing request
+   *   ids.
    */
   withdraw(id: RequestId, isOrdered: boolean = false): void {
     if (isOrdered && id <= (this.batches.get(this.everSent)?.ids.at(-1) ?? -1)) return;
@@ -105,12 +108,15 @@ export class Outbox {
     this.rewoundAt = this.round;
   }
 
-  /** The leader has found in this round of checks that a batch is lost. */
+  /** Resends after the leader has answered the check of `round` with `batchLost`. */
   reportLoss(round: number): void {
     if (round > this.rewoundAt) this.rewind();
   }
 
-  /** A batch was committed before its predecessor, which is lost. Every later batch reports the same gap. */
+  /**
+   * Resends because a batch was committed before its predecessor, which must be lost. Every later batch reports the
+   * same gap, so only the first report counts.
+   */
   reportGap(): void {
     if (this.gapAt === this.applied) return;
     this.gapAt = this.applied;
@@ -118,8 +124,8 @@ export class Outbox {
   }
 
   /**
-   * Called periodically. If no batch was executed since the last call, asks the leader whether one is lost: they may
-   * also wait for a slow link, or in the leader's log (replica-S3).
+   * Called periodically. If no batch was executed since the last call, asks the leader whether one is lost. It does not
+   * resend blindly, because the batches may just be waiting on a slow link or in the leader's log (replica-S3).
    */
   checkIfStuck(ctx: Pick<PartContext, "self" | "sendEagerly">, leader: NodeId | undefined): void {
     const { epoch, sent: sequence } = this;
@@ -128,11 +134,14 @@ export class Outbox {
     this.gapAt = -1;
     if (!isStuck || leader === undefined) return;
     if (leader === ctx.self) return this.rewind();
-    // Eagerly, like the batches that it follows.
+    // Send this eagerly like the batches, so that it stays in order with them.
     ctx.sendEagerly(leader, { type: "forwarded", epoch, round: ++this.round, sequence });
   }
 
-  /** The request behind the command at `offset` of a batch, if that is one of this node. It is returned only once. */
+  /**
+   * Returns the request that waits for the command at `offset` of a batch, if the batch came from this node. Each
+   * request is returned only once.
+   */
   takeRequest(
     self: string,
     { client, epoch, sequence }: Batch,
@@ -146,7 +155,7 @@ export class Outbox {
     return id;
   }
 
-  /** The outcomes of a batch are known. Returns the batch on the first call. */
+  /** Removes a batch whose outcomes are known, and returns it. Returns undefined if it was already removed. */
   settle(sequence: number): OwnBatch | undefined {
     const batch = this.batches.get(sequence);
     if (batch === undefined) return undefined;
@@ -171,7 +180,7 @@ export class Outbox {
     return [...this.batches.values()];
   }
 
-  /** The reason why a command cannot be added now. One is always accepted if no other waits. */
+  /** Returns the reason why a command cannot be added now, if any. An empty outbox is never `overloaded`. */
   refusalOf(
     { length }: Uint8Array,
     { commandBytes, queuedBytes }: Pick<ReplicaConfig, "commandBytes" | "queuedBytes">,

@@ -1,6 +1,9 @@
 /**
- * One snapshot at its sender. Values may take minutes, for which no replica could keep its log. So they are sent from the
- * running state, and the snapshot is opened only when they have caught up with it (replica-S21).
+ * The sender's state for one snapshot transfer.
+ *
+ * Sending the large values may take minutes, and no replica could keep its log for that long. So the values are read
+ * from the running state first. The snapshot of the rest is opened only once the transfer has reached the newest value
+ * (replica-S21).
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -23,7 +26,10 @@ export interface OpenedSnapshot {
   readonly source: SnapshotSource;
 }
 
-/** The values of the running state, if it has any, which has applied the log up to `index`. */
+/**
+ * The start of a transfer that has no open snapshot yet: a reader of the running state's large values, if it has any,
+ * and the index applied so far.
+ */
 export interface RunningValues {
   readonly index: Index;
   readonly reader: ValueReader | undefined;
@@ -35,24 +41,30 @@ export interface Original<L extends LogVocabulary, R> {
   readonly execution: Execution<R>;
 }
 
-/** What a transfer sends first. */
+/**
+ * Decides how a transfer begins: with the snapshot itself if there are no large values and it can be opened now, or
+ * else with the running state's values.
+ */
 export function beginningOf<L extends LogVocabulary, R>(
   original: Original<L, R>,
 ): OpenedSnapshot | RunningValues {
   const { applied: index, machine } = original.execution;
   const { values } = machine;
   if ((values?.lastRef ?? 0) === 0 && canOpen(original)) return openSnapshot(original, 0);
-  // The receiver may have the last good copy of a lost value, which it would drop with its old state.
+  // Try again to fetch lost values. The receiver may have the last good copy, which it would drop with its old state.
   values?.lost.retry();
   return { index, reader: values && new ValueReader(values, values.live) };
 }
 
-/** A snapshot has whole entries (replica-S19), and none from before the current generation of its log (virtual-log-G7). */
+/**
+ * Whether a snapshot can be opened now. The last entry must be fully applied (replica-S19), and must not precede the
+ * log's current generation (virtual-log-G7).
+ */
 export function canOpen<L extends LogVocabulary, R>({ log, execution }: Original<L, R>): boolean {
   return !execution.isUnfinished && execution.applied >= (log.start ?? 0);
 }
 
-/** Opens the state without the values up to `omitted`. */
+/** Opens a snapshot of the applied state, leaving out the large values up to the reference `omitted`. */
 export function openSnapshot<L extends LogVocabulary, R>(
   { log, execution }: Original<L, R>,
   omitted: ValueRef,
@@ -63,22 +75,22 @@ export function openSnapshot<L extends LogVocabulary, R>(
 export class Outgoing {
   readonly epoch: number;
   readonly stream: number;
-  /** The leader, if this node sends on its behalf. */
+  /** The leader that asked for this transfer, if this node sends on its behalf. */
   requestedBy: NodeId | undefined;
-  /** Turns of the retry timer since the receiver's last message. */
+  /** How often the retry timer has fired since the receiver's last message. */
   quietTurns = 0;
-  /** The snapshot is of this entry, or of a later one while it is not open. */
+  /** The last log index that the snapshot covers. Until the snapshot is opened, this is only a lower bound. */
   index: Index = 0;
-  /** Until the snapshot is open. */
+  /** Reads the large values from the running state. Undefined once the snapshot is open. */
   reader: ValueReader | undefined;
   /** Whether `reader` has reached the last value. */
   isCaughtUp = false;
-  /** Why no further piece can be read; "" if one can. */
+  /** The reason why no further piece can be read, or "" if reading works. */
   failure = "";
   private snapshot: OpenedSnapshot | undefined;
   /** Pieces that were read but not stored by the receiver. The last piece is kept until the transfer ends. */
   private readonly pieces: Piece[] = [];
-  /** Size of everything read so far, and of everything requested. */
+  /** Bytes of the snapshot read so far. `requested` is the offset up to which the receiver has asked for pieces. */
   private length = 0;
   private requested = 1;
   private checksum = 0;
@@ -110,7 +122,10 @@ export class Outgoing {
     return this.pieces[0];
   }
 
-  /** Continues with a snapshot that leaves out the values read so far. Returns its pieces that were requested already. */
+  /**
+   * Continues the transfer with a snapshot that leaves out the values read so far. Returns the new pieces that the
+   * receiver has already requested.
+   */
   open(snapshot: OpenedSnapshot): readonly Piece[] {
     const before = this.pieces.length;
     this.snapshot = snapshot;
@@ -134,10 +149,11 @@ export class Outgoing {
     this.snapshot?.source.close();
   }
 
-  /** Reads the requested pieces, as far as it can. */
+  /** Reads pieces until the requested offset is reached or no more are available yet. */
   private read(): void {
     while (!this.isRead && !this.isCaughtUp && this.length < this.requested) {
-      // The receiver asks again after its next mark, since it takes the missing pieces for lost (replica-S27).
+      // Stop if the snapshot is not ready. The receiver takes the missing pieces for lost at its next mark, and asks
+      // again (replica-S27).
       if (this.snapshot?.source.isReady === false || !this.readPiece()) return;
     }
   }

@@ -1,6 +1,6 @@
 /**
- * The batches that a leader has proposed. Nodes resend unacknowledged batches. If a leader proposed
- * each of them again, a slow log would grow faster than it commits.
+ * Remembers which batches a leader has proposed, so that it can drop duplicates. Nodes resend unacknowledged batches,
+ * and if the leader proposed every copy, a slow log would grow faster than it commits.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -39,7 +39,8 @@ export class ProposedBatches {
       proposed.last = sequence;
       return true;
     }
-    // This node may have executed fewer batches than the sender.
+    // The batch follows a gap. The gap may be only apparent, because this node may have executed fewer batches than the
+    // sender.
     if (sequence <= proposed.ahead && proposed.gapAfter === last) return false;
     proposed.ahead = Math.max(proposed.ahead, sequence);
     proposed.gapAfter = last;
@@ -52,7 +53,10 @@ export class ProposedBatches {
     return sequence <= Math.max(executed, proposed?.epoch === epoch ? proposed.last : 0);
   }
 
-  /** The leader has changed, or the log has rejected a batch, so any proposed batch may be missing in the log. */
+  /**
+   * Forgets all proposals. Called when the leader changes or the log rejects a batch, because any proposed batch may
+   * then be missing from the log.
+   */
   clear(): void {
     this.proposed.clear();
   }

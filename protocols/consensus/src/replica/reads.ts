@@ -22,7 +22,7 @@ interface Round {
   readonly peers: readonly PeerRound[];
 }
 
-/** Reads of another replica, which numbers its rounds within each of its epochs. */
+/** A request for a read index from another replica, identified by that replica's epoch and round number. */
 interface PeerRound {
   readonly peer: NodeId;
   readonly epoch: number;
@@ -32,13 +32,16 @@ interface PeerRound {
 /** Maximum number of waiting rounds of other replicas. Further ones are dropped, and resent by their senders. */
 const MAX_PEER_ROUNDS = 10_000;
 
-/** The id of the replica's own read, by which it catches up. Drivers use no negative ids. */
+/**
+ * The request id of the internal read with which a replica catches up after its start. It cannot collide, because
+ * drivers use no negative ids.
+ */
 const CATCH_UP: RequestId = -1;
 
 export class Reads {
   /** Whether the state machine has reached a read index that was requested after this start. */
   hasCaughtUp = false;
-  /** The local reads that wait for that; undefined unless the replica is catching up. */
+  /** The `local` reads that wait until the replica has caught up. Undefined unless it is catching up. */
   private held: RequestId[] | undefined;
   private waiting: { readonly [L in Level]: RequestId[] } = { linearizable: [], lease: [] };
   private peers: PeerRound[] = [];
@@ -49,14 +52,16 @@ export class Reads {
   private rounds = 0;
   /** The value of `rounds` at the last call of `repeatIfStuck`. */
   private roundsBefore = 0;
-  /** A forwarded round has had no answer for long, so another one is due. */
+  /** Whether a round sent to the leader has gone unanswered for so long that another one is due. */
   private isOverdue = false;
   /** Reads that are served once the state machine has applied their index. */
   private confirmed: { readonly index: Index; readonly ids: readonly RequestId[] }[] = [];
-  /** The number of local reads in any state. */
+  /** The number of this node's own reads that are not served yet. */
   size = 0;
 
-  /** A `local` read needs no round of its own. */
+  /**
+   * Adds a read. A `local` read needs no read index, and waits only until the replica has caught up after its start.
+   */
   add(id: RequestId, level: Level | "local"): void {
     if (level === "local" && this.hasCaughtUp) return this.addAt(id, 0);
     if (level === "local") {
@@ -79,7 +84,7 @@ export class Reads {
     this.waiting.linearizable.push(CATCH_UP);
   }
 
-  /** Another replica asks this leader for an index. */
+  /** Queues another replica's request for a read index, which this node handles as the leader. */
   addPeer(round: PeerRound): void {
     if (this.peers.length < MAX_PEER_ROUNDS) this.peers.push(round);
   }
@@ -94,13 +99,13 @@ export class Reads {
     return this.waiting[level].length > 0 || (level === "linearizable" && this.peers.length > 0);
   }
 
-  /** All reads that wait at `level` join a request to the log. */
+  /** Assigns all reads that wait at `level` to one read request to the local log. */
   begin(request: RequestId, level: Level): void {
     const peers = level === "linearizable" ? this.peers.splice(0) : [];
     this.asked.set(request, { ids: this.waiting[level].splice(0), peers });
   }
 
-  /** All waiting reads join a request to the leader. Returns the number of its round. */
+  /** Assigns all waiting reads to one new request to the leader. Returns that request's round number. */
   beginRound(): number {
     const ids = [...this.waiting.lease.splice(0), ...this.waiting.linearizable.splice(0)];
     this.isOverdue = false;
@@ -109,7 +114,10 @@ export class Reads {
     return this.rounds;
   }
 
-  /** The log has determined the index for a request. */
+  /**
+   * Handles the local log's read index for a request: confirms this node's reads, and sends the index to the replicas
+   * that asked.
+   */
   onReadable(ctx: Pick<PartContext, "sendEagerly">, request: RequestId, index: Index): void {
     const round = this.asked.get(request);
     if (round === undefined) return;
@@ -120,7 +128,10 @@ export class Reads {
     }
   }
 
-  /** The leader has determined the index for a round. It also serves earlier rounds, since it was requested after them. */
+  /**
+   * Handles the leader's read index for round `last`. The index also serves all earlier rounds, because it was
+   * requested after them.
+   */
   onReadAt(last: number, index: Index): void {
     for (const [round, ids] of this.forwarded) {
       if (round > last) return;
@@ -129,7 +140,10 @@ export class Reads {
     }
   }
 
-  /** The log rejected a request: local reads join the next one, other replicas repeat theirs. */
+  /**
+   * Handles a read request that the log rejected. This node's reads wait for the next request, and other replicas
+   * repeat theirs.
+   */
   onRejected(request: RequestId): void {
     const round = this.asked.get(request);
     if (round === undefined) return;
@@ -137,13 +151,16 @@ export class Reads {
     this.waiting.linearizable.push(...round.ids);
   }
 
-  /** The leader has changed: all forwarded reads join new rounds. */
+  /** Queues all forwarded reads again, because the leader has changed. */
   repeat(): void {
     for (const ids of this.forwarded.values()) this.waiting.linearizable.push(...ids);
     this.forwarded.clear();
   }
 
-  /** Called periodically: asks again if a round began before the last call. Its answer may still arrive, and counts then. */
+  /**
+   * Called periodically. Asks the leader again if a round from before the last call is still unanswered. A late answer
+   * to the old round still counts.
+   */
   repeatIfStuck(): void {
     const [oldest = Infinity] = this.forwarded.keys();
     this.isOverdue = oldest <= this.roundsBefore;

@@ -13,15 +13,18 @@ import { Slots } from "./slots.ts";
 
 type Reply = Extract<Message, { readonly type: "promise" | "reporting" | "behind" }>;
 
-/** A report with more bytes of values is sent only once. */
+/** A phase 1b report with more than this many bytes of values is sent only once, even if the `prepare` is repeated. */
 const REPEATED_BYTES = 4 << 10;
 
 export class Acceptor {
-  /** No lower ballot is accepted any more. */
+  /**
+   * The highest ballot that this acceptor has promised (`nextBal` in Lamport 1998). It accepts nothing in a lower
+   * ballot.
+   */
   promised: Ballot = NO_BALLOT;
   /** Accepted values, chosen ones included. */
   readonly slots: Slots;
-  /** The last result of {@link acceptedThrough}; 0 after a promise for another ballot. */
+  /** Caches the last result of {@link acceptedThrough}. Reset to 0 when a higher ballot is promised. */
   private acceptedIndex: Index = 0;
   /** The first slot of the last large report for the promised ballot; 0 if there was none. */
   private reportedFrom: Index = 0;
@@ -31,7 +34,9 @@ export class Acceptor {
   }
 
   /**
-   * @param chosen - Slots up to here are known to be chosen: they do not change. Likewise below.
+   * Replays one record from the disk.
+   * @param chosen - The slots up to this one are known to be chosen, so they do not change. The other methods use
+   *   `chosen` in the same way.
    * @returns The last slot that is known to be chosen after the record.
    */
   recover(record: Record, chosen: Index): Index {
@@ -54,7 +59,7 @@ export class Acceptor {
       case "snapshot": {
         const { index, term } = record.meta;
         slots.restore(record.meta, chosen);
-        // The term comes from another protocol's log: ballots continue above it (paxos-M24).
+        // The snapshot's term may come from another protocol's log. Later ballots must have higher rounds (paxos-M24).
         if (term > this.promised.round) this.promise(makeBallot(term, ""));
         return Math.max(chosen, index);
       }
@@ -71,20 +76,23 @@ export class Acceptor {
     this.reportedFrom = 0;
   }
 
-  /** The ballot as a frozen object, which many slots can share. */
+  /** Returns an equal ballot as a frozen object, which many slots can share. */
   shared(ballot: Ballot): Ballot {
     return isSame(ballot, this.promised) ? this.promised : makeBallot(ballot.round, ballot.node);
   }
 
-  /** Returns the slot up to which every one is known to be chosen, or accepted in the promised ballot. */
+  /**
+   * Returns the highest slot such that all slots up to it are either known to be chosen or accepted in the promised
+   * ballot.
+   */
   acceptedThrough(chosen: Index): Index {
     const from = Math.max(this.acceptedIndex, chosen);
     return (this.acceptedIndex = this.slots.lastAccepted(from, this.promised));
   }
 
   /**
-   * Reports what was accepted from slot `from` on, up to `maxBytes` (paxos-M3), or that it is compacted away
-   * (paxos-M19).
+   * Builds the phase 1b answer: the values accepted from slot `from` on, up to `maxBytes` (paxos-M3). Answers `behind`
+   * if those slots are compacted (paxos-M19), and `reporting` if the same large answer was already sent.
    */
   report(from: Index, maxBytes: number, commit: Index): Reply {
     const { promised: ballot, slots } = this;

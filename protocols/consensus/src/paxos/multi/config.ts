@@ -9,23 +9,24 @@ export const SNAPSHOT_TIMEOUTS = 10;
 
 export interface MultiPaxosConfig extends LeaderSettings {
   /**
-   * α (Lamport 2001, §3): slot n gets a value only once slot n − α is chosen. Limits the number of values that a new
-   * leader must propose again. A low value limits throughput.
+   * The pipeline depth α (Lamport 2001, §3): the leader proposes a value for slot n only once slot n − α is chosen.
+   * This limits how many values a new leader must propose again. A low value limits throughput.
    */
   readonly window: number;
 
   /**
-   * The number of voters that suffice to prepare a ballot and to accept in one; default: majorities. With smaller
-   * accept quorums writes are faster, and an election needs more voters: one voter less in `accept` is one more in
-   * `prepare`. The sizes must be the same on every node, permanently: nodes with other sizes do not elect each other.
-   * When voters are added, `prepare` grows so that quorums still meet.
+   * The quorum sizes for phase 1 (`prepare`) and phase 2 (`accept`). The default is a majority for both.
+   *
+   * A smaller accept quorum makes writes faster, but each voter less in `accept` requires one more in `prepare`, for
+   * elections. When voters are added, `prepare` grows so that the quorums still overlap.
+   *
+   * The sizes must be the same on every node, permanently. Nodes with different sizes do not elect each other.
    */
   readonly quorums: QuorumSizes | undefined;
 }
 
 /**
- * For nodes near each other: a local network, one machine, one region.
- *
+ * Returns the default settings, which suit one machine, a local network or one region.
  * @example
  * const config = { ...multiPaxosDefaults({ voters: ["a", "b", "c"] }), window: 64 };
  */

@@ -15,7 +15,7 @@ import { type LostRun, Slots } from "./slots.ts";
 
 const FIVE = { voters: ["a", "b", "c", "d", "e"] };
 
-/** Slots 1 to 3 were accepted from b, and the value of slot 2 is lost. */
+/** Records in which slots 1 to 3 were accepted from node b, and the disk has lost slot 2's value. */
 const HOLE: readonly Record[] = [
   { type: "accepted", ballot: b1, index: 1, entries: [value("x")], commit: 1 },
   { type: "damaged", ballot: b1, index: 2, count: 1, commit: 2 },

@@ -5,8 +5,8 @@ import { unreachable } from "@quorate/kernel";
 import type { Record } from "./messages.ts";
 
 /**
- * Returns what is recovered in place of a damaged record: the ballot and the slots, which the driver stores
- * separately from the values. Returns `undefined` if the node must not start without the record.
+ * Returns the placeholder that recovery uses instead of a damaged record. It holds the ballot and the slot numbers,
+ * which the driver stores apart from the values. Returns `undefined` if the node must not start without the record.
  */
 export function placeholderOf(record: Record): Record | undefined {
   switch (record.type) {

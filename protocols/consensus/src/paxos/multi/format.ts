@@ -36,7 +36,9 @@ export function paxosFormat(data: DataText = bytesText): Format<MultiPaxosVocabu
   };
 }
 
-/** `[1: x y in 1.a, 4: z in 2.b, 3: ? in 1.a]`: the value of slot 3 is lost. */
+/**
+ * Formats accepted values by slot and ballot. In `[1: x y in 1.a, 4: z in 2.b, 3: ? in 1.a]`, slot 3's value is lost.
+ */
 function runsText(runs: readonly Run[], lost: readonly LostRun[], data: DataText): string {
   const parts = runs.map(({ ballot, index, entries }) => {
     const values = entriesText(entries, ballot.round, data).slice(1, -1);

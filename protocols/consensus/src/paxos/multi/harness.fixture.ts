@@ -39,7 +39,9 @@ export class Harness extends LogHarness<MultiPaxosVocabulary, MultiPaxos> {
     return this.node;
   }
 
-  /** The node polls, `peers` miss a leader, too, and the node prepares a ballot. */
+  /**
+   * Makes the node poll, lets `peers` answer that they have no leader either, and so makes the node prepare a ballot.
+   */
   prepare(...peers: readonly NodeId[]): void {
     this.fire("election");
     const { round } = this.lastTo(peers[0]!, "poll");
@@ -51,7 +53,7 @@ export class Harness extends LogHarness<MultiPaxosVocabulary, MultiPaxos> {
     this.receive(from, { type: "polled", round, ...plain, ...more });
   }
 
-  /** A complete promise of the ballot that the node prepares. */
+  /** Delivers a complete promise from `from` for the ballot that the node is preparing. */
   promise(from: NodeId, runs: readonly Run[] = [], more: Partial<Promised> = {}): void {
     const ends = runs.map(({ index, entries }) => index + entries.length - 1);
     const lostEnds = more.lost?.map(({ index, count }) => index + count - 1) ?? [];

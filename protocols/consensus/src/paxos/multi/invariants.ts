@@ -11,9 +11,9 @@ import { type Ballot, ballotText, isHigher } from "../ballot.ts";
 import type { MultiPaxos } from "./multi-paxos.ts";
 import { isQuorumFor, MAJORITIES, type QuorumSizes } from "./quorums.ts";
 
-/** More ballots than different nodes have promised at any time. */
+/** Number of ballots to remember. Must exceed the number of ballots that separate any two nodes' promises. */
 const BALLOTS = 1_000;
-/** More slots than a node can lag behind before it is sent a snapshot. */
+/** Number of slots to remember. Must exceed how far a node can lag before it is sent a snapshot. */
 const SLOTS = 4_000;
 
 /** Creates the invariants for one run. */
@@ -97,7 +97,7 @@ interface Value {
   readonly entry: Entry;
 }
 
-/** Lamport 2001, P2c. */
+/** Checks that once a value is chosen for a slot, every higher ballot proposes that value there (Lamport 2001, P2c). */
 class ChosenIsProposed extends OfAcceptances {
   readonly name = "paxos-J9";
   readonly sentence = "once a value is chosen for a slot, every higher ballot proposes it there";

@@ -12,10 +12,10 @@ import type { Ballot } from "../ballot.ts";
 import type { QuorumSizes } from "./quorums.ts";
 import type { LostRun, Run } from "./slots.ts";
 
-/** Asks whether the receiver has no leader either. Changes no state. */
+/** Asks whether the receiver is also without a leader, like Raft's pre-vote. It changes no state. */
 interface Poll {
   readonly type: "poll";
-  /** Number of the sender's poll. */
+  /** Sequence number of the sender's poll, which the answer repeats. */
   readonly round: number;
   readonly quorums: QuorumSizes;
 }
@@ -23,30 +23,33 @@ interface Poll {
 export interface Polled {
   readonly type: "polled";
   readonly round: number;
-  /** The sender has recently received a message of a leader. */
+  /** Whether the sender has recently heard from a leader. */
   readonly hasLeader: boolean;
   /** The highest ballot that the sender has promised. */
   readonly ballot: Ballot;
-  /** One message holds all values after this slot that the sender knows to be chosen. */
+  /**
+   * The sender's chosen values after this slot fit in one message. A candidate whose commit index is lower counts as
+   * far behind.
+   */
   readonly near: Index;
 }
 
-/** Phase 1a, for all slots from `from` on. */
+/** Phase 1a (`prepare`; `NextBallot` in Lamport 1998): asks for a promise for all slots from `from` on. */
 interface Prepare {
   readonly type: "prepare";
   readonly ballot: Ballot;
   readonly from: Index;
   /**
-   * The ballot of the leader that has transferred leadership to the sender. Its followers may promise before its
-   * lease ends.
+   * Set if a leader has transferred its leadership to the sender: that leader's ballot. Its followers may then promise
+   * without waiting for its lease to expire.
    */
   readonly transferredFrom: Ballot | undefined;
   readonly quorums: QuorumSizes;
 }
 
 /**
- * Phase 1b: the sender will accept nothing in a lower ballot. Reports what it has accepted in the slots `from` to
- * `through`; the next `prepare` asks for the rest, up to `last`.
+ * Phase 1b (`promise`; `LastVote` in Lamport 1998): the sender will accept nothing in a lower ballot. It reports what
+ * it has accepted in the slots `from` to `through`. The next `prepare` asks for the rest, up to `last`.
  */
 export interface Promised {
   readonly type: "promise";
@@ -61,11 +64,14 @@ export interface Promised {
   readonly commit: Index;
 }
 
-/** Answers a repeated `prepare` in place of a large part of a promise, which may still be on its way. */
+/** Answers a repeated `prepare` whose large phase 1b answer was already sent and may still be in transit. */
 interface Reporting {
   readonly type: "reporting";
   readonly ballot: Ballot;
-  /** The receiver should have the part from this slot on. 0 if it should not check. */
+  /**
+   * First slot of the answer that was sent, so that the receiver can tell whether it was lost. 0 if the receiver should
+   * not check.
+   */
   readonly sent: Index;
 }
 
@@ -76,13 +82,16 @@ interface Behind {
   readonly base: Index;
 }
 
-/** The sender has promised this ballot, which is higher than that of the message that it answers. */
+/** Rejects a message with a lower ballot. `ballot` is the higher one that the sender has promised. */
 interface Nack {
   readonly type: "nack";
   readonly ballot: Ballot;
 }
 
-/** Phase 2a for the slots from `index` on, one value each. Slots up to `commit` are chosen. */
+/**
+ * Phase 2a (`accept`; `BeginBallot` in Lamport 1998): proposes one value for each slot from `index` on. Slots up to
+ * `commit` are chosen.
+ */
 interface Accept {
   readonly type: "accept";
   readonly ballot: Ballot;
@@ -91,14 +100,20 @@ interface Accept {
   readonly commit: Index;
 }
 
-/** Phase 2b: the sender has accepted every slot up to `index` in this ballot, durably, or knows it to be chosen. */
+/**
+ * Phase 2b (`accepted`; `Voted` in Lamport 1998): for every slot up to `index`, the sender has durably accepted this
+ * ballot's value, or knows that the slot is chosen.
+ */
 interface Accepted {
   readonly type: "accepted";
   readonly ballot: Ballot;
   readonly index: Index;
 }
 
-/** Values that the receiver has accepted in this ballot are chosen, up to slot `commit`. */
+/**
+ * Tells a learner that the values that it has accepted in this ballot are chosen, up to slot `commit` (`Success` in
+ * Lamport 1998).
+ */
 interface Chosen {
   readonly type: "chosen";
   readonly ballot: Ballot;
@@ -119,17 +134,17 @@ interface HeartbeatAck {
   readonly type: "heartbeatAck";
   readonly ballot: Ballot;
   readonly round: number;
-  /** As in {@link Accepted}. */
+  /** The sender has accepted all slots up to this one, or knows them to be chosen, as in {@link Accepted}. */
   readonly index: Index;
   /** The sender's disk or event loop is slow: it should not lead. */
   readonly slow: boolean;
 }
 
-/** Slot `from` was sent but has not arrived. */
+/** Tells the leader that slot `from` has not arrived, although a heartbeat said that it was sent. */
 interface Missing {
   readonly type: "missing";
   readonly ballot: Ballot;
-  /** The round of the heartbeat that has shown it. */
+  /** The round of the heartbeat that revealed the gap. */
   readonly round: number;
   readonly from: Index;
 }
@@ -156,7 +171,10 @@ export type Message =
   | Missing
   | TakeOver;
 
-/** See `Process.urgent`. */
+/**
+ * Returns the form of `message` that may overtake data queued on its link, or undefined if it must wait. See
+ * `Process.urgent`.
+ */
 export function urgentForm(message: Message): Message | undefined {
   switch (message.type) {
     case "heartbeat":

@@ -1,6 +1,21 @@
 /**
- * Multi-Paxos (Lamport 1998, 2001; van Renesse & Altinbuken 2015): one value is chosen for each slot of a log. Every node
- * is an acceptor and a learner, and one voter the distinguished proposer. Rules are those of docs/internals/protocols/paxos.md.
+ * Multi-Paxos (Lamport 1998, 2001; van Renesse & Altinbuken 2015) chooses one value for each slot of a log. Every node
+ * is an acceptor and a learner, and one voter at a time is the leader, the "distinguished proposer".
+ *
+ * A node that has no leader first polls the others (`poll`). If enough of them have none either, it picks a new ballot
+ * and runs phase 1 once for all slots that it does not know to be chosen. As the leader, it then needs only phase 2 for
+ * each value.
+ *
+ * - Phase 1a (`prepare`): the proposer asks the acceptors to promise its ballot.
+ * - Phase 1b (`onPrepare`, `onPromise`): an acceptor promises to accept nothing in a lower ballot, and reports the
+ *   values that it has accepted. With promises from a quorum, the proposer leads.
+ * - Phase 2a (`propose`, `onIdle`): for each reported slot, the leader proposes the value with the highest ballot. It
+ *   fills gaps with no-ops, and then proposes its clients' values.
+ * - Phase 2b (`onAccept`, `onAccepted`): an acceptor accepts unless it has promised a higher ballot. A value is chosen
+ *   once a quorum has accepted it (`advanceCommitIndex`).
+ *
+ * This is safe because every phase 1 quorum overlaps every phase 2 quorum, so a new leader hears of each value that may
+ * have been chosen. The numbered rules (paxos-M1…) are in docs/internals/protocols/paxos.md.
  */
 
 import {
@@ -47,17 +62,20 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   protected readonly config: MultiPaxosConfig;
   declare leadership: PaxosLeadership | undefined;
   private readonly acceptor: Acceptor;
-  /** The last chosen value that was output. */
+  /** The last slot whose chosen value was output to the layer above. */
   private deliveredIndex: Index = 0;
   /** The highest round of any ballot seen, promised or not. */
   private highestRound = 0;
-  /** The highest slot from which a candidate has requested a report since this node has promised it a ballot. */
+  /**
+   * The first slot that the promised ballot's candidate last asked this node to report. A later request for a higher
+   * slot shows that the candidate is making progress.
+   */
   private askedFrom: Index = 0;
 
-  // While a candidate or a leader.
+  // State that is used only while this node is a candidate or the leader.
   private phase: "poll" | "prepare" = "poll";
   private readonly polls: Polls = new Polls();
-  /** Phase one of the ballot that this node prepared last. */
+  /** The phase 1 state of the ballot that this node prepared last. */
   protected readonly promises: Promises = new Promises();
 
   constructor(config: MultiPaxosConfig) {
@@ -91,7 +109,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     return this.config.quorums ?? MAJORITIES;
   }
 
-  /** Whether the nodes are an accept quorum. */
+  /** Whether the nodes for which `holds` returns true form a phase 2 (accept) quorum. */
   protected override isQuorum(holds: (node: NodeId) => boolean): boolean {
     return isQuorumFor("accept", this.configuration, this.quorums, holds);
   }
@@ -125,7 +143,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
 
   onMessage(ctx: Ctx, from: NodeId, message: Message): void {
     if ("quorums" in message && !isSameSize(message.quorums, this.quorums)) {
-      // The quorums of the two nodes may not overlap, so they do not elect each other (paxos-M7).
+      // With different sizes, the two nodes' quorums might not overlap, so they must not elect each other (paxos-M7).
       return ctx.note({ type: "quorumsDiffer", peer: from });
     }
     switch (message.type) {
@@ -205,7 +223,10 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     this.resign(ctx, reason);
   }
 
-  /** Returns whether this node accepts messages of the leader of `ballot`, and follows it if so. */
+  /**
+   * Handles the ballot in a leader's message. Sends a nack and returns false if a higher ballot is promised. Otherwise
+   * follows that leader and returns true.
+   */
   protected acceptLeader(ctx: Ctx, from: NodeId, ballot: Ballot): boolean {
     if (isHigher(this.promised, ballot)) {
       ctx.send(from, { type: "nack", ballot: this.promised });
@@ -220,7 +241,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     return true;
   }
 
-  /** Promises a higher ballot. A leader of a lower one steps down (paxos-M2, paxos-M10). */
+  /** Promises a higher ballot. If this node leads in a lower ballot, it steps down (paxos-M2, paxos-M10). */
   private promise(ctx: Ctx, ballot: Ballot): Position {
     invariant(isHigher(ballot, this.promised), "paxos-J2: promised ballots never decrease");
     this.resign(ctx, "higherBallot");
@@ -262,7 +283,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     const hadLeader = this.leader !== undefined;
     this.leader = undefined;
     if (!this.config.leaseReads) this.leaderContactAt = NEVER;
-    // With leases, a candidate's own promise has the same restriction as others (paxos-M17).
+    // A candidate promises its own ballot. With leases, it must therefore wait for the old leader's lease like any
+    // acceptor (paxos-M17).
     if (this.hasRecentLeader(ctx)) return this.shortenElectionTimer(ctx);
     if (this.mayLead(ctx.self)) return this.poll(ctx);
     if (hadLeader) this.reportRole(ctx);
@@ -280,7 +302,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (before !== "candidate") this.reportRole(ctx);
     if (this.hasKnownLeader || mustWait) this.resetElectionTimer(ctx);
     else this.shortenElectionTimer(ctx);
-    // Eager: a poll promises nothing.
+    // Send without waiting for the disk, because a poll promises nothing.
     for (const peer of this.others(ctx)) ctx.sendEagerly(peer, { type: "poll", round, quorums });
     this.addSupporter(ctx, ctx.self, false);
   }
@@ -289,7 +311,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     const { promised: ballot } = this;
     const near = compactionIndex(this.log, this.commitIndex, this.config.appendBytes);
     const hasLeader = this.hasRecentLeader(ctx);
-    // Eager: safety does not depend on polls.
+    // Answer without waiting for the disk, because safety does not depend on polls.
     ctx.sendEagerly(from, { type: "polled", round: m.round, hasLeader, ballot, near });
   }
 
@@ -305,10 +327,11 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (this.polls.isWon(this.configuration, this.quorums)) this.prepare(ctx, undefined);
   }
 
-  // Phase one: the proposer.
+  // Phase 1 at the proposer: sends 1a, collects 1b.
 
   /**
-   * Begins phase one with a new ballot, after a poll or because the leader of `transferredFrom` transfers leadership.
+   * Phase 1a: picks a new ballot and asks for promises. This follows a successful poll, or a leadership transfer from
+   * the leader of `transferredFrom`.
    */
   private prepare(ctx: Ctx, transferredFrom: Ballot | undefined): void {
     const round = Math.max(this.term, this.highestRound) + 1;
@@ -331,7 +354,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     return this.role === "candidate" && this.phase === "prepare";
   }
 
-  /** Sends a request for each incomplete promise, and repeats it periodically. */
+  /** Sends `prepare` to each node whose promise is incomplete, and sets the timer that repeats this. */
   private sendPrepares(ctx: Ctx): void {
     for (const peer of this.others(ctx)) this.requestPromise(ctx, peer);
     ctx.setTimer("heartbeat", this.config.heartbeatMs);
@@ -341,7 +364,10 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     this.promises.request(ctx, peer, this.isVoter(peer), this.quorums, this.commitIndex);
   }
 
-  /** Whether `ballot` waits for promises: a candidate's, or a leader's under a new configuration (paxos-M15). */
+  /**
+   * Whether this node is collecting promises for `ballot`, either as a candidate or as a leader whose configuration has
+   * changed (paxos-M15).
+   */
   private isAsking(ballot: Ballot): boolean {
     if (!isSame(ballot, this.promises.ballot)) return false;
     return this.isPreparing || (this.role === "leader" && !this.promises.isPrepared);
@@ -353,7 +379,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     const added = this.promises.add(from, m, this.commitIndex);
     if (added === "ignored") return;
     if (isNext) this.learnChosen(ctx, m.runs, Math.min(m.commit, m.through));
-    // A configuration among these values may have ended the candidacy.
+    // The values just learned may include a configuration that ends this node's candidacy.
     if (!this.isAsking(m.ballot)) return;
     if (added === "complete") return this.countPromises(ctx);
     // While promises keep arriving, the candidate waits longer for the rest (paxos-M26).
@@ -361,7 +387,10 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     this.requestPromise(ctx, from);
   }
 
-  /** Waits for a large part of a promise while it is on its way, and gives up the ballot if it is lost (paxos-M26). */
+  /**
+   * Handles an acceptor's notice that it has already sent a large part of its promise. Keeps waiting if that part may
+   * be in transit, and gives up the ballot if it was lost (paxos-M26).
+   */
   private onReporting(ctx: Ctx, from: NodeId, m: Received<"reporting">): void {
     if (!this.isAsking(m.ballot) || this.promises.isComplete(from)) return;
     const isLost = m.sent === this.promises.nextFrom(from, this.commitIndex);
@@ -370,7 +399,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     else this.resetElectionTimer(ctx);
   }
 
-  /** An acceptor knows that the values that it has reported up to slot `last` are chosen. */
+  /** Commits the reported values up to slot `last`, which the reporting acceptor knows to be chosen. */
   private learnChosen(ctx: Ctx, runs: readonly Run[], last: Index): void {
     for (const { ballot, index, entries } of chosenRuns(runs, this.commitIndex, last)) {
       const run = { ballot: this.acceptor.shared(ballot), index, entries };
@@ -396,7 +425,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (!this.isAsking(m.ballot) || m.base <= this.commitIndex) return;
     ctx.note({ type: "behind", peer: from });
     if (this.role !== "candidate") return this.stepDown(ctx);
-    // Another `prepare` would start another snapshot.
+    // Stop repeating `prepare`, because each repetition would start another snapshot.
     ctx.cancelTimer("heartbeat");
     const { electionMs } = this.config;
     ctx.setTimer("election", SNAPSHOT_TIMEOUTS * electionMs, electionMs);
@@ -410,14 +439,14 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (this.isPreparing) this.becomeFollower(ctx, undefined);
   }
 
-  // Phase one: the acceptor.
+  // Phase 1 at the acceptor: receives 1a, answers with 1b.
 
   protected onPrepare(ctx: Ctx, from: NodeId, m: Received<"prepare">): void {
     if (isHigher(this.promised, m.ballot)) {
       return ctx.send(from, { type: "nack", ballot: this.promised });
     }
     if (isHigher(m.ballot, this.promised)) {
-      // A transfer from an earlier leader does not end the current lease.
+      // Only a transfer from the currently promised leader ends its lease. A transfer from an earlier leader does not.
       const isTransfer = m.transferredFrom && isSame(m.transferredFrom, this.promised);
       // No answer, not even a nack: a partitioned node must not depose a leader (paxos-M11).
       if (this.hasRecentLeader(ctx) && isTransfer !== true) return;
@@ -436,7 +465,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (report.type === "behind") offerSnapshot(ctx, from, report.base);
   }
 
-  // Phase two: the leader.
+  // Phase 2 at the leader: sends 2a, collects 2b.
 
   onIdle(ctx: Ctx): void {
     const { leadership } = this;
@@ -473,7 +502,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
       if (source === "queue") this.log.put(index, leadership.ballot, entry);
       else this.accept(ctx, { ballot: leadership.ballot, index, entries: [entry] });
       if (entry.kind !== "seal") continue;
-      // The log ends here, so the queued values have no effect.
+      // The seal ends the log, so the values that are still queued are rejected.
       for (const id of leadership.clear()) ctx.reply(id, this.rejected("sealed", true));
     }
   }
@@ -494,7 +523,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     this.commitTo(ctx, Math.min(index, leadership.next - 1));
   }
 
-  // Phase two: acceptors and learners.
+  // Phase 2 at acceptors and learners: receives 2a, answers with 2b.
 
   protected onAccept(ctx: Ctx, from: NodeId, m: Received<"accept">): void {
     if (!this.acceptLeader(ctx, from, m.ballot)) return;
@@ -519,8 +548,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   }
 
   /**
-   * The leader knows that slots up to `commit` are chosen. A slot after a gap, or accepted in an earlier ballot,
-   * may hold another value than the chosen one (paxos-M9).
+   * Commits up to the leader's `commit`, but only slots that this node has accepted in the leader's ballot without a
+   * gap. Any other slot may hold a value that differs from the chosen one (paxos-M9).
    */
   protected commitAccepted(ctx: Ctx, commit: Index): void {
     this.commitTo(ctx, Math.min(commit, this.acceptor.acceptedThrough(this.commitIndex)));
@@ -539,7 +568,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     const index = this.deliveredIndex + 1;
     const entries = this.log.range(index, this.commitIndex);
     this.deliveredIndex = this.commitIndex;
-    // Eager: chosen values are on the disks of a quorum.
+    // Output without waiting for this node's disk, because chosen values are already durable on a quorum.
     ctx.outputEagerly({ type: "committed", index, entries });
     this.leadership?.committed(ctx, index, entries);
   }
@@ -565,7 +594,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     const { promised: ballot } = this;
     const { round } = m;
     const index = this.acceptor.acceptedThrough(this.commitIndex);
-    // Eager: the leader does not count this as an acknowledgement.
+    // Report the gap without waiting for the disk, because the leader does not count this as an acknowledgement.
     if (index < m.sent) ctx.sendEagerly(from, { type: "missing", ballot, round, from: index + 1 });
     ctx.send(from, { type: "heartbeatAck", ballot, round, index, slow: this.isSlow(ctx) });
   }
@@ -576,7 +605,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (leadership?.confirm(from, m) === true) this.serveReads(ctx, leadership);
   }
 
-  /** Everything that may have been chosen in lower ballots is known to be chosen (paxos-M16). */
+  /** Whether this leader has committed every slot that may have been chosen in a lower ballot (paxos-M16). */
   protected override get isReady(): boolean {
     const { isPrepared, lastReported } = this.promises;
     return this.role === "leader" && isPrepared && this.commitIndex >= lastReported;
@@ -592,7 +621,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     return super.isSealed || this.leadership?.isSealed === true;
   }
 
-  /** Another configuration is chosen, and applies to the slots after its own (paxos-M14). */
+  /** Puts a newly chosen configuration in force. It applies to the slots after its own (paxos-M14). */
   private onConfiguration(ctx: Ctx): void {
     const { index, configuration } = this.control.last;
     ctx.outputEagerly({ type: "configuration", index, configuration, committed: true });
@@ -602,7 +631,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     const { leadership } = this;
     if (leadership === undefined) return;
     leadership.track(this.others(ctx), this.promises, this.log.base.index, ctx.now);
-    // The lease relies on a quorum of the former configuration.
+    // End the lease, because it relies on a quorum of the previous configuration.
     leadership.reads.endLease();
     if (!this.promises.isPrepared) this.sendPrepares(ctx);
     this.replyReconfigured(ctx, leadership);
@@ -615,9 +644,9 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (leadership === undefined || this.transfer?.to !== peer) return;
     const hasAll = progress.match === leadership.next - 1;
     if (!hasAll || !leadership.hasProposedAll(this.promises)) return;
-    // The target may win while the lease, renewed since the transfer began, still runs.
+    // Give up the lease for good, because the target may win before a renewed lease would expire.
     leadership.reads.forfeitLease();
-    // The disk may hang, and the ballot is durable.
+    // Do not wait for the disk, which may be hanging. The ballot is already durable.
     ctx.sendEagerly(peer, { type: "takeOver", ballot: leadership.ballot });
   }
 
@@ -632,7 +661,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   protected override onSnapshotSent(ctx: Ctx, to: NodeId, index: Index): void {
     const progress = this.progress.get(to);
     if (progress === undefined) return;
-    // The snapshot may hold values of a later leader: only those chosen here are known to match.
+    // The snapshot may hold a later leader's values. Only the slots that this leader knows to be chosen count as
+    // matching.
     const match = Math.min(index, this.commitIndex);
     if (progress.matched(match, match)) this.advanceCommitIndex(ctx);
   }

@@ -1,4 +1,7 @@
-/** Rules of docs/internals/protocols/paxos.md and sentences of the papers, as far as a single node shows them. */
+/**
+ * Tests the rules in docs/internals/protocols/paxos.md, and claims from the papers, that can be observed on a single
+ * node.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -36,18 +36,21 @@ export class PaxosLeadership extends Leadership {
   readonly ballot: Ballot;
   /** The next slot to propose a value for. */
   next: Index;
-  /** A configuration is queued or proposed but not chosen. */
+  /** Whether a configuration is queued or proposed, but not chosen yet. */
   isChanging = false;
-  /** A seal is queued or proposed: nothing may follow it. */
+  /** Whether a seal, which ends the log, is queued or proposed. No value may follow it. */
   isSealed = false;
-  /** The last configuration or seal proposed. Nothing is proposed after it until it is chosen (paxos-M14). */
+  /**
+   * Slot of the last proposed configuration or seal. Nothing is proposed after this slot until it is chosen
+   * (paxos-M14).
+   */
   private stopSign: Index = 0;
-  /** Values without a slot. */
+  /** Clients' values that are waiting for a slot. */
   private queued: Queued[] = [];
-  /** The last slot proposed or chosen that was persisted. */
+  /** The last slot, proposed or chosen, that the leader has handed to its disk. */
   private persistedIndex: Index;
 
-  /** @param chosen - Slots up to here are known to be chosen. Likewise below. */
+  /** @param chosen - The slots up to this one are known to be chosen. The methods use `chosen` in the same way. */
   constructor(ballot: Ballot, chosen: Index) {
     super([]);
     this.ballot = ballot;
@@ -121,11 +124,11 @@ export class PaxosLeadership extends Leadership {
     return { index, entries };
   }
 
-  /** Values from slot `first` on are chosen, by this leader or by earlier ones. */
+  /** Records that the values from slot `first` on are chosen, whether this leader or an earlier one proposed them. */
   override committed(ctx: Ctx, first: Index, entries: readonly Entry[]): void {
     let last = first - 1;
     for (const entry of entries) {
-      // The base class subtracts it.
+      // This leader never proposed the slot, so its size was not counted. Add it, because the base class subtracts it.
       if (++last >= this.next) this.uncommittedBytes += entryBytes(entry);
       if (entry.kind === "configuration") this.isChanging = false;
     }
@@ -138,9 +141,9 @@ export class PaxosLeadership extends Leadership {
   // Members.
 
   /**
-   * Begins to replicate to new members, from the end of the chosen slots that their promises report.
-   *
-   * @param base - Slots up to here are compacted.
+   * Starts replicating to the members that are not tracked yet. If a member has promised, replication starts after the
+   * chosen slots that it reported.
+   * @param base - The last compacted slot.
    */
   track(peers: readonly NodeId[], { reports }: Promises, base: Index, now: number): void {
     for (const peer of peers) {
@@ -163,10 +166,11 @@ export class PaxosLeadership extends Leadership {
   }
 
   /**
-   * Sends a member its missing slots within the window. Returns whether it needs a snapshot, because the next slot is
-   * compacted. Chosen values are proposed again in this ballot, which changes nothing (paxos-J9). So one kind of
-   * message serves members that are up to date, members that lag, and learners.
+   * Phase 2a: sends a member the slots that it lacks, as far as its window allows. Returns true if the member needs a
+   * snapshot because its next slot is compacted.
    *
+   * Values that are already chosen are simply proposed again in this ballot, which is harmless (paxos-J9). So one kind
+   * of message serves up-to-date members, lagging members and learners.
    * @param fresh - The values that were just persisted, which most members lack.
    */
   replicate(
@@ -183,7 +187,7 @@ export class PaxosLeadership extends Leadership {
       const { next: index } = progress;
       if (index < slots.firstIndex) return true;
       const entries = slots.slice(index, this.next - 1, appendBytes, fresh);
-      // Eager: acceptors persist on their own disks before they answer.
+      // Send without waiting for the leader's disk, because acceptors persist the values themselves before they answer.
       ctx.sendEagerly(peer, { type: "accept", ballot: this.ballot, index, entries, commit });
       const last = index + entries.length - 1;
       progress.sent(last, totalBytes(entries));
@@ -196,12 +200,14 @@ export class PaxosLeadership extends Leadership {
 
   private sendChosen(ctx: Ctx, peer: NodeId, progress: Progress, commit: Index): void {
     progress.sentCommit = Math.min(progress.match, commit);
-    // Eager: chosen values are on the disks of a quorum.
+    // Send without waiting for the leader's disk, because chosen values are already durable on a quorum.
     ctx.sendEagerly(peer, { type: "chosen", ballot: this.ballot, commit });
   }
 
   /**
-   * @param isRegular - Values sent before the last regular round should have arrived, so members report missing ones.
+   * Sends a round of heartbeats to all members.
+   * @param isRegular - Whether this is a periodic round. Only those say which slots were sent, so that members can
+   *   report missing ones.
    */
   sendHeartbeats(ctx: Ctx, commit: Index, isRegular: boolean): void {
     const { ballot } = this;
@@ -219,7 +225,10 @@ export class PaxosLeadership extends Leadership {
     return progress;
   }
 
-  /** A member has accepted every slot up to `index`, or knows it to be chosen. Returns its progress. */
+  /**
+   * Phase 2b: records that a member has accepted every slot up to `index`, or knows it to be chosen. Returns the
+   * member's progress, or undefined if the answer is for another ballot.
+   */
   accepted(
     from: NodeId,
     { ballot, index }: Received<"accepted" | "heartbeatAck">,
@@ -237,7 +246,7 @@ export class PaxosLeadership extends Leadership {
     return node === self ? this.durableIndex : (this.progress.get(node)?.match ?? 0);
   }
 
-  /** A member has not received a slot: sends it again. */
+  /** Handles a member's report of a missing slot by sending again from that slot on. */
   missing(from: NodeId, m: Received<"missing">): void {
     const progress = this.progressOf(from, m.ballot);
     if (progress?.state !== "replicate" || m.from >= progress.next) return;
@@ -246,7 +255,7 @@ export class PaxosLeadership extends Leadership {
     progress.rewoundAt = this.reads.last;
   }
 
-  /** A member answers a round of heartbeats. Returns whether this confirms a later round than before. */
+  /** Records a member's answer to a heartbeat. Returns whether it confirms a later round than before. */
   confirm(from: NodeId, { ballot, round, slow }: Received<"heartbeatAck">): boolean {
     const progress = this.progressOf(from, ballot);
     if (progress === undefined || round <= progress.round) return false;

@@ -10,7 +10,7 @@ import { QUICK_ROUNDS } from "../../leader/settings.ts";
 import type { Configuration } from "../../log/entry.ts";
 import { isQuorumFor, type QuorumSizes } from "./quorums.ts";
 
-/** Maximum number of consecutive polls in which a candidate far behind defers to others. */
+/** A candidate that is far behind lets others win at most this many polls in a row. */
 const MAX_DEFERRALS = 4;
 
 export class Polls {
@@ -18,7 +18,7 @@ export class Polls {
   round = 0;
   /** Nodes that have no leader, according to their answers to the latest poll. */
   private supporters: Set<NodeId> = new Set();
-  /** A supporter that can lead has more chosen values than one message could transfer to this node. */
+  /** Whether a supporter that could lead is ahead of this node by more chosen values than fit in one message. */
   private isFarBehind = false;
   /** Number of consecutive polls with `isFarBehind` since this node last followed a leader. */
   private deferrals = 0;
@@ -31,7 +31,10 @@ export class Polls {
     this.isFarBehind = false;
   }
 
-  /** Whether the next poll must wait: this node has deferred to one that is further ahead, or has polled often. */
+  /**
+   * Whether the next poll must wait for a full election timeout, because this node has deferred to a more advanced one
+   * or has used up its quick polls.
+   */
   get mustWait(): boolean {
     return this.deferrals > 0 || this.round > QUICK_ROUNDS;
   }
@@ -54,7 +57,7 @@ export class Polls {
     );
   }
 
-  /** This node has a leader, so polls end. */
+  /** Resets the count of deferrals, because this node has found a leader. */
   end(): void {
     this.deferrals = 0;
   }

@@ -17,9 +17,9 @@ import type { LostRun, Run } from "./slots.ts";
 
 /** The report of one acceptor, which arrives in parts. */
 interface Report {
-  /** All slots that the acceptor has accepted up to this one are reported. */
+  /** The acceptor has reported its accepted values up to this slot. */
   through: Index;
-  /** The last part has arrived. Only then does the promise count (paxos-M3). */
+  /** Whether the report's last part has arrived. Only then does the promise count (paxos-M3). */
   isComplete: boolean;
   /** The acceptor knows that every slot up to here is chosen. */
   commit: Index;
@@ -30,7 +30,10 @@ interface AcceptedValue {
   readonly entry: Entry;
 }
 
-/** Lost values in one part of a promise, which is bounded by bytes. */
+/**
+ * Maximum number of lost values that one part of a promise may report. A correct acceptor stays below it, because it
+ * limits each part's size.
+ */
 const LOST_SLOTS = 1 << 20;
 
 type Ctx = Context<MultiPaxosVocabulary>;
@@ -40,9 +43,9 @@ export class Promises {
   ballot: Ballot = NO_BALLOT;
   /** The ballot of the leader that transferred leadership to this node, if one did. */
   private transferredFrom: Ballot | undefined;
-  /** The position of this node's own promise on its disk. */
+  /** The disk position of this node's own promise. The promise counts once that position is durable. */
   private position: Position = 0;
-  /** A prepare quorum has promised, and no slot is open because of a lost value. */
+  /** Whether phase 1 is complete: a prepare quorum has promised, and no slot is left open by a lost value. */
   isPrepared = false;
   /** The last reported slot. */
   lastReported: Index = 0;
@@ -77,7 +80,8 @@ export class Promises {
     if (this.isComplete(peer) || (!isVoter && this.lost.size === 0)) return;
     const { ballot, transferredFrom } = this;
     const from = this.nextFrom(peer, chosen);
-    // Not eager: a ballot must be durable before it is sent, so that it is never reused (paxos-M1).
+    // This send waits for the disk. A ballot must be durable before it is sent, so that it is never reused after a
+    // crash (paxos-M1).
     ctx.send(peer, { type: "prepare", ballot, from, transferredFrom, quorums });
   }
 
@@ -98,8 +102,8 @@ export class Promises {
   }
 
   /**
-   * Adds a part of a promise. `ignored`: it was added before, or the previous part is missing. `repeated`: it
-   * contains nothing new, and is not the last.
+   * Adds one part of an acceptor's promise. Returns `ignored` if the promise is already complete or the previous part
+   * is missing. Returns `repeated` if the part contains nothing new and is not the last one.
    */
   add(
     from: NodeId,
@@ -127,7 +131,7 @@ export class Promises {
         if (index <= commitIndex) continue;
         const before = this.values.get(index);
         if (before !== undefined && !this.replaces(ballot, before.ballot)) continue;
-        // Frozen, since a slot may hold the same object (K2).
+        // Freeze the entry, because a slot may hold the same object, and shared state must be immutable (K2).
         this.values.set(index, { ballot, entry: Object.freeze(entry) });
         this.lastReported = Math.max(this.lastReported, index);
       }
@@ -161,8 +165,8 @@ export class Promises {
   }
 
   /**
-   * Whether a value that no acceptor has reported may have been chosen in this slot (paxos-M28): a value of a
-   * higher ballot than any reported is lost, and an accept quorum may have accepted it.
+   * Whether a slot must stay open because its chosen value may be unknown (paxos-M28). That is so if an acceptor has
+   * lost a value with a higher ballot than any reported one, and an accept quorum may have accepted that value.
    */
   protected isOpen(slot: Index, configuration: Configuration, quorums: QuorumSizes): boolean {
     const reported = this.values.get(slot)?.ballot ?? NO_BALLOT;
@@ -181,7 +185,7 @@ export class Promises {
     return value?.entry;
   }
 
-  /** Slots up to `commitIndex` are chosen, so their reported values are not needed. */
+  /** Drops the reported values of the slots up to `commitIndex`, which are already chosen. */
   discardUpTo(commitIndex: Index): void {
     for (const slots of [this.values, this.lost]) {
       for (const slot of slots.keys()) if (slot <= commitIndex) slots.delete(slot);
@@ -189,7 +193,10 @@ export class Promises {
   }
 }
 
-/** The parts of reported runs after slot `chosen` and up to `last`, which their acceptor knows to be chosen. */
+/**
+ * Yields the parts of `runs` that lie after slot `chosen` and up to slot `last`. The reporting acceptor knows those
+ * slots to be chosen.
+ */
 export function* chosenRuns(runs: readonly Run[], chosen: Index, last: Index): Generator<Run> {
   let next = chosen + 1;
   for (const { ballot, index: first, entries: reported } of runs) {

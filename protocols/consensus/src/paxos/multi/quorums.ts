@@ -21,7 +21,7 @@ export const quorumSizesCodec: Codec<QuorumSizes> = struct<QuorumSizes>({
   accept: uint,
 });
 
-/** Majorities, for any number of voters. */
+/** A special value that stands for majority quorums, whatever the number of voters. */
 export const MAJORITIES: QuorumSizes = Object.freeze({ prepare: 0, accept: 0 });
 
 /** The sizes for `count` voters: the configured ones, adjusted so that quorums of the two phases always overlap. */

@@ -1,4 +1,4 @@
-/** Commands of transcripts for Multi-Paxos: settings, requests, a damaged disk. */
+/** Lets transcripts drive Multi-Paxos: parses their settings and requests, and simulates a damaged disk. */
 
 import type { ScriptAdapter } from "@quorate/lab";
 
@@ -16,7 +16,10 @@ import { paxosInvariants } from "./invariants.ts";
 import type { MultiPaxosVocabulary, Record } from "./messages.ts";
 import { MultiPaxos } from "./multi-paxos.ts";
 
-/** The settings of `cluster`: Raft's, `window=4` and `quorums=PREPARE,ACCEPT`. */
+/**
+ * Parses the settings of a transcript's `cluster` command. It accepts Raft's settings, `window=4` and
+ * `quorums=PREPARE,ACCEPT`.
+ */
 function paxosConfig(
   nodes: readonly string[],
   settings: ReadonlyMap<string, string>,
@@ -60,7 +63,7 @@ class ScriptedPaxos extends MultiPaxos {
   }
 }
 
-/** Each script has its own invariants. */
+/** Creates the adapter for one transcript. Each transcript needs a new one, because the invariants keep state. */
 export function paxosScriptAdapter(): ScriptAdapter<MultiPaxosVocabulary, MultiPaxos> {
   const lost = losesOnce();
   return {

@@ -46,11 +46,11 @@ type Growing<R extends Run | LostRun> = {
 };
 
 /**
- * How far a slot may be ahead of the chosen ones to be accepted. The limit bounds the memory for the slots between them;
- * a message beyond it counts as lost, and comes again.
+ * How far beyond the last chosen slot a value is still accepted. This bounds the memory for the empty slots in between.
+ * A message beyond the limit is treated as lost, and the leader sends it again.
  */
 const OPEN_SLOTS = 1 << 20;
-/** The size that a lost slot counts for in a report. */
+/** Bytes that a lost slot counts for towards the size limit of a phase 1b report. */
 const LOST_BYTES = 16;
 
 export class Slots {
@@ -58,7 +58,7 @@ export class Slots {
   readonly control: ControlEntries;
   private baseIndex: Index = 0;
   private baseTerm: Term = 0;
-  /** `entries[i]` and `ballots[i]` are those of slot `baseIndex + 1 + i`: both or neither are defined. */
+  /** `entries[i]` and `ballots[i]` belong to slot `baseIndex + 1 + i`. Either both are defined or neither is. */
   private entries: (Entry | undefined)[] = [];
   private ballots: (Ballot | undefined)[] = [];
   /** The ballots of lost slots, which are empty in the arrays above. */
@@ -144,8 +144,9 @@ export class Slots {
   }
 
   /**
-   * A leader that proposes another value for a chosen slot relies on an acceptor that has forgotten it, or is hostile.
-   * @throws MalformedInput
+   * Checks that a leader's proposal agrees with the slots that are already chosen here. A leader that disagrees either
+   * relied on an acceptor that has forgotten a value, or is hostile.
+   * @throws MalformedInput if the proposal disagrees.
    */
   checkChosen({ index, entries }: Pick<Run, "index" | "entries">, chosen: Index): void {
     const last = Math.min(chosen, index + entries.length - 1);
@@ -162,7 +163,10 @@ export class Slots {
     return lost.length === 0 ? undefined : { from: Math.min(...lost), to: Math.max(...lost) };
   }
 
-  /** @param ballot - Frozen, since many slots share it. */
+  /**
+   * Stores a value as accepted in `ballot`.
+   * @param ballot - Must be frozen, because many slots share it.
+   */
   put(index: Index, ballot: Ballot, entry: Entry): void {
     invariant(index > this.baseIndex, "compacted slots are chosen and cannot change");
     const at = index - this.baseIndex - 1;
@@ -178,8 +182,8 @@ export class Slots {
   }
 
   /**
-   * The disk has lost the values of these slots. A known value of the same ballot is the same value (paxos-J5), and
-   * one of a higher ballot replaces it. Slots up to `chosen` are not affected.
+   * Marks these slots' values as lost from the disk. A slot is left alone if it is chosen, or already has a value of
+   * the same ballot (which is the same value, paxos-J5) or of a higher ballot.
    */
   lose({ ballot, index, count }: LostRun, chosen: Index): void {
     for (let slot = Math.max(index, chosen + 1); slot < index + count; slot++) {
@@ -215,9 +219,8 @@ export class Slots {
   }
 
   /**
-   * Values from `from` to `last` at most, up to `maxBytes`, but at least one.
-   *
-   * @param fresh - Values that were just read. They are returned if they are the result.
+   * Returns the values of the slots from `from` to at most `last`, up to `maxBytes` in total, but at least one.
+   * @param fresh - A range that the caller has just read. If it equals the result, its array is reused.
    */
   slice(from: Index, last: Index, maxBytes: number, fresh?: EntryRange): readonly Entry[] {
     let end = from;
@@ -250,8 +253,8 @@ export class Slots {
   }
 
   /**
-   * Slots up to `last` are chosen, after those up to `chosen`. Returns the last slot before a lost one, since a lost
-   * value must be received first.
+   * Advances the chosen prefix from slot `chosen` towards `last`, and returns its new end. It stops before a lost slot,
+   * whose value must be received again first.
    */
   learn(chosen: Index, last: Index): Index {
     let index = chosen;

@@ -11,7 +11,9 @@ import type { Message, Record } from "./messages.ts";
 import { quorumSizesCodec } from "./quorums.ts";
 import type { LostRun, Run } from "./slots.ts";
 
-/** Received ballots are limited, so that higher ones can follow. */
+/**
+ * Encodes a ballot in a message. The round is bounded, so that a received ballot always leaves room for higher ones.
+ */
 const ballot: Codec<Ballot> = struct<Ballot>({ round: ordinal, node: text });
 
 const runCodec: Codec<Run> = struct<Run>({

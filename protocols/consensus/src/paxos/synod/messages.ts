@@ -13,11 +13,11 @@ export interface Proposal {
 export type Message =
   /** Phase 1a: requests a promise to accept nothing in a lower ballot, and the last accepted value. */
   | { readonly type: "prepare"; readonly ballot: Ballot }
-  /** Phase 1b. */
+  /** Phase 1b: promises the ballot, and reports the proposal that the acceptor accepted last, if any. */
   | { readonly type: "promise"; readonly ballot: Ballot; readonly accepted: Proposal | undefined }
-  /** Phase 2a. */
+  /** Phase 2a: asks the acceptors to accept a proposal. */
   | { readonly type: "accept"; readonly proposal: Proposal }
-  /** Phase 2b. */
+  /** Phase 2b: the acceptor has accepted the ballot's proposal. */
   | { readonly type: "accepted"; readonly ballot: Ballot }
   /**
    * The acceptor has promised a higher ballot. An optimisation (2001, §2.2): the proposer need not wait for its
@@ -44,7 +44,7 @@ export type SynodVocabulary = VocabularyOf<{
   Record: Record;
   /** A value to propose. */
   Request: Uint8Array;
-  /** The chosen value, which may be another one. */
+  /** The chosen value, which may differ from the proposed one. */
   Response: Uint8Array;
   /** The chosen value, once after each start of the node. */
   Output: Uint8Array;

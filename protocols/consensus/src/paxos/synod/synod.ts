@@ -22,7 +22,7 @@ import type { Message, Proposal, Record, SynodVocabulary } from "./messages.ts";
 type Ctx = Context<SynodVocabulary>;
 
 export interface SynodConfig {
-  /** Any majority of them is a quorum. */
+  /** The acceptors' names. Any majority of them is a quorum. */
   readonly acceptors: readonly NodeId[];
   /**
    * Minimum time before the first retry with a higher ballot; the maximum is twice as long. It doubles with each
@@ -31,12 +31,12 @@ export interface SynodConfig {
   readonly retryMs: number;
 }
 
-/** One ballot of this node. */
+/** The proposer's state for one of its ballots. */
 interface Attempt {
   readonly ballot: Ballot;
   /** The last accepted value of each acceptor that has promised. */
   readonly promises: Map<NodeId, Proposal | undefined>;
-  /** Set once a quorum has promised. */
+  /** The phase 2a proposal. Set once a quorum has promised. */
   proposal: Proposal | undefined;
   readonly accepts: Set<NodeId>;
 }
@@ -52,12 +52,12 @@ const MAX_DOUBLINGS = 6;
 export class Synod implements Process<SynodVocabulary> {
   private readonly config: SynodConfig;
 
-  // The acceptor: durable.
+  // The acceptor's state, which is durable.
   /** The acceptor will accept nothing in a lower ballot. */
   private promised: Ballot = NO_BALLOT;
   private accepted: Proposal | undefined;
 
-  // The proposer: volatile.
+  // The proposer's state, which is lost in a crash.
   private value: Uint8Array | undefined;
   private attempt: Attempt | undefined;
   /** Requests that wait for a value to be chosen. */
@@ -137,7 +137,7 @@ export class Synod implements Process<SynodVocabulary> {
     ctx.setTimer("retry", waitMs, waitMs);
   }
 
-  /** Phase 1b. */
+  /** Phase 1b: promises the ballot unless a higher one is promised, and reports the last accepted proposal. */
   private onPrepare(ctx: Ctx, from: NodeId, ballot: Ballot): void {
     if (this.isLate(ctx, from, ballot)) return;
     if (isHigher(ballot, this.promised)) this.promise(ctx, ballot);
@@ -168,7 +168,7 @@ export class Synod implements Process<SynodVocabulary> {
     }
   }
 
-  /** Phase 2b. */
+  /** Phase 2b: accepts the proposal unless a higher ballot is promised. */
   private onAccept(ctx: Ctx, from: NodeId, proposal: Proposal): void {
     const { ballot } = proposal;
     if (this.isLate(ctx, from, ballot)) return;
@@ -181,7 +181,10 @@ export class Synod implements Process<SynodVocabulary> {
     ctx.send(from, { type: "accepted", ballot });
   }
 
-  /** Rejects a ballot if a value is chosen or a higher ballot is promised, and sends the reason. */
+  /**
+   * Returns true if the ballot comes too late, because a value is chosen or a higher ballot is promised. In that case,
+   * tells the sender why.
+   */
   private isLate(ctx: Ctx, from: NodeId, ballot: Ballot): boolean {
     if (this.chosen !== undefined) {
       ctx.send(from, { type: "chosen", value: this.chosen });
@@ -207,7 +210,7 @@ export class Synod implements Process<SynodVocabulary> {
   private onRefused(ctx: Ctx, ballot: Ballot, promised: Ballot): void {
     this.round = Math.max(this.round, promised.round);
     if (this.attempt === undefined || !isSame(this.attempt.ballot, ballot)) return;
-    // The timer starts the next attempt: until then the other proposer may succeed.
+    // Leave the next attempt to the retry timer, so that the other proposer has time to succeed.
     this.attempt = undefined;
     ctx.note({ type: "outbid", round: ballot.round });
   }
