@@ -1,4 +1,7 @@
-/** The rights at the transaction manager. It has no users, so it must not reach keys that etcd's users protect. */
+/**
+ * Who may call which route of the transaction manager. The manager has no users of its own, so it must not give access
+ * to keys that etcd's authentication protects.
+ */
 
 import assert from "node:assert/strict";
 
@@ -8,7 +11,7 @@ import { until } from "@quorate/testkit/wait";
 const paths = (names: string): string => names.replaceAll(/\S+/g, "/transactions/$&");
 
 export const access: AccessTable = () => ({
-  // etcd's table enables users in every key space.
+  // etcd's access table enables authentication in every key space.
   flags: { keyspaces: "space" },
   open: async ({ http = "" }) => {
     const ledger = await until(async () => {

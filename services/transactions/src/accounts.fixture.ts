@@ -41,7 +41,7 @@ export function transfer(
   }, options);
 }
 
-/** Lets all polls of recovery fail at an account. Requests of clients still succeed. */
+/** Makes an account fail whenever recovery polls it for in-doubt transactions. Requests from clients still succeed. */
 export function failPolls(account: Account): void {
   account.onInDoubt = () => Promise.reject(new Error("out of order"));
 }

@@ -1,4 +1,7 @@
-/** The commands of administrators without a cluster. They connect to the participants themselves. */
+/**
+ * Administrators' commands for transactions that run without a cluster. With no node to ask, the commands connect
+ * directly to the participants.
+ */
 
 import type { TxId } from "@quorate/commit";
 import {
@@ -27,20 +30,24 @@ export class Administration {
   private readonly directory: Directory;
   private readonly participants: Connections;
 
-  /** @param addresses - URLs by the names that the application uses. @throws ParticipantError */
+  /**
+   * @param addresses - The participants' URLs, under the names that the application uses.
+   * @throws ParticipantError
+   */
   constructor(addresses: Readonly<Record<string, string>>) {
     this.directory = new Directory(candidatesOf(addresses));
     this.participants = this.directory.connect(CONNECTIONS, false);
   }
 
-  /** Transactions with prepared branches, or with heuristic outcomes. */
+  /** Lists the transactions that have prepared branches or heuristic outcomes. */
   async list(): Promise<Listing> {
     const { participants } = this;
     let listing = await perform(inspectDatabases(participants, CLOCK));
     for (const { name } of this.directory.databases) {
       if (Object.hasOwn(listing.problems, name)) continue;
       try {
-        // Fails in a database that no application has used, where the check would create tables.
+        // This query fails in a database that no application has used. It comes first because `check` would create
+        // tables there.
         await answerOf(name, (await participants.get(name))!.committed(["q"]));
         const { ledger } = await this.directory.check(name);
         listing = await perform(withLosses(listing, ledger, CLOCK, participants));
@@ -51,7 +58,10 @@ export class Administration {
     return listing;
   }
 
-  /** @throws Error if none of the databases decides it, or that database does not answer */
+  /**
+   * Returns a transaction's state.
+   * @throws Error if the deciding database is not among the given ones, or does not answer
+   */
   async show(tx: TxId): Promise<TxView> {
     await this.checkOwn(tx);
     return perform(inspectAtDecider(this.participants, tx, CLOCK));
@@ -63,7 +73,10 @@ export class Administration {
     return perform(resolveAtDatabases(this.participants, tx, CLOCK));
   }
 
-  /** Removes a transaction with heuristic outcomes from the list. @throws Error as {@link show}, or if it has none */
+  /**
+   * Removes a transaction with heuristic outcomes from the list.
+   * @throws Error in the same cases as {@link show}, or if the transaction has no heuristic outcome
+   */
   async acknowledge(tx: TxId): Promise<TxView> {
     await this.checkOwn(tx);
     if (await perform(forgetLosses(this.participants, tx, CLOCK))) return this.show(tx);

@@ -1,4 +1,7 @@
-/** The coordinator's column of the cost table in docs/internals/protocols/commit.md, counted in the write-ahead log of a node. */
+/**
+ * Checks the coordinator's column of the cost table in docs/internals/protocols/commit.md, by counting syncs of a
+ * node's write-ahead log.
+ */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -8,13 +11,19 @@ import { until } from "@quorate/testkit/wait";
 import { failPolls, startAccounts, transfer } from "./accounts.fixture.ts";
 import { LedgerClient } from "./client/ledger-client.ts";
 
-/** Polls of recovery fail, so that its reports do not add to the writes of the test. */
+/**
+ * Starts the accounts with recovery's polls failing, so that recovery's reports do not add to the writes that the test
+ * counts.
+ */
 async function start(t: TestContext) {
   const accounts = await startAccounts(t);
   const { manager, alice, bob } = accounts;
   for (const account of [alice, bob]) failPolls(account);
   const log = manager.metrics.log!;
-  /** Syncs with records during `work`. An idle log also syncs a mark, for which no request waits. */
+  /**
+   * Counts the syncs that write records during `work`. An idle log also syncs a durability mark, but that is not
+   * counted because no request waits for it.
+   */
   const forcedBy = async (work: () => Promise<unknown>): Promise<number> => {
     const before = log.batches;
     await work();
@@ -40,7 +49,8 @@ test("an abort by the application or by a vote takes no write", async (t) => {
     await assert.rejects(failing, RangeError);
     bob.refusal = "the account is closed";
     await assert.rejects(transfer(transactions), /the account is closed/);
-    // A write that the aborts had left in the background would precede that of this commit.
+    // If the aborts had left a write pending in the background, it would happen before this commit's write and be
+    // counted.
     bob.refusal = "";
     await transfer(transactions);
   });
@@ -55,7 +65,7 @@ test("the transactions of one request share a forced write", async (t) => {
     return { tx: manager.newTx(), key: "", participants: ["alice", "bob"], keyspaces: {} };
   });
   const forced = await forcedBy(async () => {
-    // The ledger is checked instead of the answer, for which the client waits only briefly.
+    // Check the ledger instead of the response, because the client waits only briefly for the response.
     await client.commitAll(requests, Infinity);
     await until("all have committed", () => manager.ledger.unfinished.size === requests.length);
   });

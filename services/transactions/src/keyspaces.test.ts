@@ -22,7 +22,7 @@ class Manager {
     this.url = url;
   }
 
-  /** Asks for the commit of one write in each of some key spaces. */
+  /** Requests a commit with one write in each of the given key spaces. */
   async commit(tx: string, writes: Readonly<Record<string, string>>): Promise<string> {
     const works = Object.entries(writes).map(([keyspace, text]) => {
       const value = Buffer.from(text).toString("base64");
@@ -77,7 +77,7 @@ async function setUp(t: TestContext) {
         ? String(values.kvs[0] && Buffer.from(values.kvs[0].value))
         : values.refused;
     },
-    /** The name of a transaction with time enough. */
+    /** Returns a transaction name whose deadline is a minute away. */
     name: async (random: string): Promise<string> => {
       await until(() => ledger.name !== "");
       return `q.${ledger.name}.${(Date.now() + 60_000).toString(36)}.${random}`;
@@ -91,7 +91,10 @@ function signal(): { readonly send: () => void; readonly received: Promise<void>
   return { send: () => send(), received };
 }
 
-/** A key space that prepares when a test allows it. `reached` resolves when it is asked to. */
+/**
+ * Wraps a key space so that it prepares only when the test allows it. `reached` resolves when the prepare request
+ * arrives.
+ */
 function held(keyspace: Keyspace) {
   const [request, permission] = [signal(), signal()];
   return {
@@ -110,7 +113,7 @@ function held(keyspace: Keyspace) {
   };
 }
 
-/** Takes part, and has no keys. */
+/** A key space without keys that prepares every transaction. */
 const EMPTY: Keyspace = {
   read: () => Promise.resolve({ revision: 0, kvs: [] }),
   prepare: () => Promise.resolve("prepared"),

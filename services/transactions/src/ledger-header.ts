@@ -1,4 +1,4 @@
 /** A client names its ledger in this HTTP header. Nodes of other clusters reject the request with {@link WRONG_LEDGER}. */
 export const LEDGER_HEADER = "quorate-ledger";
-/** The status Misdirected Request. */
+/** HTTP status 421, Misdirected Request. */
 export const WRONG_LEDGER = 421;

@@ -22,7 +22,7 @@ const NOW = 1_700_000_000_000;
 const ALICE_UP = '_participant_up{participant="alice"}';
 const BOB_UP = '_participant_up{participant="bob"}';
 
-/** The value of a sample, by the rest of its name after `quorate_transactions`. */
+/** Returns a metric's value. `name` is the part of its name after `quorate_transactions`. */
 async function sample(registry: Registry, name: string): Promise<number | undefined> {
   const start = `quorate_transactions${name} `;
   const line = (await registry.metrics()).split("\n").find((each) => each.startsWith(start));
@@ -96,7 +96,7 @@ test("metrics count outcomes, and the branches that recovery ends or finds contr
   await until("recovery has committed", () => manager.ledger.unfinished.size === 0);
   assert.deepEqual(await read(), [1, 1, 1, 0, 0]);
 
-  // The participant has neither a prepared branch nor a commit of this one.
+  // The participant has neither a prepared branch nor a commit for this transaction.
   const lost = manager.newTx();
   await manager.commit(lost, "bob");
   await until(

@@ -32,7 +32,8 @@ export class TransactionMetrics {
       () => {
         const { nowMs } = coordinator;
         let oldestMs = nowMs;
-        // The first one need not be the oldest: a report on a branch moves its decision to the end.
+        // Scan all entries: the first is not always the oldest, because a report about a branch moves its decision to
+        // the end of the map.
         for (const { timeMs } of ledger.unfinished.values()) oldestMs = Math.min(oldestMs, timeMs);
         return (nowMs - oldestMs) / 1000;
       },

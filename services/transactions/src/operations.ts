@@ -1,4 +1,4 @@
-/** Operations of administrators on transactions, for `quorate tx`. */
+/** The admin API for transactions, which `quorate tx` calls. */
 
 import { done, type Operation, operation, type OperationOutcome, refused } from "@quorate/service";
 import * as v from "valibot";
@@ -12,7 +12,7 @@ const registration = v.strictObject({
   url: v.pipe(
     text,
     v.check(
-      // The address of a key space lists several hosts, and is checked when it is opened.
+      // A key space's address lists several hosts, so it may not parse as a URL. It is checked when it is opened.
       (url) => URL.canParse(url) || /^quorates?:/.test(url),
       "must be an address such as postgres://user@host:5432/database",
     ),
@@ -25,7 +25,10 @@ const registration = v.strictObject({
 });
 const removal = v.strictObject({ name: text, force: v.optional(v.boolean(), false) });
 
-/** The drivers also take passwords from the query: `password1`, `sslpassword`, or a key or passphrase within `ssl`. */
+/**
+ * Whether a URL contains a secret. The drivers also take secrets from the query string: `password1`, `sslpassword`, or
+ * a key or passphrase within `ssl`.
+ */
 function hasPassword({ password, searchParams }: URL): boolean {
   const hasName = [...searchParams.keys()].some((name) => /password/i.test(name));
   const hasKey = searchParams.getAll("ssl").some((json) => /"(key|passphrase|pfx)"\s*:/.test(json));
@@ -38,7 +41,10 @@ export function transactionOperations(server: TransactionServer): readonly Opera
     return reason === "" ? done({}) : refused(409, "refused", reason);
   };
   const tx = v.strictObject({ tx: text });
-  /** For operations that show this node's ledger even without a quorum. */
+  /**
+   * Wraps an operation that shows this node's ledger. It needs no quorum, but the node must have caught up since its
+   * start.
+   */
   const whenCaughtUp = async (show: () => Promise<OperationOutcome>): Promise<OperationOutcome> => {
     const reason = await server.admission.whyNotCaughtUp();
     return reason === "" ? show() : refused(503, "unavailable", reason);

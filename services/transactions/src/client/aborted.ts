@@ -1,4 +1,4 @@
-/** The errors of a transaction that was aborted. Each names the participant, the outcome and the step that helps. */
+/** Errors for aborted transactions. Each message names the participant, states the outcome and suggests a remedy. */
 
 import { QuorateError } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
@@ -9,7 +9,10 @@ import { TimeLimit } from "../time.ts";
 
 const OUTCOME = "nothing was committed";
 const LONGER = "run it again, or raise timeoutMs";
-/** The errors of PostgreSQL and MariaDB if a row refuses the decision. */
+/**
+ * Matches the errors that PostgreSQL and MariaDB raise when an existing row prevents the commit decision from being
+ * stored.
+ */
 const REFUSED = /quorate_branches_pkey|a transaction of this name/;
 const REASONS: Readonly<Record<string, (by: string) => string>> = {
   conflict: (by) => `another transaction has changed or locked a key of ${by}: ${LONGER}`,
@@ -50,10 +53,9 @@ export class TransactionAborted extends QuorateError {
 }
 
 /**
- * Completes the message of the error that ends a run. The error keeps its class and code, by which the application
- * recognises it. Errors of the application and of its queries stay as they are.
- *
- * @param participant - The one that has failed, if that is known.
+ * Adds the outcome and a remedy to the message of the error that ends a run. The error keeps its class and code, so the
+ * application can still recognise it. Errors from the application and its queries stay unchanged.
+ * @param participant - The participant that failed, if known.
  * @param awaited - The participants that may have caused a timeout.
  */
 export function explained(
@@ -71,7 +73,10 @@ export function explained(
   return error;
 }
 
-/** "" if the message has the step, or if it depends on the application. */
+/**
+ * Returns the remedy to append to an error's message. It is "" if the message already has one, or if the remedy depends
+ * on the application.
+ */
 function stepAfter(
   error: Error,
   participant: string | undefined,

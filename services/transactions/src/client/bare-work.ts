@@ -1,6 +1,9 @@
-/** The results of `tx.postgres` and `tx.mariadb` look like clients of a driver. A library that takes one for that gets an error. */
+/**
+ * The objects that `tx.postgres` and `tx.mariadb` return look like a database driver's clients, but only have `query`.
+ * This wrapper throws a helpful error when a library mistakes one for a full client.
+ */
 
-/** @param pool - The function to use instead. */
+/** @param pool - Name of the pool function that the error message recommends instead. */
 export function bareWork<Query extends (...values: never[]) => unknown>(
   pool: string,
   query: Query,
@@ -12,7 +15,8 @@ export function bareWork<Query extends (...values: never[]) => unknown>(
   };
   const checked = (...values: never[]) =>
     values.some((value) => typeof value === "function") ? refuse() : query(...values);
-  // A library that takes the object for options would connect by itself, and commit alone.
+  // A library that mistook this object for connection options would open its own connection and commit outside the
+  // transaction. So reading `database` throws.
   const work = { query: checked as Query };
   return Object.defineProperty(work, "database", { enumerable: true, get: refuse });
 }

@@ -1,16 +1,19 @@
-/** What a run keeps from one attempt to the next, for the waits of waits.ts. */
+/**
+ * The state that a run keeps across its attempts to resolve deadlocks. An attempt "yields" when it rolls back to break
+ * a possible deadlock (see waits.ts). Runs that have yielded then take turns to retry.
+ */
 
 import { newTimestamp } from "../participants/labels.ts";
 import { within } from "../time.ts";
 
-/** The longest turn, so that a slow run does not hold up the others. */
+/** Maximum length of a run's turn to retry, so that a slow run does not hold up the others. */
 const TURN_MS = 500;
 
-/** What the runs of a client share. */
+/** Deadlock state that all runs of one client share. */
 export class Contention {
-  /** Time of the last yield, by `performance.now`. */
+  /** When a run last yielded (rolled back to break a deadlock), by `performance.now`. */
   yieldedMs: number = -Infinity;
-  /** Resolves at the end of the last turn that a run has asked for. */
+  /** The tail of the queue of runs that wait to retry. It resolves when the last run's turn is over. */
   lastTurn: Promise<void> = Promise.resolve();
 }
 
@@ -19,9 +22,14 @@ export class Contender {
   readonly isSerializable: boolean;
   readonly timestamp: string = newTimestamp();
   attempts = 0;
-  /** The databases at which an attempt begins its branches before the work, in this order. */
+  /**
+   * The databases in which the next attempt begins its branches, in this order, before it calls the application's work.
+   */
   inAdvance: readonly string[] = [];
-  /** Statements to which the run has yielded on a guess. If one still waits afterwards, it waits for another session. */
+  /**
+   * Statements that this run has yielded to without being sure that it blocked them. If such a statement still waits
+   * afterwards, another session is blocking it.
+   */
   readonly guesses: Set<string> = new Set();
   private endTurn: (() => void) | undefined;
   private turnTimer: NodeJS.Timeout | undefined;
@@ -36,8 +44,8 @@ export class Contender {
   }
 
   /**
-   * After a yield: waits until the runs that have yielded earlier have ended, for at most half of the remaining time.
-   * If all came back at once, most would queue for the same locks, and yield again to each older one.
+   * Called after a yield. Waits until the runs that yielded earlier have finished, but for at most half of the
+   * remaining time. If all runs retried at once, most would queue for the same locks and yield again to each older run.
    */
   async takeTurn(deadlineMs: number): Promise<void> {
     if (this.endTurn !== undefined) return;
@@ -48,7 +56,7 @@ export class Contender {
     this.turnTimer = setTimeout(() => this.end(), TURN_MS);
   }
 
-  /** Ends the turn, if the run has one. */
+  /** Ends this run's turn, if it has one, so that the next waiting run can retry. */
   end(): void {
     clearTimeout(this.turnTimer);
     this.endTurn?.();

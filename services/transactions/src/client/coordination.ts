@@ -1,4 +1,7 @@
-/** What differs between a run with a cluster and one without: where its transaction is named, decided and stored. */
+/**
+ * The interface that hides whether a run uses a cluster. Its two implementations differ in where a transaction is
+ * named, decided and stored.
+ */
 
 import type { Outcome, TxId } from "@quorate/commit";
 import type { CommitDriver } from "@quorate/commit/ledger";
@@ -11,25 +14,25 @@ export interface Plan {
   /** The idempotency key; "" without one. */
   readonly key: string;
   readonly decidedBy: string | undefined;
-  /** By `performance.now`. */
+  /** Deadline of the run, by `performance.now`. */
   readonly deadlineMs: number;
 }
 
 export interface Coordination {
   readonly participants: Connections;
-  /** The transaction that has committed with an idempotency key. */
+  /** Returns the transaction that has committed with this idempotency key, if any. */
   committedWith(key: string, deadlineMs: number): Promise<TxId | undefined>;
-  /** The name of a new attempt, and its access to key spaces. */
+  /** Starts an attempt. Returns the functions that name its transaction and read from key spaces. */
   begin(plan: Plan): Promise<Pick<TransactionOptions, "name" | "readKeys">>;
-  /** Runs after the work of the application, while the branches still take queries. */
+  /** Runs after the application's work, while the branches still accept queries. */
   afterWork(tx: Transaction, plan: Plan): Promise<void>;
   /** Runs the step that prepares the branches. */
   prepare(step: () => Promise<void>): Promise<void>;
-  /** The requests of a commit to the ledger. */
+  /** Returns the calls with which the commit protocol reaches the ledger. */
   ledgerFor(tx: Transaction, plan: Plan): Pick<CommitDriver, "commit" | "abort" | "ledgerOf">;
   /**
-   * Updates the participants after a failed attempt. Returns whether outdated ones have caused its error.
-   * @param participant - The one that has failed, if that is known.
+   * Updates the list of participants after a failed attempt. Returns whether an outdated list caused the error.
+   * @param participant - The participant that failed, if known.
    */
   refresh(
     tx: Transaction,
@@ -37,9 +40,12 @@ export interface Coordination {
     participant: string | undefined,
     plan: Plan,
   ): Promise<boolean>;
-  /** The database that should decide the next attempt, if the choice for `tx` has caused its error. */
+  /**
+   * If `tx` failed because of the choice of its deciding database, returns the database that should decide the next
+   * attempt.
+   */
   betterDecider(tx: Transaction, error: unknown, plan: Plan): string | undefined;
-  /** Aborts a transaction unless it is decided. */
+  /** Returns a transaction's outcome. A transaction that is still undecided is aborted first. */
   outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten">;
   close(): Promise<void>;
 }

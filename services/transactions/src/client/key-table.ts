@@ -19,7 +19,7 @@ const TABLES = {
   mariadb: `CREATE TABLE IF NOT EXISTS quorate_keys
     (${COLUMNS}, at timestamp NOT NULL DEFAULT current_timestamp, INDEX (at)) ENGINE=InnoDB`,
 };
-/** Number of keys that are removed together. */
+/** Number of expired keys that one statement deletes. */
 const SWEPT = 1000;
 const OLD = `SELECT digest FROM quorate_keys WHERE at < current_timestamp - INTERVAL '1' DAY LIMIT ${SWEPT}`;
 const SWEEP_MS = 60_000;
@@ -35,20 +35,23 @@ export class KeyTable {
   /** Time of the next removal of old keys, by `performance.now`. */
   private sweepMs = 0;
 
-  /** @param name - The database with the table. */
+  /** @param name - The participant whose database holds the key table. */
   constructor(participants: Connections, name: string) {
     this.participants = participants;
     this.name = name;
   }
 
-  /** Creates the table if it is missing. @throws ParticipantError */
+  /**
+   * Returns the transaction that has committed with this key, if any. Creates the table if it is missing.
+   * @throws ParticipantError
+   */
   async committedWith(key: string): Promise<TxId | undefined> {
     const database = await this.database();
     try {
       const [row] = await database.rows(
         `SELECT tx FROM quorate_keys WHERE digest = '${digestOf(key)}'`,
       );
-      // After a failure, the next removal does the work.
+      // A failed sweep is ignored, because the next sweep deletes the same expired keys.
       if (performance.now() >= this.sweepMs) void this.sweep(database).catch(() => {});
       return row && String(row["tx"]);
     } catch (error) {
@@ -61,9 +64,9 @@ export class KeyTable {
   }
 
   /**
-   * Waits for another transaction that has inserted the key.
-   * @param result - The name that later runs with the key return.
-   * @throws the driver's error if that transaction has committed
+   * Inserts the key as part of `tx`. If another open transaction has inserted it, waits for that transaction to end.
+   * @param result - The transaction name that later runs with this key will return.
+   * @throws the driver's error if the other transaction has committed
    */
   async insert(tx: Transaction, key: string, result: TxId): Promise<void> {
     const text = `INSERT INTO quorate_keys (digest, tx) VALUES ('${digestOf(key)}', '${result}')`;
@@ -84,7 +87,7 @@ export class KeyTable {
   }
 
   private async database(): Promise<Database> {
-    // The name is that of a database.
+    // The cast is safe because `name` always refers to a database.
     return (await this.participants.get(this.name)) as Database;
   }
 }

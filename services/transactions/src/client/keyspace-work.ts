@@ -16,19 +16,19 @@ interface Read {
 }
 
 interface Write {
-  /** Undefined deletes the key. */
+  /** The new value, or undefined to delete the key. */
   readonly value: Buffer | undefined;
   readonly lease: string;
 }
 
 export interface PutOptions {
-  /** Deletes the key when this lease ends. The name is the one that `etcdctl lease grant` prints. */
+  /** The key is deleted when this lease expires or is revoked. Use the id that `etcdctl lease grant` prints. */
   readonly lease?: string;
 }
 
 export class KeyspaceWork {
   private readonly readRange: (range: KeyRange) => Promise<KeyAnswer>;
-  /** By key or prefix. */
+  /** The reads so far, indexed by their key or prefix. */
   private readonly reads = { keys: new Map<string, Read>(), prefixes: new Map<string, Read>() };
   private readonly writes = new Map<string, Write>();
   private isClosed = false;
@@ -90,7 +90,7 @@ export class KeyspaceWork {
   }
 
   /**
-   * For the client: rejects later writes, which would be lost.
+   * Called by the client when the work is over. Later writes are rejected, because they would be lost.
    * @internal
    */
   close(): void {
@@ -101,7 +101,7 @@ export class KeyspaceWork {
     return this.writes.size + this.reads.keys.size + this.reads.prefixes.size === 0;
   }
 
-  /** The work, as part of the commit request. */
+  /** The recorded reads and buffered writes, in the form that the commit request carries. */
   get request(): KeyWorkRequest {
     const reads = [...this.reads.keys.values(), ...this.reads.prefixes.values()];
     return {
@@ -123,7 +123,8 @@ export class KeyspaceWork {
     const before = known.get(range.key);
     if (before !== undefined) return before;
     const { revision, kvs } = await this.readRange(range);
-    // Another read of this range may have ended first. The commit checks one revision only.
+    // A concurrent read of the same range may have finished first. Keep its result, because the commit validates only
+    // one revision for each range.
     const first = known.get(range.key);
     if (first !== undefined) return first;
     const values = new Map(kvs.map(({ key, value }) => [key, Buffer.from(value, "base64")]));

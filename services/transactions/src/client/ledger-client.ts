@@ -1,6 +1,6 @@
 /**
- * HTTP requests to the transaction managers of a cluster. Every node answers all of them. Each request names a ledger,
- * so that a node of another cluster rejects it.
+ * The HTTP client for a cluster's transaction managers. Any node can answer any request. Each request names a ledger
+ * (the cluster's record of decisions), so that a node of another cluster rejects it.
  */
 
 import { type ClientTls, Failover, NodeFailure, QuorateError } from "@quorate/calls";
@@ -25,7 +25,7 @@ export interface ClusterView {
   readonly ledger: string;
   /** Whether the node that answered leads the ledger's group. */
   readonly isLeader: boolean;
-  /** The clock of the node. */
+  /** The current time on the node that answered, in milliseconds. */
   readonly timeMs: number;
   readonly participants: readonly Registration[];
   /** The key spaces of the cluster itself. */
@@ -35,7 +35,7 @@ export interface ClusterView {
 /** Work of a transaction in a key space, as JSON. */
 export interface KeyWorkRequest {
   readonly reads: readonly (KeyRange & { readonly revision: number })[];
-  /** `value`: in Base64. */
+  /** The buffered writes. Each `value` is in Base64. */
   readonly writes: readonly {
     readonly key: string;
     readonly value?: string;
@@ -59,7 +59,7 @@ const clusterSchema = v.object({
       name: v.string(),
       type: v.picklist(PARTICIPANT_TYPES),
       identity: v.string(),
-      // Only in answers to operators.
+      // Nodes send the URL and the secret only to operators.
       url: v.optional(v.string(), ""),
       secret: v.optional(v.string(), ""),
     }),
@@ -73,13 +73,16 @@ const outcomeSchema = v.object({
   by: v.optional(v.string(), ""),
 });
 
-/** A node without the outcome may be partitioned from the others, so its response counts as a lost one. */
+/**
+ * Rejects the outcome `unknown`. A node that does not know the outcome may be partitioned from the others, so its
+ * response is treated as lost.
+ */
 const decidedSchema = v.object({
   ...outcomeSchema.entries,
   outcome: v.picklist(["committed", "aborted", "forgotten"], "the ledger does not answer"),
 });
 
-/** The revision of the key space, and its values in Base64. */
+/** The result of a read: the key space's revision, and the keys with their values in Base64. */
 export interface KeyAnswer {
   readonly revision: number;
   readonly kvs: readonly { readonly key: string; readonly value: string }[];
@@ -96,23 +99,26 @@ const valuesSchema = v.union([
   v.object({ refused: v.string() }),
 ]);
 
-/** All other repeated requests are reads. */
+/** The retried requests that change state. All other retried requests are reads. */
 const CHANGES = /\/(commit|abort|settle|register)$/;
 const REGISTER = "/transactions/register";
 const POLL_MS = 100;
 /** After this time without an answer, the client tries another node. */
 const NODE_MS = 8000;
-/** The same for a request that many transactions share. Afterwards each is sent on its own. */
+/** Timeout of a request that commits a batch of transactions. After it, each transaction is sent on its own. */
 const SHARED_MS = 2000;
 
 export class LedgerClient {
-  /** Number of requests that a node may have executed without an answer that says so. */
+  /** Number of requests that got no answer although a node may have executed them. */
   lostAnswers = 0;
   private readonly endpoints: readonly string[];
   private readonly http: JsonClient;
-  /** Its current node is the leader if that is known, otherwise the one that answered last. */
+  /** Chooses the node for each request: the leader if it is known, otherwise the node that answered last. */
   private readonly failover: Failover;
-  /** The ledger of the last view. The client stays with it until all endpoints belong to other clusters. */
+  /**
+   * The ledger named in the last {@link ClusterView}. The client keeps using it until all endpoints belong to other
+   * clusters.
+   */
   private ledger: string | undefined;
   private readonly onlyLedger: string | undefined;
   private readonly isOwn: boolean;
@@ -122,8 +128,8 @@ export class LedgerClient {
 
   /**
    * @param endpoints - `host:port` of nodes' HTTP ports.
-   * @param onlyLedger - If it is set, the client never changes to a cluster with another ledger.
-   * @param isOwn - Whether the cluster gets the operator token. That of a remote key space must not.
+   * @param onlyLedger - If set, the client never switches to a cluster with another ledger.
+   * @param isOwn - Whether to send the operator token. It must not be sent to the cluster of a remote key space.
    */
   constructor(
     endpoints: readonly string[],
@@ -147,12 +153,17 @@ export class LedgerClient {
     return view;
   }
 
-  /** A view with all registrations that have ended before the call. Unlike {@link describe}, it needs a quorum. */
+  /**
+   * Returns a view that includes every registration completed before this call. Unlike {@link describe}, it needs a
+   * quorum.
+   */
   describeLatest(deadlineMs: number): Promise<ClusterView> {
     return this.ask("/transactions/latest", undefined, clusterSchema, deadlineMs);
   }
 
-  /** Prefers a node if it leads: the leader decides without a request to another node. */
+  /**
+   * Sends further requests to this node if it is the leader, because the leader can decide without asking another node.
+   */
   private async preferLeader(index: number): Promise<void> {
     try {
       const endpoint = this.endpoints[index]!;
@@ -164,14 +175,17 @@ export class LedgerClient {
     }
   }
 
-  /** @throws BadRequest, OtherCluster, or Error without an answer in time: the outcome is unknown then. */
+  /**
+   * Asks the cluster to commit a transaction.
+   * @throws BadRequest, OtherCluster, or Error if no answer arrives in time, in which case the outcome is unknown
+   */
   commit(request: CommitRequest, deadlineMs: number): Promise<DecidedAnswer> {
     return this.outcome("/transactions/commit", request, deadlineMs);
   }
 
   /**
-   * Commits several transactions by one request to one node. An outcome is undefined if it is unknown;
-   * the list is empty if there was no answer.
+   * Commits several transactions in a single request to one node. An entry of the result is undefined if that outcome
+   * is unknown. The result is empty if the node did not answer.
    */
   async commitAll(
     requests: readonly CommitRequest[],
@@ -204,7 +218,10 @@ export class LedgerClient {
     return this.outcome("/transactions/abort", { tx }, deadlineMs);
   }
 
-  /** Needs the rights of an operator. @throws BadRequest, or Error without an answer in time */
+  /**
+   * Registers a participant with the cluster. This needs operator rights.
+   * @throws BadRequest, or Error if no answer arrives in time
+   */
   async register(candidate: Omit<Registration, "identity">, deadlineMs: number): Promise<void> {
     await this.ask(REGISTER, candidate, v.unknown(), deadlineMs);
   }
@@ -229,10 +246,9 @@ export class LedgerClient {
   }
 
   /**
-   * Prepares a branch of another cluster's transaction, and resolves to the vote. The request is repeated only if a node of
-   * a wrong cluster has rejected it: a copy that arrived after the commit would prepare the branch again, and recovery would
-   * commit it a second time.
-   *
+   * Prepares a branch of another cluster's transaction, and resolves to the vote. The request is retried only if a node
+   * of the wrong cluster rejected it. Otherwise a duplicate could arrive after the commit and prepare the branch again,
+   * and recovery would then commit it a second time.
    * @throws BadRequest, OtherCluster, or Error without an answer in time
    */
   async prepareBranch(
@@ -253,7 +269,8 @@ export class LedgerClient {
         throw new NodeFailure("rejected", error.message, { isFinal: true });
       }
     };
-    // Unlike other requests, this one also tries silent nodes, so that it ends.
+    // Unlike other requests, this one also tries nodes that have timed out before, so that the loop over the nodes
+    // terminates.
     const nodes = new Failover([...new Set([this.failover.current, ...endpoints])]);
     return nodes.run(attempt, {
       effect: "once",
@@ -275,7 +292,7 @@ export class LedgerClient {
     );
   }
 
-  /** The prepared branches of another cluster's ledger. */
+  /** Lists the prepared branches in `keyspace` that belong to another cluster's ledger. */
   async branchesInDoubt(
     keyspace: string,
     ledger: string,
@@ -344,7 +361,8 @@ export class LedgerClient {
   ): Promise<unknown> {
     const headers = {
       ...(ledger !== undefined && { [LEDGER_HEADER]: ledger }),
-      // The view of the own cluster has the addresses of participants, for operators.
+      // Send the operator token to our own cluster, because its view includes the participants' addresses only for
+      // operators.
       ...((body === undefined || path === REGISTER) && this.isOwn && operatorHeaders(endpoint)),
     };
     const waitMs = Math.min(NODE_MS, Math.max(1, deadlineMs - performance.now()));
@@ -366,13 +384,16 @@ export class LedgerClient {
     } catch (error) {
       if (error instanceof BadRequest) throw error;
       this.silent.onError(endpoint, error);
-      // Also for the requests that are sent only once.
+      // Move on to another node here, so that requests that are never retried also cause a failover.
       if (this.failover.current === endpoint) this.failover.leave();
       throw error;
     }
   }
 
-  /** Even a refusal may be that of a proxy, which has forwarded the request. */
+  /**
+   * Counts a failed request whose effect is unknown. Even an HTTP error counts, because it may come from a proxy that
+   * has forwarded the request.
+   */
   private countIfLost(error: unknown): void {
     if (!(error instanceof OtherCluster) && codeOf(error) !== "ECONNREFUSED") this.lostAnswers++;
   }
@@ -382,7 +403,7 @@ export function hasKeys(keyspaces: CommitRequest["keyspaces"]): boolean {
   return Object.keys(keyspaces).length > 0;
 }
 
-/** A refusal that every node would repeat. */
+/** The request is invalid. Every node would refuse it, so it is not retried. */
 export class BadRequest extends QuorateError {
   constructor(reason: string) {
     super("refused", reason);

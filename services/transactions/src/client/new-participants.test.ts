@@ -25,7 +25,7 @@ test("a client uses participants that were registered after its last transaction
   for (const client of clients) await client.run(() => Promise.resolve());
   assert.equal(await register(home, addressOf(far)), "");
   assert.equal(await home.register({ name: "alice", type: "http", url: alice.url }, ""), "");
-  // Only one of the two runs needs to update the list.
+  // Each client starts two runs, and only one of them needs to update the list of participants.
   const runs = await Promise.all(
     USES.flatMap((use, i) => [clients[i]!.run(use), clients[i]!.run(use)]),
   );

@@ -1,6 +1,9 @@
-/** A misspelled option would have no effect: a run would lack its isolation, or commit twice. */
+/**
+ * Rejects unknown options. A misspelled option would otherwise be ignored, so a run could lack its isolation or commit
+ * twice.
+ */
 
-/** @throws TypeError */
+/** @throws TypeError if `options` has a key that is not in `names` */
 export function checkOptions<Options extends object>(
   options: Options,
   names: readonly (keyof Options & string)[],

@@ -10,7 +10,7 @@ import { isDatabaseBranch } from "../participants/database-branch.ts";
 import type { Branch } from "../participants/participant.ts";
 import { within } from "../time.ts";
 
-/** Time for the end of such a branch, after which its connection is closed. */
+/** Time allowed for ending a read-only branch. After that, its connection is closed. */
 const END_MS = 5000;
 
 /**
@@ -38,14 +38,14 @@ export async function removeReadOnly(
     const decides = needsDecider && name === decider;
     if (vote === "written" || (decides && vote === "unwritten")) continue;
     branches.delete(name);
-    // The commit begins another branch for the decision, which may need this connection.
+    // End this branch now, because the commit opens a new branch to store the decision and may need this connection.
     if (decides) endReadOnly([branch], "aborted");
     else removed.push(branch);
   }
   return removed;
 }
 
-/** Does not wait, since the outcome no longer depends on these branches. */
+/** Ends read-only branches in the background, because the outcome no longer depends on them. */
 export function endReadOnly(branches: readonly Branch[], outcome: Outcome): void {
   for (const branch of branches) {
     within(performance.now() + END_MS, branch.settle(outcome)).catch(() => branch.abandon());

@@ -22,7 +22,7 @@ import { Transaction } from "./transaction.ts";
 import { Waits } from "./waits.ts";
 
 export interface RunOptions {
-  /** Timeout over all attempts, at most an hour. `run` ends at most 5 s after it. Default 10 s. */
+  /** Timeout for all attempts together, at most an hour. `run` returns at most 5 s after it expires. Default 10 s. */
   readonly timeoutMs?: number;
   /**
    * Idempotency key: of all runs with the same key within a day, at most one commits. Without a cluster, the first
@@ -30,8 +30,9 @@ export interface RunOptions {
    */
   readonly key?: string;
   /**
-   * The database that decides, and so needs no prepared transactions. If it is in `participants`, the run needs no
-   * cluster. Excludes key spaces, and with `endpoints` also `key`. Default: the cluster, or else a suitable database.
+   * The database that stores the commit decision, and so needs no prepared transactions. If it is in `participants`,
+   * the run needs no cluster. This option cannot be combined with key spaces, nor with `key` if `endpoints` is set.
+   * Default: the cluster, or else a suitable database.
    */
   readonly decidedBy?: string;
   /**
@@ -47,7 +48,7 @@ export type RunResult<T> =
       readonly tx: TxId;
       /** The result of `work`; undefined if an earlier run with the same key has committed. */
       readonly value: T | undefined;
-      /** Participants that have not confirmed the commit. Recovery commits there. */
+      /** Participants that have not yet confirmed the commit. Recovery will commit their branches. */
       readonly pending: readonly string[];
     }
   /** The deciding database or cluster does not answer. `Transactions.outcome` returns the outcome later. */
@@ -57,7 +58,7 @@ export type RunResult<T> =
 interface Progress {
   tx?: Transaction;
   commit?: Commit;
-  /** The participants for which it was waiting when it failed. */
+  /** The participants that the attempt was waiting for when it failed. */
   awaited?: readonly string[];
 }
 
@@ -70,10 +71,13 @@ export class Run<T> {
   private readonly work: (tx: Transaction) => Promise<T>;
   private readonly coordination: Coordination;
   private readonly contender: Contender;
-  /** What the pools have found that further attempts need. */
+  /**
+   * Requirements that the pools discovered in earlier attempts, such as isolation levels. Later attempts start with
+   * them.
+   */
   private readonly needs: Needs = { levels: new Map(), isPatient: false };
   private plan: Plan;
-  /** The error that has led to another decider. */
+  /** The error that made this run switch to another deciding database. */
   private obstacle: unknown;
 
   /** @throws Error for invalid options */
@@ -97,7 +101,10 @@ export class Run<T> {
     this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs };
   }
 
-  /** Makes attempts until one has an outcome. @throws the error of the last one */
+  /**
+   * Makes attempts until one has an outcome.
+   * @throws the last attempt's error
+   */
   result(): Promise<RunResult<T>> {
     return this.retry().finally(() => this.contender.end());
   }
@@ -109,7 +116,8 @@ export class Run<T> {
       try {
         return (await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
       } catch (error) {
-        // The changes of another run with the key may have caused the error.
+        // The error may come from the changes of another run with the same idempotency key, so check whether that run
+        // has committed.
         const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
         const other = progress.tx && (await this.earlierResult(endMs).catch(() => undefined));
         if (other !== undefined) return other;
@@ -123,7 +131,7 @@ export class Run<T> {
     }
   }
 
-  /** The result if another run has committed with the key. */
+  /** Returns the result of an earlier run that committed with the same idempotency key, if there is one. */
   private async earlierResult(deadlineMs: number): Promise<RunResult<T> | undefined> {
     const { key } = this.plan;
     const tx = key === "" ? undefined : await this.coordination.committedWith(key, deadlineMs);
@@ -206,7 +214,8 @@ export class Run<T> {
 
   private finalError(error: unknown, progress: Progress): unknown {
     const { obstacle } = this;
-    // Two databases cannot prepare. The first choice of the decider was the better one.
+    // Two databases cannot prepare. Report the first error, because the first choice of deciding database was the
+    // better one.
     if (error instanceof CannotPrepare && obstacle instanceof CannotPrepare) {
       return explained(obstacle, obstacle.participant, []);
     }
@@ -218,13 +227,16 @@ export class Run<T> {
   }
 }
 
-/** The participant that has caused an error; undefined for one of the application, or of its statements. */
+/** Returns the participant that caused an error, or undefined if the application or one of its statements caused it. */
 function failedAt(error: unknown, { tx, commit }: Progress): string | undefined {
   if (error instanceof ParticipantError) return error.participant;
   return commit?.failedAt ?? (isTemporary(error) ? tx?.failedAt : undefined);
 }
 
-/** @throws TransactionAborted */
+/**
+ * Converts the end of the commit protocol into the result of `run`.
+ * @throws TransactionAborted
+ */
 function resultOf<T>(ending: Ending, value: T): RunResult<T> {
   const { type, tx } = ending;
   if (type === "committed") return { outcome: type, tx, value, pending: ending.pending };

@@ -6,7 +6,10 @@ import type { DecidedAnswer } from "@quorate/commit/ledger";
 import type { CommitRequest } from "./ledger-client.ts";
 import { SharedRequests } from "./shared-requests.ts";
 
-/** Records the requests. It aborts the transaction `conflict`, and loses the shared answer to `lost`, or all with `broken`. */
+/**
+ * A ledger that records its requests. It aborts the transaction named `conflict`. In a batch, it loses the answer for
+ * `lost`, and loses all answers if `broken` is among the transactions.
+ */
 class FakeLedger {
   readonly requests: string[] = [];
 

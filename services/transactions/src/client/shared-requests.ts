@@ -1,10 +1,11 @@
 /**
- * Group commit: while a request to the ledger is in progress, further commits of this client are collected and sent
+ * Group commit: while a request to the ledger is in progress, this client collects further commits and sends them
  * together in the next request. They share one consensus round and its forced writes, which cost the nodes much more
- * than a transaction does. So a request also waits a moment for the transactions that are being prepared.
+ * than a transaction does. For the same reason, a request waits briefly for transactions that are still being prepared.
  *
- * Key spaces prepare during the request, which would delay other transactions. So transactions with key spaces have
- * requests of their own: one for those of each turn of the event loop, without waiting for an earlier one.
+ * Key spaces prepare during the request, which would delay the other transactions in it. So transactions with key
+ * spaces are batched separately: those from one turn of the event loop share a request, which does not wait for earlier
+ * requests.
  */
 
 import { setImmediate as turn } from "node:timers/promises";
@@ -31,7 +32,7 @@ const GATHER_MS = 5;
 export class SharedRequests {
   private readonly ledger: Commits;
   private readonly waiting: Waiting[] = [];
-  /** Those of this turn with key spaces. */
+  /** Commits with key spaces that were requested in this turn of the event loop. */
   private readonly withKeys: Waiting[] = [];
   private isSending = false;
   /** Number of transactions that are being prepared. */
@@ -42,7 +43,7 @@ export class SharedRequests {
     this.ledger = ledger;
   }
 
-  /** Prepares a transaction, which then commits or fails. */
+  /** Runs a transaction's prepare phase and counts it meanwhile, so that the next batch can wait for its commit. */
   async prepare(work: () => Promise<void>): Promise<void> {
     this.preparing++;
     try {
@@ -52,7 +53,7 @@ export class SharedRequests {
     }
   }
 
-  /** As {@link LedgerClient.commit}. */
+  /** Works like {@link LedgerClient.commit}, but may send the commit in a batch with others. */
   commit(request: CommitRequest, deadlineMs: number): Promise<DecidedAnswer> {
     const isWithKeys = hasKeys(request.keyspaces);
     if (isWithKeys && !isSmall(request)) return this.ledger.commit(request, deadlineMs);
@@ -79,7 +80,7 @@ export class SharedRequests {
 
   private sendWithKeys(): void {
     if (this.withKeys.length === 1) {
-      // A request of its own has a longer timeout.
+      // Send a single transaction without batching, because such a request has a longer timeout.
       const { request, deadlineMs, resolve } = this.withKeys.pop()!;
       resolve(this.ledger.commit(request, deadlineMs));
     }
@@ -105,12 +106,15 @@ export class SharedRequests {
       };
     });
     this.onPrepared = undefined;
-    // The last transaction requests its commit in this turn.
+    // Wait one turn of the event loop, in which the transaction that was prepared last requests its commit.
     await turn();
   }
 }
 
-/** By an estimate of its size as JSON, in which a character of a key may take six bytes. */
+/**
+ * Whether a request is small enough to be batched. The JSON size is an estimate, which allows six bytes for each
+ * character of a key.
+ */
 function isSmall({ keyspaces }: CommitRequest): boolean {
   let bytes = 0;
   for (const { reads, writes } of Object.values(keyspaces)) {

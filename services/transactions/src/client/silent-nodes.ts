@@ -1,12 +1,12 @@
 /**
- * Nodes that have not answered a request in time, such as paused ones. Each further request to one would take as long, so
- * a client skips them when it changes the node. Probes beside its other requests detect that they answer again.
+ * Tracks silent nodes: nodes that let a request time out, for example because they are paused. Another request would
+ * probably time out too, so the client skips them when it fails over. Background probes detect when they answer again.
  */
 
 import { codeOf } from "../participants/participant.ts";
 
 export class SilentNodes {
-  /** By endpoint: whether a probe is running. */
+  /** The silent nodes by endpoint. The value says whether a probe is in flight. */
   private readonly nodes = new Map<string, boolean>();
   private readonly sendProbe: (endpoint: string) => Promise<unknown>;
 
@@ -21,15 +21,15 @@ export class SilentNodes {
   }
 
   /**
-   * The first index after `index`, in a cycle, of a node that is not silent. If all are silent it is `index`: that node may
-   * only have received a request just before its deadline.
+   * Returns the index of the next node after `index` that is not silent, wrapping around. If all nodes are silent it
+   * returns `index`, because that node may have timed out only because the request's deadline was near.
    */
   next(endpoints: readonly string[], index: number): number {
     const cycle = endpoints.map((_, step) => (index + 1 + step) % endpoints.length);
     return cycle.find((each) => !this.nodes.has(endpoints[each]!)) ?? index;
   }
 
-  /** Sends a probe to each silent node that has none. */
+  /** Sends a probe to each silent node that has no probe in flight. */
   probe(): void {
     if (this.nodes.size === 0) return;
     for (const [endpoint, isProbed] of this.nodes) if (!isProbed) void this.probeNode(endpoint);

@@ -20,9 +20,9 @@ const STEP_MS = 50;
 /** Times are counted from the start of `run`. Requests without a time are never answered. */
 export interface Scenario {
   readonly options: RunOptions;
-  /** The ledger or the deciding database reports a commit to a query for the outcome. */
+  /** When the ledger or the deciding database answers a query for the outcome with "committed". */
   readonly outcomeMs?: number;
-  /** The branches commit. */
+  /** When the branches confirm their commit. */
   readonly settledMs?: number;
   /** Number of transactions with a longer time limit that request their commits first. */
   readonly ahead?: number;
@@ -40,7 +40,7 @@ export async function simulate(scenario: Scenario): Promise<Ending> {
   const worker = new Worker(new URL(import.meta.url), { workerData: scenario });
   const [ending] = await once(worker, "message");
   await worker.terminate();
-  // The thread sends the result of `run` below.
+  // The cast is safe because the worker thread posts the result of `run` below.
   return ending as Ending;
 }
 
@@ -79,5 +79,5 @@ async function run(scenario: Scenario): Promise<Ending> {
   return { pending: [], ...(await running), lateMs: Date.now() - TIMEOUT_MS };
 }
 
-// `simulate` passes a scenario.
+// The cast is safe because `simulate` passes a scenario as `workerData`.
 if (!isMainThread) parentPort!.postMessage(await run(workerData as Scenario), []);

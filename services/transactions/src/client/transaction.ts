@@ -41,12 +41,15 @@ export interface HttpWork {
 
 interface Naming {
   readonly id: TxId;
-  /** The database that decides; undefined for the ledger. */
+  /** The database that stores the commit decision, or undefined if the cluster's ledger does. */
   readonly decider: string | undefined;
 }
 
 export interface TransactionOptions {
-  /** Names the transaction, once. `first`: the participant of its first branch. */
+  /**
+   * Chooses the transaction's name and its deciding database. It is called once, with the participant of the first
+   * branch.
+   */
   readonly name: (first: string | undefined) => Naming;
   readonly participants: Connections;
   readonly limits: BranchLimits;
@@ -62,12 +65,12 @@ export class Transaction {
   private readonly limits: BranchLimits;
   private readonly readKeys: ReadKeys;
   private readonly waits: Waits;
-  /** For the client: the branches by participant. */
+  /** The transaction's branches by participant name. For use by the client, not by applications. */
   readonly branches: Map<string, Promise<Branch>> = new Map();
-  /** Work in key spaces of this cluster, and in those of others. */
+  /** Work in this cluster's key spaces. `remoteSpaces` has the work in other clusters' key spaces. */
   private readonly spaces = new Map<string, KeyspaceWork>();
   private readonly remoteSpaces = new Map<string, KeyspaceWork>();
-  /** The last query to each participant, until it has ended. */
+  /** The latest query to each participant, for as long as it is running. */
   private readonly queries = new Map<string, Promise<unknown>>();
   /** Participants that were not registered when the work used them. */
   private missing: readonly string[] = [];
@@ -76,7 +79,7 @@ export class Transaction {
   /** The savepoints of the databases that the work has used through pools. */
   private readonly savepoints = new Map<string, Savepoints>();
   /**
-   * For the client: the database at which a query has met a conflict or a lost connection.
+   * The first database in which a query hit a conflict or lost its connection.
    * @internal
    */
   failedAt: string | undefined;
@@ -92,13 +95,16 @@ export class Transaction {
     this.waits = waits;
   }
 
-  /** The name of this attempt. Only the name in the result of `run` leads to the outcome. */
+  /**
+   * The name of this attempt. Each retry gets a new name, so use the one in the result of `run` to ask for the outcome.
+   */
   get id(): TxId {
     return (this.naming ??= this.name(undefined)).id;
   }
 
   /**
-   * For the client: the database that decides if there are several; undefined for the ledger.
+   * The database that stores the commit decision if there are several participants, or undefined if the cluster's
+   * ledger does.
    * @internal
    */
   get decider(): string | undefined {
@@ -137,7 +143,8 @@ export class Transaction {
   }
 
   /**
-   * The part of the transaction in a key space of the cluster, or in one of another that is registered under this name.
+   * The part of the transaction in the key space of this name. It is either one of the cluster's own key spaces, or
+   * another cluster's that is registered as a participant.
    * @example
    * const keys = tx.keyspace("etcd");
    */
@@ -150,26 +157,26 @@ export class Transaction {
     return work;
   }
 
-  /** Participants with a branch. */
+  /** Names of the participants in which this transaction has a branch. */
   get names(): readonly string[] {
     return [...this.branches.keys()];
   }
 
   /**
-   * For the client: the participants with a running query, or else all with a branch.
+   * The participants to blame for a timeout: those with a running query, or else all that have a branch.
    * @internal
    */
   get awaited(): readonly string[] {
     return this.queries.size > 0 ? [...this.queries.keys()] : this.names;
   }
 
-  /** Whether it has read or written keys of a key space. */
+  /** Whether the transaction has read or written any key in a key space. */
   get hasKeys(): boolean {
     return [...this.spaces.values(), ...this.remoteSpaces.values()].some((work) => !work.isEmpty);
   }
 
   /**
-   * For the client: whether the work has used a name that was neither registered nor one of these key spaces.
+   * Whether the work used a name that is neither a registered participant nor one of `keyspaces`.
    * @internal
    */
   hasUnknownName(keyspaces: readonly string[]): boolean {
@@ -178,7 +185,7 @@ export class Transaction {
     );
   }
 
-  /** For the client: whether such a name is registered by now. */
+  /** Whether a name that was unknown when the work used it has been registered since. */
   get isOutdated(): boolean {
     const { missing, participants, spaces } = this;
     return (
@@ -188,7 +195,7 @@ export class Transaction {
   }
 
   /**
-   * For the client: encodes the work in key spaces for the commit request.
+   * Encodes the work in this cluster's key spaces for the commit request.
    * @internal
    */
   keyWork(): Readonly<Record<string, KeyWorkRequest>> {
@@ -198,7 +205,8 @@ export class Transaction {
   }
 
   /**
-   * For the client: whether another attempt may succeed, whatever error the work has made of a failure.
+   * Whether a temporary failure occurred, so that a retry may succeed even if the application turned the failure into
+   * another error.
    * @internal
    */
   get hasTemporaryFailure(): boolean {
@@ -209,7 +217,7 @@ export class Transaction {
   }
 
   /**
-   * For the pools: whether the work may still send queries.
+   * Whether the application's work may still send queries. The pools check this.
    * @internal
    */
   get isWorking(): boolean {
@@ -217,7 +225,8 @@ export class Transaction {
   }
 
   /**
-   * For the client: calls the work. Queries of ORMs start only when they are awaited, so that also happens here.
+   * Calls the application's work and awaits its result. The `await` belongs here because ORMs start a query only when
+   * it is awaited.
    * @internal
    */
   async perform<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
@@ -228,7 +237,7 @@ export class Transaction {
   }
 
   /**
-   * For the pools: the savepoints in a database.
+   * Returns the savepoints that the pools keep for this transaction in one database.
    * @internal
    */
   savepointsOf(name: string, type: DatabaseType): Savepoints {
@@ -244,7 +253,8 @@ export class Transaction {
   }
 
   /**
-   * For the client: ends the work. @throws Error if a query is running, since the commit would ignore its failure
+   * Ends the work phase, and begins the branches in remote key spaces.
+   * @throws Error if a query is still running, because the commit would not notice its failure
    * @internal
    */
   endWork(): void {
@@ -260,7 +270,7 @@ export class Transaction {
   }
 
   /**
-   * For the client: rejects further work.
+   * Rejects all further work in this transaction.
    * @internal
    */
   close(): void {
@@ -271,7 +281,8 @@ export class Transaction {
   }
 
   /**
-   * For the pools: sends a query after the earlier ones have ended. The driver's own queue would send it even after a rollback.
+   * Sends a query once the earlier queries to this participant have finished. We queue queries ourselves because the
+   * driver's queue would send them even after a rollback.
    * @internal
    */
   async query<T extends OpenParticipant["type"], Result>(
@@ -295,7 +306,7 @@ export class Transaction {
     }
   }
 
-  /** Sends a query that is in none of the savepoints. */
+  /** Sends a query from `tx.postgres` or `tx.mariadb`, which belongs to none of the pools' savepoints. */
   private bareQuery<T extends DatabaseType, Result>(
     name: string,
     type: T,
@@ -308,7 +319,7 @@ export class Transaction {
   }
 
   /**
-   * For the client: the branch at a participant, which begins with the first call.
+   * Returns the transaction's branch at a participant. The first call begins the branch.
    * @internal
    */
   branch<T extends OpenParticipant["type"]>(name: string, type?: T): Promise<BranchOf<T>> {
@@ -327,7 +338,7 @@ export class Transaction {
   }
 
   /**
-   * For the client: begins a branch, of any type without `type`.
+   * Begins a branch at a participant. If `type` is given, the participant must be of that type.
    * @internal
    */
   async begin(name: string, type?: OpenParticipant["type"]): Promise<Branch> {

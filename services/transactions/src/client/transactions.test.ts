@@ -259,7 +259,7 @@ test("a heuristic outcome is recorded until an administrator acknowledges it", a
 test("a lost commit is found even if the latest one is prepared again and commits", async () => {
   const [lost, latest] = [(await transfer(1)).tx, (await transfer(2)).tx];
   await settled();
-  // The replica has received only one prepare.
+  // Simulate a failover to a replica of `bob` that has received only the prepare of the latest transaction.
   bob.done.delete(lost);
   bob.done.delete(latest);
   bob.prepared.set(latest, 2);

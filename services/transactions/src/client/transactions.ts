@@ -1,4 +1,7 @@
-/** The client of the transaction manager: its participants, and the choice between them and a cluster for each run. */
+/**
+ * The entry point for applications. It holds the participants, and chooses for each run whether a cluster or one of the
+ * databases decides the commit.
+ */
 
 import { AsyncLocalStorage } from "node:async_hooks";
 
@@ -30,7 +33,7 @@ export interface TransactionsOptions {
   readonly endpoints?: readonly string[];
   /** Certificates, if the nodes use TLS. */
   readonly tls?: ClientTls;
-  /** Connections to each database at the same time, besides two for recovery. Default 20. */
+  /** Maximum number of connections to each database, not counting two for recovery. Default 20. */
   readonly connections?: number;
   /** Receives the events of recovery in this process, for a log: a branch was ended, or a participant has failed. */
   readonly onRecovery?: (event: RecoveryEvent) => void;
@@ -40,10 +43,10 @@ export interface TransactionsOptions {
 export class Transactions {
   private readonly addresses: ReadonlyMap<string, ParticipantAddress>;
   private readonly withCluster: WithCluster | undefined;
-  /** Also with a cluster, since it recovers the transactions that have run without one. */
+  /** Exists even when a cluster is configured, because it recovers the transactions that ran without the cluster. */
   private readonly withoutCluster: WithoutCluster;
   private readonly running = new AsyncLocalStorage<Transaction | undefined>();
-  /** Calls that have not ended. */
+  /** The calls in progress, which `close` waits for. */
   private readonly calls = new Set<Promise<unknown>>();
   private readonly contention = new Contention();
   private isClosed = false;
@@ -75,7 +78,8 @@ export class Transactions {
   }
 
   /**
-   * The transaction of the `work` that has led to this call, also if it has ended. Undefined outside {@link run}.
+   * The transaction whose `work` function the caller is running in, even if that transaction has ended. Undefined
+   * outside {@link run}.
    * @example
    * await transactions.current?.postgres("shop").query("INSERT INTO audit VALUES ('order')");
    */

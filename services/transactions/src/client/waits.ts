@@ -1,17 +1,20 @@
 /**
- * Ends deadlocks across databases, of which each database sees only a part. An attempt _yields_: it rolls back, and runs
- * again. The processes of an application exchange nothing for this but labels on their statements.
+ * Resolves deadlocks that span databases, where each database sees only a part of the cycle. To break a cycle, an
+ * attempt _yields_: it rolls back and runs again. The application's processes exchange nothing for this except labels
+ * on their statements.
  *
- * **Locks.** While a statement runs long in one database, the attempt probes its idle branches in the others, and yields
- * if one of them blocks an older transaction. This is wound-wait (Rosenkrantz, Stearns and Lewis, _System level
- * concurrency control for distributed database systems_, 1978), except that a transaction is only wounded while it waits.
- * In a deadlock, the oldest transaction waits for a chain of others in one database. The last of the chain is idle there,
- * waits elsewhere and is younger, so it yields. A run keeps its timestamp, so it becomes the oldest and does not starve.
+ * **Locks.** While a statement runs long in one database, the attempt probes its idle branches in the others, and
+ * yields if one of them blocks an older transaction. This is wound-wait (Rosenkrantz, Stearns and Lewis, _System level
+ * concurrency control for distributed database systems_, 1978), except that a transaction is only wounded while it
+ * waits. In a deadlock, the oldest transaction waits for a chain of others in one database. The last of the chain is
+ * idle there, waits elsewhere and is younger, so it yields. A run keeps its timestamp, so it becomes the oldest and
+ * does not starve.
  *
- * **Connections.** A wait for a connection, in our pool or in PgBouncer, is visible in no database. An attempt with other
- * branches yields after a while, and its next one begins them all before the work, in the order of their names.
+ * **Connections.** No database can see a wait for a connection in our pool or in PgBouncer. So an attempt that already
+ * has other branches yields after waiting for a while. The next attempt begins all its branches before the work, in the
+ * order of their names.
  *
- * The lock timeout remains for waits without a label, such as those of a deferred constraint.
+ * Waits without a label, such as those of a deferred constraint, are still ended by the lock timeout.
  */
 
 import { type DatabaseBranch, isDatabaseBranch } from "../participants/database-branch.ts";
@@ -20,36 +23,41 @@ import type { Branch } from "../participants/participant.ts";
 import { Yielded } from "../participants/temporary.ts";
 import type { Contender } from "./contender.ts";
 
-/** The first probe comes after `probeMs`, and the interval doubles. Deadlocks come in series, so one makes both shorter. */
+/**
+ * How long an attempt waits before it suspects a deadlock. The first probe comes after `probeMs`, and the interval then
+ * doubles. Deadlocks tend to come in series, so both times are shorter after a yield.
+ */
 const PATIENCE = {
   usual: { probeMs: 20, connectionMs: 1000 },
   afterYield: { probeMs: 2, connectionMs: 100 },
 } as const;
-/** Time for which the shorter waits apply. */
+/** How long after a yield the shorter times in `PATIENCE.afterYield` apply. */
 const AFTER_YIELD_MS = 2000;
 const LONGEST_PROBE_MS = 250;
 
-/** A statement in the database `name`. */
+/** A statement that the attempt is waiting for in the database `name`. */
 interface Wait {
   readonly name: string;
   readonly isOver: boolean;
 }
 
-/** The waits of one attempt. */
+/**
+ * Watches one attempt's waits for locks and connections, and makes the attempt yield if they may be part of a deadlock.
+ */
 export class Waits {
   /** Rejects when the attempt yields, and never resolves. */
   readonly yielded: Promise<never>;
   private reject!: (error: Yielded) => void;
   private readonly run: Contender;
   private readonly label: string;
-  /** The databases with a branch, also with one that is not begun yet. */
+  /** The databases in which the attempt has a branch, including branches that still wait for a connection. */
   private readonly databases = new Set<string>();
-  /** Branches that have run a statement and run none now. */
+  /** Branches that have run a statement before and are idle now. */
   private readonly idle = new Set<DatabaseBranch>();
   /** Branches that have been given a statement. */
   private readonly used = new Set<DatabaseBranch>();
   private readonly probes = new Map<DatabaseBranch, Promise<unknown>>();
-  /** Number of branches in databases that have their connection. */
+  /** Number of database branches that have obtained their connection. */
   private connections = 0;
   /** Whether the work has ended. From then on the commit or the rollback uses the connections. */
   private isStopped = false;
@@ -64,7 +72,8 @@ export class Waits {
   /** Waits until a branch in a database has begun. @throws Yielded */
   async connection(name: string, begun: Promise<Branch>): Promise<Branch> {
     const { run, databases } = this;
-    // A branch after the work is that of a deciding database, and the next attempt may choose another.
+    // A branch that begins after the work only stores the decision. It is not remembered, because the next attempt may
+    // choose another deciding database.
     if (!this.isStopped) databases.add(name);
     const check = (): void => {
       if (this.connections === 0 || run.inAdvance.includes(name)) return;
@@ -88,7 +97,8 @@ export class Waits {
   async statement<T>(name: string, branch: Branch, send: () => Promise<T>): Promise<T> {
     if (!isDatabaseBranch(branch)) return send();
     this.idle.delete(branch);
-    // A transaction in a single database closes no cycle, so others need not yield to it.
+    // A transaction in a single database cannot close a cycle across databases, so it needs no label that makes others
+    // yield to it.
     if (this.databases.size > 1) branch.label = this.label;
     const wait = { name, isOver: false };
     const stop = repeatWithBackoff(this.patience.probeMs, () => this.probeIdleBranches(wait));
@@ -111,7 +121,7 @@ export class Waits {
     this.isStopped = true;
   }
 
-  /** A statement that followed the rollback would commit alone. */
+  /** Refuses to send once the work has ended, because a statement sent after the rollback would commit on its own. */
   private unlessStopped<T>(send: () => Promise<T>): Promise<T> {
     return this.isStopped ? Promise.reject(new Error("the transaction has ended")) : send();
   }
@@ -129,7 +139,7 @@ export class Waits {
   }
 
   private async probe(branch: DatabaseBranch, wait: Wait): Promise<void> {
-    // The next statement reports a lost connection.
+    // Errors are ignored here, because the next statement will report a lost connection.
     const blocked = await branch.blocked().catch(() => []);
     this.probes.delete(branch);
     const { timestamp, guesses } = this.run;
@@ -150,7 +160,7 @@ export class Waits {
   }
 }
 
-/** Returns the function that stops the calls. */
+/** Calls `call` repeatedly at doubling intervals. Returns a function that stops the calls. */
 function repeatWithBackoff(firstMs: number, call: () => void): () => void {
   const schedule = (ms: number): NodeJS.Timeout =>
     setTimeout(() => {

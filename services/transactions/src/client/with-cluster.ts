@@ -1,4 +1,7 @@
-/** Transactions with the replicated coordinator. The cluster has the list of participants, the decisions and recovery. */
+/**
+ * Runs transactions with a cluster as the replicated coordinator. The cluster keeps the list of participants, stores
+ * the decisions and runs recovery.
+ */
 
 import { type ClientTls, QuorateError } from "@quorate/calls";
 import type { Outcome, TxId } from "@quorate/commit";
@@ -25,7 +28,7 @@ const VIEW_MS = 30_000;
 
 interface Known {
   readonly view: ClusterView;
-  /** Time of the request, by `performance.now`. */
+  /** When the client fetched the view, by `performance.now`. */
   readonly atMs: number;
 }
 
@@ -61,7 +64,7 @@ export class WithCluster implements Coordination {
 
   async begin({ deadlineMs, decidedBy }: Plan): ReturnType<Coordination["begin"]> {
     const { view, atMs } = await this.cluster(deadlineMs);
-    // By the clock of the nodes.
+    // The deadline in the transaction's name is converted to the nodes' clock.
     const id = newTxId(view.ledger, view.timeMs + deadlineMs - atMs);
     const { participants } = this;
     return {
@@ -75,7 +78,7 @@ export class WithCluster implements Coordination {
   }
 
   async afterWork(): Promise<void> {
-    // The key is part of the request to commit.
+    // Nothing to do here, because the idempotency key travels in the commit request.
   }
 
   prepare(step: () => Promise<void>): Promise<void> {
@@ -89,7 +92,10 @@ export class WithCluster implements Coordination {
     };
   }
 
-  /** Also registers those participants of the application that the attempt has missed. */
+  /**
+   * Fetches the current list of participants. If the attempt used a participant that only the application knows,
+   * registers it with the cluster.
+   */
   async refresh(
     tx: Transaction,
     error: unknown,
@@ -120,10 +126,10 @@ export class WithCluster implements Coordination {
   async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
     const { ledger, decider } = parseTxId(tx)!;
     if (decider === undefined) return (await this.ledger.abort(tx, deadlineMs)).outcome;
-    // The age of the transaction is measured by the current time of the nodes.
+    // Drop the cached view, because the transaction's age is measured against the nodes' current time.
     this.known = undefined;
     const { view } = await this.cluster(deadlineMs);
-    // Its participant of the same name may be another database.
+    // Refuse another cluster's transaction, because a participant of the same name may be a different database there.
     if (view.ledger !== ledger) throw new OtherCluster(this.endpoints, ledger);
     const driver = { participants: this.participants, timers: systemTimers };
     return perform(resolveOutcome(driver, tx, view.timeMs, deadlineMs));
@@ -164,7 +170,11 @@ export class WithCluster implements Coordination {
     return this.known;
   }
 
-  /** As `quorate tx add`. The cluster stores no passwords. @throws ParticipantError */
+  /**
+   * Registers a participant, as `quorate tx add` does. The password is removed from the URL, because the cluster stores
+   * no passwords.
+   * @throws ParticipantError
+   */
   private async register(candidate: Candidate, deadlineMs: number): Promise<void> {
     const { name } = candidate;
     const url = candidate.url.replace(/^(\w+:\/\/[^:/@]*):[^/]*@/, "$1@");
@@ -184,7 +194,7 @@ export class WithCluster implements Coordination {
       return await this.requests.commit(request, deadlineMs);
     } catch (error) {
       if (!(error instanceof OtherCluster) || this.ledger.lostAnswers !== lostAnswers) throw error;
-      // The ledger of the transaction has not received the request, so it cannot commit.
+      // No answer was lost, so the transaction's own ledger never received the request and cannot commit it.
       return { outcome: "aborted", reason: "foreign", by: "" };
     }
   }

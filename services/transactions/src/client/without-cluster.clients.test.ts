@@ -66,7 +66,10 @@ function insertInto(
   return work;
 }
 
-/** What a killed application leaves: prepared branches at `b` and `m`, with or without the decision of `a`. */
+/**
+ * Creates the state that a killed application leaves behind: prepared branches in `b` and `m`, with or without a commit
+ * decision in `a`.
+ */
 async function leave(isDecided: boolean, timeoutMs: number): Promise<string> {
   const directory = new Directory(candidatesOf(addresses));
   const participants = directory.connect(1, true);
@@ -184,7 +187,7 @@ test("an administrator lists and resolves transactions, which another applicatio
   const [own, other] = [new Administration(addresses), new Administration({ a: plain, b, m })];
   t.after(() => Promise.all([own.close(), other.close()]));
   const [decided, undecided] = [await leave(true, -1000), await leave(false, 3_600_000)];
-  // Its `a` has no decision, and the deadline has passed.
+  // This client's `a` is another database, which has no decision for the transaction, and the deadline has passed.
   await open(t, { a: plain, b, m }).close();
   await other.list();
   await assert.rejects(other.resolve(decided), /none of these databases decides/);

@@ -1,8 +1,10 @@
 /**
- * Transactions without a cluster. One of the databases decides each transaction, and this process takes part in recovery.
+ * Transactions without a cluster. One of the databases stores each transaction's commit decision, and this process
+ * takes part in recovery.
  *
- * The name of a branch contains the deciding database, and MariaDB needs that name before the first query. So the choice
- * is made when the first branch begins. If it turns out wrong, the work runs again with another.
+ * A branch's name includes the deciding database, and MariaDB needs that name before the first query. So the deciding
+ * database is chosen when the first branch begins. If the choice turns out to be wrong, the work runs again with
+ * another database.
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
@@ -29,18 +31,30 @@ import { newTxId, type Transaction } from "./transaction.ts";
 
 /** Maximum number of connections to each participant for recovery. */
 const RECOVERY_CONNECTIONS = 2;
-/** Each copy of the application removes old marker rows, which reads their whole table. */
+/**
+ * Interval between removals of old marker rows. It is long because every application instance does this, and each
+ * removal scans the whole table.
+ */
 const SWEEP_MS = 300_000;
-/** The first transactions wait this long for the checks of all databases, and `close` for the first polls. */
+/**
+ * How long the first transactions wait for all databases to be checked, and how long `close` waits for recovery's first
+ * polls.
+ */
 const START_MS = 1000;
 const POLLED_MS = 10;
-/** The ledger of an attempt that cannot commit. */
+/**
+ * Placeholder ledger name for an attempt whose deciding database has not passed its check. Such an attempt cannot
+ * commit.
+ */
 const UNKNOWN = "0";
 
 export class WithoutCluster implements Coordination {
   readonly participants: Connections;
   private readonly directory: Directory;
-  /** Recovery must not wait for a connection behind transactions that wait for its branches. */
+  /**
+   * Recovery has its own connections. In a shared pool it could queue behind transactions that are waiting for the very
+   * branches it has to end.
+   */
   private readonly forRecovery: Connections;
   private readonly recovery: DatabaseRecovery;
   private readonly keys: KeyTable;
@@ -64,7 +78,7 @@ export class WithoutCluster implements Coordination {
       participants: this.forRecovery,
       isTemporary,
       isUsed: (name) => directory.known(name) !== undefined,
-      // An error of the application must not count as one of the poll.
+      // Call the application's listener later, so that an exception in it does not count as a failure of the poll.
       onEvent: (event) => queueMicrotask(() => onEvent(event)),
       onFailure: (error, name) => directory.forgetAfter(error, name),
     });
@@ -103,7 +117,7 @@ export class WithoutCluster implements Coordination {
     if (tx.hasKeys) throw needsCluster("a key space");
     if (key !== "") await this.keys.insert(tx, key, branchId(tx.id, tx.decider!));
     const { id, decider = "" } = tx;
-    // The database was replaced during the attempt.
+    // The ledger names differ if the deciding database was replaced during the attempt.
     if (this.directory.known(decider)?.ledger !== parseTxId(id)!.ledger) {
       throw new TransactionAborted(id, "lost", decider);
     }
@@ -115,7 +129,7 @@ export class WithoutCluster implements Coordination {
 
   ledgerFor(tx: Transaction): ReturnType<Coordination["ledgerFor"]> {
     const ledgers = new Map(tx.names.map((name) => [name, this.directory.known(name)?.ledger]));
-    // A database decides each transaction with a branch.
+    // Without a cluster, a database decides every transaction that has a branch, so there is no ledger to call.
     const refuse = () => Promise.reject(needsCluster("the ledger"));
     return { commit: refuse, abort: refuse, ledgerOf: (name) => ledgers.get(name) };
   }
@@ -129,7 +143,7 @@ export class WithoutCluster implements Coordination {
   betterDecider(tx: Transaction, error: unknown): string | undefined {
     if (error instanceof CannotPrepare) return error.participant;
     const isIdle = error instanceof ParticipantError && !tx.branches.has(error.participant);
-    // The work does not need the database that has failed.
+    // If the deciding database failed and the work does not use it, choose a database that the work does use.
     return isIdle && error.participant === tx.decider
       ? tx.names.find((name) => this.isDatabase(name))
       : undefined;
@@ -137,7 +151,8 @@ export class WithoutCluster implements Coordination {
 
   async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
     const { ledger, decider = "" } = parseTxId(tx)!;
-    // A database that does not answer yet is asked until the deadline.
+    // Refuse only if the deciding database is known to be another one. If it does not answer yet, keep asking it below
+    // until the deadline.
     const found = within(deadlineMs, this.participants.get(decider, ledger));
     if (
       await found.then(
@@ -156,13 +171,17 @@ export class WithoutCluster implements Coordination {
 
   async close(): Promise<void> {
     clearInterval(this.ticker);
-    // So a short program recovers, too.
+    // Wait briefly for recovery's first polls, so that even a short-lived program recovers in-doubt branches.
     const endMs = performance.now() + START_MS;
     while (!this.recovery.hasPolled && performance.now() < endMs) await pause(POLLED_MS);
     await Promise.all([this.participants.close(), this.forRecovery.close()]);
   }
 
-  /** Waits until one of the databases is checked, and at first a moment for all. @throws the error of the first */
+  /**
+   * Waits until at least one of the databases has passed its check. At the start, it also waits briefly for all of
+   * them.
+   * @throws the first database's error if all checks fail
+   */
   private async checkSome(names: readonly string[]): Promise<void> {
     const checks = names.map((name) => this.directory.check(name));
     const all = Promise.allSettled(checks);
@@ -171,8 +190,9 @@ export class WithoutCluster implements Coordination {
   }
 
   /**
-   * A database without prepared transactions can only decide. PostgreSQL comes next, since it cannot prepare after
-   * `NOTIFY`. Among equals, the first one that the work uses saves a branch.
+   * Chooses the database that stores the commit decision. A database without prepared transactions comes first, because
+   * deciding is all it can do. PostgreSQL comes next, because it cannot prepare after `NOTIFY`. On a tie, the database
+   * that the work uses first wins, which saves a branch.
    */
   private chooseDecider(first: string | undefined): string {
     const { directory } = this;

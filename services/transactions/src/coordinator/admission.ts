@@ -4,7 +4,10 @@ import { type Group, NOT_CAUGHT_UP } from "@quorate/host";
 import { json, type Route } from "@quorate/http";
 import { drain } from "@quorate/service";
 
-/** Short, so that a client has time to ask another node. */
+/**
+ * How long a request waits for this node to catch up. It is short so that the client still has time to try another
+ * node.
+ */
 const CATCH_UP_MS = 2000;
 
 export class Admission {
@@ -16,7 +19,10 @@ export class Admission {
     this.group = group;
   }
 
-  /** Waits a few seconds for a node that has just started. Resolves to why its ledger must not be shown; "" if it may. */
+  /**
+   * Waits briefly for a node that has just started to catch up. Resolves to the reason why its ledger must not be shown
+   * yet, or to "" if it may be shown.
+   */
   async whyNotCaughtUp(): Promise<string> {
     if (!this.group.hasCaughtUp) await this.group.read("local", CATCH_UP_MS).catch(() => {});
     return this.group.hasCaughtUp ? "" : `this node serves no client: ${NOT_CAUGHT_UP}`;

@@ -52,7 +52,7 @@ test("other events run between the responses to concurrent long reads", async ()
   const read = async (): Promise<void> => {
     const body = Readable.from([Buffer.from('{"keyspace": "etcd", "key": "a"}')]);
     const request = Object.assign(body, { headers: { "content-type": "application/json" } });
-    // The parts of a request that are used.
+    // The fake request has only the parts that the route uses.
     await manager.server.routes
       .get("/transactions/read")!
       .answer(request as unknown as IncomingMessage);

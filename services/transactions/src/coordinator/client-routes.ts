@@ -1,4 +1,4 @@
-/** The requests of clients, on the HTTP port of every node. */
+/** The routes that transaction clients call, served on every node's HTTP port. */
 
 import type { IncomingMessage } from "node:http";
 import { setImmediate as otherEvents } from "node:timers/promises";
@@ -21,9 +21,12 @@ import { perform } from "../tasks.ts";
 import { ForeignBranches } from "./foreign-branches.ts";
 
 const BODY_BYTES = 3 << 19;
-/** Reads of more keys or bytes are encoded one per turn: concurrent ones would block the node together. */
+/**
+ * Reads above these limits are encoded one per turn of the event loop, because several in one turn would block the
+ * node.
+ */
 const SHORT_READ = { keys: 100, bytes: 64 << 10 };
-/** A body may have hundreds of thousands of issues. */
+/** Stop validating at the first problem, because a request body may have hundreds of thousands of them. */
 const FIRST_ISSUE = { abortEarly: true };
 
 const text = v.pipe(v.string(), v.maxLength(256));
@@ -47,11 +50,14 @@ const range = {
 
 const workSchema = v.strictObject({
   reads: v.pipe(v.array(v.strictObject({ ...range, revision })), v.maxLength(1000)),
-  /** Without a value the key is deleted. */
+  /** A write without a value deletes the key. */
   writes: v.array(v.strictObject({ key, value: v.optional(bytes), lease: v.optional(lease, "") })),
 });
 
-/** The ledger does not check the names of key spaces: a commit at an unknown one would stay pending permanently. */
+/**
+ * Rejects key spaces in the list of participants. The ledger does not check their names, so a commit at an unknown key
+ * space would stay pending forever.
+ */
 const registered = v.pipe(
   text,
   v.check((name) => !name.startsWith(KEYSPACE), "must be the name of a registered participant"),
@@ -74,8 +80,10 @@ const commitAllSchema = v.strictObject({
 });
 
 /**
- * @param keyspaces - With all their branches, also those of other clusters.
- * @param denialOf - The reason why a client is not an operator. Only operators may read the addresses of participants.
+ * Builds the HTTP routes for clients.
+ * @param keyspaces - The key spaces with all their branches, including those of other clusters' transactions.
+ * @param denialOf - Returns the reason why a client is not an operator. Only operators may read the participants'
+ *   addresses.
  */
 export function clientRoutes(
   coordinator: Coordinator,
@@ -87,9 +95,9 @@ export function clientRoutes(
   const longReads = new OneAtATime();
   const routes = new Map<string, Route>([
     ...viewRoutes(coordinator, denialOf),
-    // Idempotent across all nodes.
+    // A commit is idempotent, even if the client repeats it at another node.
     ["/transactions/commit", post(commitSchema, (request) => perform(coordinator.commit(request)))],
-    // The transactions share their rounds of consensus, and each has its own outcome.
+    // The transactions of a batch share consensus rounds, but each has its own outcome.
     [
       "/transactions/commit-all",
       post(commitAllSchema, ({ transactions }) => {
@@ -127,7 +135,10 @@ export function clientRoutes(
   return new Map(Array.from(routes, ([path, route]) => [path, forLedger(ledger, route)]));
 }
 
-/** The description of the cluster: as this node has it, and with all changes before the request. */
+/**
+ * The two routes that describe the cluster. One answers from this node's state, and `/latest` first catches up with all
+ * changes made before the request.
+ */
 function viewRoutes(
   coordinator: Coordinator,
   denialOf: OperatorDenial,
@@ -152,7 +163,7 @@ function keyspaceName(keyspaces: ReadonlyMap<string, Keyspace>): v.GenericSchema
   );
 }
 
-/** The requests of other clusters and their clients, for which a key space of this one is a participant. */
+/** The routes for other clusters and their clients, which use one of this cluster's key spaces as a participant. */
 function branchRoutes(
   own: Pick<Coordinator["ledger"], "name">,
   keyspaces: ReadonlyMap<string, Keyspace>,

@@ -9,10 +9,13 @@ import { type KeyPrepared, parseTxId } from "@quorate/commit/ledger";
 import type { Keyspace, KeyWork } from "../participants/keyspace.ts";
 
 const PREFIX = "foreign:";
-/** A client sends the prepare of such a branch only once, so there is no second attempt. */
+/**
+ * The attempt number of every foreign branch. It is constant because a client sends the prepare of a foreign branch
+ * only once.
+ */
 const ATTEMPT = "1";
 
-/** A key space that lists only the branches of this cluster's transactions. */
+/** Wraps a key space so that `inDoubt` lists only the branches of this cluster's transactions. */
 export function withoutForeignBranches(keyspace: Keyspace): Keyspace {
   return {
     read: (range) => keyspace.read(range),
@@ -34,12 +37,18 @@ export class ForeignBranches {
     return this.keyspace.prepare(PREFIX + tx, ATTEMPT, work);
   }
 
-  /** @throws Error if the branch may not have ended */
+  /**
+   * Commits or rolls back a foreign branch.
+   * @throws Error if the branch may still be prepared
+   */
   settle(tx: TxId, outcome: Outcome): Promise<void> {
     return this.keyspace.settle(PREFIX + tx, outcome, ATTEMPT);
   }
 
-  /** The prepared transactions of a ledger; of all other clusters without one. @throws Error without a quorum */
+  /**
+   * Lists the prepared transactions of `ledger`, or of all other clusters if it is undefined.
+   * @throws Error if there is no quorum
+   */
   async inDoubt(ledger: string | undefined): Promise<readonly TxId[]> {
     return (await this.keyspace.inDoubt(ledger ?? ""))
       .filter((name) => name.startsWith(PREFIX))

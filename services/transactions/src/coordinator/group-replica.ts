@@ -1,4 +1,7 @@
-/** The ledger's group as the coordinator uses it, in production and in the simulator. */
+/**
+ * Adapts the ledger's consensus group to the interface that the coordinator uses, both in production and in the
+ * simulator.
+ */
 
 import {
   encodeCommand,

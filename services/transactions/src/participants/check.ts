@@ -5,14 +5,14 @@ import { answerOf, hasCause, type Participant, shutDown } from "./participant.ts
 
 export interface Checked {
   readonly identity: string;
-  /** False for a database that can only decide. */
+  /** False for a database without prepared transactions. It can take part only as the deciding database. */
   readonly canPrepare: boolean;
   readonly warnings: readonly string[];
 }
 
-/** More than for a connection, less than the command line waits. */
+/** Timeout of the check. It is longer than the connection timeout, and shorter than the command line's timeout. */
 const CHECK_MS = 10_000;
-/** Errors of PostgreSQL if another process creates the same table at the same time. */
+/** PostgreSQL's error codes when another process creates the same table at the same time. */
 export const CREATED: readonly string[] = ["23505", "42P07", "42710"];
 const ATTEMPTS = 10;
 

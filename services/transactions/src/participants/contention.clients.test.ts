@@ -20,7 +20,10 @@ import {
 } from "./databases.fixture.ts";
 import { withPassword } from "./participant.ts";
 
-/** The lock timeout is half of this, so a test that relied on it would reach its own timeout. */
+/**
+ * A very long timeout for runs. The lock timeout is half of it, so a test that relied on the lock timeout would time
+ * out itself.
+ */
 const PATIENT = { timeoutMs: 600_000 };
 const BOUNDED = { timeout: 120_000 };
 const NAMES = ["a", "b", "m"];
@@ -57,7 +60,7 @@ function barrier(count: number): () => Promise<void> {
   };
 }
 
-/** Clients share nothing, like processes. */
+/** Opens a new client. Clients share no state, so they behave like separate processes. */
 function openClient(t: TestContext, options: TransactionsOptions = {}): Transactions {
   const client = new Transactions({ participants: addresses, ...options });
   t.after(() => client.close());
@@ -99,7 +102,7 @@ for (const mode of ["without a cluster", "with a cluster"]) {
             await Promise.all([holdsLock(), allHoldLocks()]);
             await query(tx, cycle[(i + 1) % cycle.length]!, ADD);
           };
-          // With its connections open, a run does not yield for lack of one.
+          // Open the client's connections first, so that a run does not roll back because it had to wait for one.
           const client = newClient(t);
           await client.run(
             (tx) => Promise.all(cycle.map((each) => query(tx, each, READ))),

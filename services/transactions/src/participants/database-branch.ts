@@ -2,27 +2,34 @@
 
 import type { Branch } from "./participant.ts";
 
-/** `unwritable`: the branch is `READ ONLY`, so it cannot store a decision either. */
+/**
+ * Whether a branch has written anything. `unwritable` means that it is `READ ONLY`, so it cannot store a commit
+ * decision either.
+ */
 export type Vote = "written" | "unwritten" | "unwritable";
 
 export interface DatabaseBranch extends Branch {
-  /** The comment before further statements of the application; see labels.ts. */
+  /** The SQL comment that is put in front of the application's further statements; see labels.ts. */
   label: string;
   /** Runs before the first statement of a serializable transaction, and may wait like a statement. */
   takeTicket?(): Promise<void>;
-  /** While no statement runs: the statements of other sessions that wait, or may wait, for locks of this branch. */
+  /**
+   * Returns other sessions' statements that wait, or may be waiting, for this branch's locks. Call it only while the
+   * branch is idle.
+   */
   blocked(): Promise<readonly BlockedStatement[]>;
   /**
-   * After the last statement: whether the branch has written. If not, it needs no prepare before `settle`.
+   * Reports, after the last statement, whether the branch has written. If it has not, it needs no prepare before
+   * `settle`.
    * @throws if the branch may have lost its locks
    */
   vote(): Promise<Vote>;
 }
 
 export interface BlockedStatement {
-  /** Its beginning, with its label. */
+  /** The beginning of the statement's text, including its label. */
   readonly text: string;
-  /** False if it may wait for another session. */
+  /** False if the statement may be waiting for another session instead of this branch. */
   readonly isCertain: boolean;
 }
 

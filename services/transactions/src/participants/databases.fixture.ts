@@ -15,7 +15,7 @@ import { withPassword } from "./participant.ts";
 const postgres = new PostgresServer();
 const mariadb = new MariaDbServer();
 export const SERVERS = { postgres, mariadb };
-/** For a client without a cluster. */
+/** The databases' URLs with passwords, for a client without a cluster. */
 export const addresses = {
   a: withPassword(urlOf("postgres", "a"), postgres.password),
   b: withPassword(urlOf("postgres", "b"), postgres.password),

@@ -1,4 +1,4 @@
-/** Losses of transactions that a database decides, in both directions between PostgreSQL and MariaDB. */
+/** Tests lost branches in transactions that a database decides, with PostgreSQL and MariaDB each in both roles. */
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -82,7 +82,7 @@ for (const [decider, other] of [
   test(`a commit that ${decider} has lost is listed until it is acknowledged`, async () => {
     await registerOrders();
     const tx = branchId(manager.newTx(-1), decider);
-    // The marker row of a committed branch. Recovery would roll back a prepared one.
+    // Write only the marker row of a committed branch, because recovery would roll back a prepared branch.
     const branch: Committable = await { orders, stock }[other].begin(manager.newTx(), limits);
     await branch.query(
       `INSERT INTO quorate_branches (branch, state) VALUES ('${tx}.${other}', 'follows')`,
@@ -124,7 +124,7 @@ test(
     const id = manager.newTx();
     const tx = branchId(id, "orders");
     const branch = await prepared(tx);
-    // After a reset the branch is lost in the same way as while its session closes.
+    // Resetting the session loses the branch in the same way as a commit that arrives while the session closes.
     const { held } = branch as unknown as { readonly held: { reset(): Promise<void> } };
     await held.reset();
     await decide(id, "orders", "stock");

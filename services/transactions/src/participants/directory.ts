@@ -1,6 +1,6 @@
 /**
- * The participants of an application without a cluster. Its configuration takes the place of their registration: each is
- * checked at its first use, and again after its database was replaced.
+ * The participants of an application that runs without a cluster. They come from its configuration instead of being
+ * registered. Each is checked on first use, and again after its database was replaced.
  */
 
 import { createHash } from "node:crypto";
@@ -14,14 +14,14 @@ import { hasCause, ParticipantError } from "./participant.ts";
 import { Participants } from "./participants.ts";
 
 export interface ParticipantAddress {
-  /** Such as `postgres://app@db1:5432/shop`. */
+  /** The participant's URL, such as `postgres://app@db1:5432/shop`. */
   readonly url: string;
   /** The variable or file with the password, if `url` has none: `env:NAME` or `file:PATH`. */
   readonly secret?: string;
 }
 
 export interface Known extends Checked {
-  /** The name of the ledger in the transactions that it decides. */
+  /** The ledger name that appears in the names of the transactions that this database decides. */
   readonly ledger: string;
 }
 
@@ -33,12 +33,15 @@ export interface Connections extends Pick<Participants, "names" | "has" | "isKey
 /** The errors of PostgreSQL and MariaDB for a missing table. */
 export const NO_TABLE: readonly string[] = ["42P01", "ER_NO_SUCH_TABLE"];
 
-/** @throws ParticipantError for an invalid name or address */
+/**
+ * Converts the `participants` option into a list of participants that have yet to be checked.
+ * @throws ParticipantError for an invalid name or address
+ */
 export function candidatesOf(
   addresses: Readonly<Record<string, string | ParticipantAddress | undefined>>,
 ): readonly Candidate[] {
   return Object.entries(addresses).map(([name, address]) => {
-    // An unset variable gives no address.
+    // The address is undefined if it comes from an environment variable that is not set.
     const { url = "", secret = "" } =
       typeof address === "string" ? { url: address } : { ...address };
     if (!PARTICIPANT_NAME.test(name)) {
@@ -58,7 +61,7 @@ export class Directory {
   /** The databases, in the order of the configuration. */
   readonly databases: readonly Candidate[];
   private readonly candidates: ReadonlyMap<string, Candidate>;
-  /** With their identities once they are checked. */
+  /** What is needed to connect to each participant. Once a participant is checked, its entry includes its identity. */
   private readonly openable: Map<string, Openable>;
   private readonly checked = new Map<string, Known>();
   private readonly checks = new Map<string, Promise<Known>>();
@@ -70,7 +73,7 @@ export class Directory {
     this.openable = new Map(this.candidates);
   }
 
-  /** Undefined until the check of the participant has succeeded. */
+  /** Returns the result of a participant's check, or undefined until the check has succeeded. */
   known(name: string): Known | undefined {
     return this.checked.get(name);
   }
@@ -83,8 +86,8 @@ export class Directory {
   }
 
   /**
-   * Has a participant checked again if the error shows that its database was replaced or has lost our tables.
-   * Returns whether it does.
+   * If the error shows that a participant's database was replaced or has lost our tables, discards the result of its
+   * check so that it is checked again. Returns whether the error shows that.
    */
   forgetAfter(error: unknown, name: string): boolean {
     const isReplaced =
@@ -98,8 +101,9 @@ export class Directory {
   }
 
   /**
-   * @param connections - Maximum number for each participant.
-   * @param isChecking - Whether each participant is checked before its use. Otherwise only those that decide are.
+   * Creates a set of connection pools for the participants.
+   * @param connections - Maximum number of connections to each participant.
+   * @param isChecking - Whether each participant is checked before its use. Otherwise only deciding databases are.
    */
   connect(connections: number, isChecking: boolean): Connections {
     const open = new Participants(this.openable, connections);
@@ -110,7 +114,7 @@ export class Directory {
       close: () => open.close(),
       get: async (name, ledger) => {
         if (!open.has(name) || !(isChecking || ledger !== undefined)) return open.get(name);
-        // The participant may be forgotten again before this function continues.
+        // Loop, because `forgetAfter` may discard the check's result again before this function resumes.
         while (!this.checked.has(name)) await this.check(name);
         const isOther = ledger !== undefined && ledger !== this.checked.get(name)!.ledger;
         return isOther ? undefined : open.get(name);

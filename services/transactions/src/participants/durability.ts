@@ -1,10 +1,13 @@
 /** Settings with which a database may lose branches in a crash or fail-over. */
 
-/** The variables of MariaDB and MySQL for {@link mariaDbWarnings}. A server lists only those that it has. */
+/**
+ * Reads the MariaDB and MySQL variables that {@link mariaDbWarnings} checks. A server lists only the variables that it
+ * has.
+ */
 export const MARIADB_VARIABLES = `SHOW GLOBAL VARIABLES WHERE Variable_name LIKE 'rpl_semi_sync%'
   OR Variable_name IN ('innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog')`;
 
-/** A warning with the remedy for each unsafe value. */
+/** Returns a warning, with a remedy, for each variable that has an unsafe value. */
 export function mariaDbWarnings(variables: ReadonlyMap<string, string>): readonly string[] {
   const warnings: string[] = [];
   const expect = (name: string, event: "crash" | "fail-over", ...safe: readonly string[]): void => {

@@ -46,7 +46,7 @@ after(async () => {
 async function order(options: RunOptions = {}): Promise<string> {
   const { tx } = await transactions.run(async (tx) => {
     await tx.http("alice").add(-1);
-    // With an id, the branch counts as written.
+    // Requesting a transaction id makes the branch count as having written.
     await tx.postgres("orders").query("SELECT txid_current()");
   }, options);
   await until("the commit is confirmed", () => !manager.ledger.unfinished.has(tx));
@@ -121,7 +121,7 @@ test("a transaction that a database decides is shown with its outcome and its lo
   assert.deepEqual(await shown(tx), ["committed", "orders done", "alice pending"]);
   await alice.start();
 
-  // The deciding database has no marker row of this one, as after a fail-over.
+  // The deciding database has no marker row for this transaction, as after a failover.
   const lost = branchId(
     txIdOf({ ledger: manager.ledger.name, deadlineMs: Date.now() - 1 }, "1"),
     "orders",

@@ -47,7 +47,7 @@ test("a prepare that times out is a temporary error, and other requests are not"
   const billing = await serve(t, () => {}, 10);
   const branch = await billing.begin("q.l.1.1");
   await assert.rejects(branch.prepare(), isTemporary);
-  // After a temporary error, recovery would skip the other branches of the service.
+  // The error must not be temporary, because recovery would then skip the service's other branches.
   await assert.rejects(billing.settle("q.l.1.1", "aborted"), (error) => !isTemporary(error));
 });
 

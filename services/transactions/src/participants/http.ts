@@ -17,7 +17,7 @@ import {
 import { isTemporary } from "./temporary.ts";
 
 const REQUEST_MS = 5000;
-/** A client compares the identity of the service again after this time. */
+/** After this time, a client verifies the service's identity again before it begins a branch. */
 const IDENTITY_MS = 1000;
 
 const identitySchema = v.object({ identity: v.pipe(v.string(), v.regex(/^[\w.-]{1,128}$/)) });
@@ -27,7 +27,7 @@ const refusalSchema = v.object({ error: v.string() });
 export class HttpParticipant implements Participant {
   readonly type = "http";
   private readonly options: ParticipantOptions;
-  /** Time of the last successful comparison of the identity, by `performance.now`. */
+  /** When the service's identity was last verified, by `performance.now`. */
   private identifiedMs = -Infinity;
 
   constructor(options: ParticipantOptions) {
@@ -59,7 +59,7 @@ export class HttpParticipant implements Participant {
   }
 
   async forget(): Promise<void> {
-    // The service forgets by itself.
+    // Nothing to do, because the service expires its own list of commits.
   }
 
   async close(): Promise<void> {
@@ -100,7 +100,7 @@ export class HttpParticipant implements Participant {
           ...(password === undefined ? {} : { Authorization: `Bearer ${password}` }),
         },
         body: JSON.stringify(body),
-        // After most redirects the request would be a GET without the body.
+        // Do not follow redirects, because most would turn the request into a GET without the body.
         redirect: "manual",
         signal: AbortSignal.timeout(queryMs),
       });
@@ -109,7 +109,8 @@ export class HttpParticipant implements Participant {
       throw new Error(refusal.success ? refusal.output.error : `status ${response.status}`);
     } catch (error) {
       const failure = new ParticipantError(name, `${path} failed: ${messageOf(error)}`, error);
-      // Another attempt may prepare in time. Other timeouts are not temporary, so that recovery goes on to the next branch.
+      // A timeout while preparing is marked as temporary, because another attempt may succeed in time. Other timeouts
+      // are not, so that recovery goes on to the next branch.
       const isLate =
         (path === "prepare" || path === "identity") &&
         error instanceof Error &&
@@ -134,7 +135,7 @@ export class HttpBranch implements Branch {
 
   /** Adds a JSON value that the service applies if the transaction commits. */
   add(work: unknown): void {
-    // The application may change the value before the prepare.
+    // Copy the value, because the application may change it before the prepare is sent.
     this.work.push(JSON.parse(JSON.stringify(work ?? null)));
   }
 

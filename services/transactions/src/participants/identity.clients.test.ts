@@ -19,7 +19,10 @@ for (const [name, type] of [
   ["a", "postgres"],
   ["m", "mariadb"],
 ] as const) {
-  /** Writes as a client with the address of `database`. Resolves to the error of its first query, or to the outcome. */
+  /**
+   * Writes through a client whose address for the participant points to `database`. Resolves to the error of its first
+   * query, or to the outcome.
+   */
   const writeAt = async (database: string): Promise<string> => {
     const url = withPassword(urlOf(type, database), SERVERS[type].password);
     const client = new Transactions({

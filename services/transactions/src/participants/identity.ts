@@ -1,9 +1,11 @@
 /**
- * Identities of participants. Recovery finds a branch only at the registered participant, so a branch at any other would
- * stay prepared while the rest of its transaction commits. Addresses cannot be compared: one server has many.
+ * Verifies that a client's address leads to the registered participant. Recovery looks for branches only there, so a
+ * branch anywhere else would stay prepared while the rest of its transaction commits. Comparing addresses would not
+ * work, because one server has many.
  *
- * The identity of a database is `DATA@PLACE`. `DATA` is a random name in the table `quorate_identity`, which replicas and
- * copies share. `PLACE` is what a replica shares with its primary and most copies do not, such as the name of the database.
+ * A database's identity is `DATA@PLACE`. `DATA` is a random name in the table `quorate_identity`, which replicas and
+ * copies share. `PLACE` is something that a replica shares with its primary but most copies do not, such as the
+ * database's name.
  */
 
 import { ParticipantError, type ParticipantOptions } from "./participant.ts";
@@ -11,6 +13,7 @@ import { ParticipantError, type ParticipantOptions } from "./participant.ts";
 export class OtherIdentity extends ParticipantError {}
 
 /**
+ * Compares the identity found at an address with the registered one.
  * @param found - Undefined for a database that was never registered.
  * @throws ParticipantError unless `found` is the registered identity
  */

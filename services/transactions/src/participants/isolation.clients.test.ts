@@ -39,7 +39,10 @@ beforeEach(async () => {
   }, PATIENT);
 });
 
-/** The sum of the amounts in the databases. Without the option, MariaDB gets the read that its level SERIALIZABLE makes. */
+/**
+ * Sums the amounts in the databases. In modes other than the `isolation` option, MariaDB gets the locking read that its
+ * SERIALIZABLE level would make.
+ */
 async function sum(tx: Transaction, mode: Mode, ...names: readonly string[]): Promise<number> {
   let total = 0;
   for (const name of names) {

@@ -22,7 +22,10 @@ const FORM =
   "its address must be quorate://HOST:PORT,HOST:PORT/KEYSPACE, or with TLS quorates://…?ca=FILE&cert=FILE&key=FILE";
 const TLS_FILES = new Set(["ca", "cert", "key"]);
 
-/** Reads the files that the address names. @throws ParticipantError */
+/**
+ * Parses a key space's address, and reads the TLS files that it names.
+ * @throws ParticipantError
+ */
 export function readKeyspaceAddress(participant: string, url: string): KeyspaceAddress {
   const [, secure, hosts = "", keyspace = "", query] = ADDRESS.exec(url) ?? [];
   const endpoints = hosts.split(",");

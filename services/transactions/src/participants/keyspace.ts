@@ -4,7 +4,7 @@ import type { KeyResource } from "@quorate/commit/ledger";
 
 import type { Promised } from "./participant.ts";
 
-/** Keys of a key space. */
+/** A single key, or all keys with a prefix. */
 export interface KeyRange {
   readonly key: string;
   /** Whether `key` is a prefix. */
@@ -13,9 +13,9 @@ export interface KeyRange {
 
 interface KeyWrite {
   readonly key: string;
-  /** Undefined deletes the key. */
+  /** The new value, or undefined to delete the key. */
   readonly value: Uint8Array | undefined;
-  /** The key is deleted when this lease of the key space ends; "" without one. */
+  /** The lease whose expiry or revocation deletes the key, or "" for no lease. */
   readonly lease: string;
 }
 
@@ -30,7 +30,7 @@ type KeyValues =
       readonly revision: number;
       readonly kvs: readonly { readonly key: string; readonly value: Uint8Array }[];
     }
-  /** The range is too large. */
+  /** The read was refused because the range is too large. */
   | { readonly refused: string };
 
 export interface Keyspace extends Promised<KeyResource<KeyWork>> {

@@ -1,7 +1,9 @@
-/** The first words of SQL statements, by which branches refuse those that would end them. */
+/**
+ * Finds the leading keywords of SQL statements, so that a branch can refuse statements that would end its transaction.
+ */
 
 const LETTER = String.raw`A-Za-z_\x80-\uffff`;
-/** Comments, strings, quoted names, semicolons and words of PostgreSQL. */
+/** Matches PostgreSQL's comments, strings, quoted names, semicolons and words. */
 const TOKEN = new RegExp(
   String.raw`--[^\r\n]*|/\*|'[^']*'|"[^"]*"|(\$[${LETTER}\d]*\$)[^]*?\1|;|([${LETTER}][${LETTER}\d$]*)`,
   "g",
@@ -9,14 +11,19 @@ const TOKEN = new RegExp(
 const ENDING_WORD = /\b(COMMIT|END|ROLLBACK|ABORT|PREPARE)\b/i;
 const ENDING = /^(COMMIT|END|ABORT|PREPARE TRANSACTION|ROLLBACK(?!( WORK| TRANSACTION)? TO\b))\b/;
 
-/** The first word of a statement of MariaDB, in capitals. The server executes comments that begin with `!` or `M!`. */
+/**
+ * Returns the first word of a MariaDB statement, in capitals. Comments that begin with `!` or `M!` count as code,
+ * because the server executes them.
+ */
 export function mariaDbKeyword(statement: string): string {
   return /^(?:\s|(?:--|#).*|\/\*M?!\d*|\*\/|\/\*[^]*?\*\/)*(\w*)/
     .exec(statement)![1]!
     .toUpperCase();
 }
 
-/** For each statement in a query of PostgreSQL, its first three words in capitals, such as `ROLLBACK TO SAVEPOINT`. */
+/**
+ * Returns the first three words of each statement in a PostgreSQL query, in capitals, such as `ROLLBACK TO SAVEPOINT`.
+ */
 export function postgresKeywords(query: string): readonly string[] {
   const statements: string[][] = [[]];
   TOKEN.lastIndex = 0;
@@ -30,10 +37,11 @@ export function postgresKeywords(query: string): readonly string[] {
   return statements.filter((words) => words.length > 0).map((words) => words.join(" "));
 }
 
-/** False if no statement in a query of PostgreSQL ends the transaction. */
+/** Whether a PostgreSQL query may contain a statement that ends the transaction. When in doubt, the answer is true. */
 export function mayEndTransaction(query: string): boolean {
   if (!ENDING_WORD.test(query)) return false;
-  // Whether a quote after a backslash ends a string depends on the settings of the session.
+  // A query with `\'` cannot be tokenised reliably, because the session's settings decide whether that quote ends a
+  // string.
   return query.includes("\\'") || postgresKeywords(query).some((words) => ENDING.test(words));
 }
 

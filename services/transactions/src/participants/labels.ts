@@ -1,11 +1,17 @@
-/** Comments before statements, by which other sessions of a database see the age of the transaction that waits there. */
+/**
+ * A label is an SQL comment in front of a statement. It lets other sessions of the database see how old a waiting
+ * transaction is, which decides who rolls back in a deadlock.
+ */
 
 import { randomInt } from "node:crypto";
 
-/** A label at the start of a statement. Its group is the timestamp. */
+/** Matches a label at the start of a statement, and captures its timestamp. */
 export const LABEL: RegExp = /^\/\* quorate (\w+) \d+ \*\//;
 
-/** A text that is smaller for older transactions. A wrong clock only changes which transaction is repeated. */
+/**
+ * Returns a timestamp as a string that sorts lower for older transactions. A wrong clock only changes which transaction
+ * is retried.
+ */
 export function newTimestamp(): string {
   return Date.now().toString(36).padStart(9, "0") + randomInt(36 ** 4).toString(36);
 }

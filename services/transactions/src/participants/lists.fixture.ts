@@ -12,7 +12,9 @@ import { codeOf } from "./participant.ts";
 const CALLERS = 6;
 const RUNS = Number(process.env["QUORATE_LIST_RUNS"] ?? 25);
 const LISTS = 2;
-/** Without isolation, two transactions may append at the same position. */
+/**
+ * The error codes for a duplicate key. They occur without isolation, when two transactions append at the same position.
+ */
 const DUPLICATE = new Set(["23505", "ER_DUP_ENTRY"]);
 
 /** Creates empty lists in the databases. */
@@ -99,7 +101,7 @@ function append(
     : query(tx, store, `INSERT INTO lists VALUES (${list}, ${place}, ${element})`);
 }
 
-/** In microseconds. */
+/** The current time in microseconds. */
 function now(): number {
   return Math.round(performance.now() * 1000);
 }

@@ -1,4 +1,4 @@
-/** Locks in and around MariaDB after a connection was lost. */
+/** Tests that locks are released after a connection to MariaDB was lost. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -54,7 +54,7 @@ test("a lost rollback is listed and repeated until its locks are free", onlyMari
 test("a rollback is repeated if its marker row cannot be read", onlyMariaDb, async (t) => {
   const tx = manager.newTx();
   const branch = await closing(t, tx);
-  // A lock of the table would wait for the branch, so the participant gets a database without the table.
+  // Locking the table would wait for the branch, so the participant gets a database without that table.
   await admin.query("CREATE DATABASE empty");
   await admin.query("GRANT ALL ON empty.* TO bank");
   const { url, password } = server;

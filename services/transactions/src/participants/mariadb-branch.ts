@@ -13,9 +13,12 @@ import { codeOf, destroyAfter } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 import { mariaDbVote } from "./votes.ts";
 
-/** At this level InnoDB locks all rows and gaps that a branch reads until its end, so the branch needs no ticket. */
+/**
+ * At this level InnoDB locks every row and gap that a branch reads until the branch ends. So, unlike in PostgreSQL,
+ * serializable transactions need no `takeTicket` to order them.
+ */
 const SERIALIZABLE = "SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE";
-/** Its group is the isolation level and the access mode. */
+/** Matches `SET TRANSACTION`, and captures the isolation level and the access mode. */
 const SET_TRANSACTION = /^\s*SET\s+TRANSACTION\s([\w\s,]+);?\s*$/i;
 
 /** Errors after which the transaction may have committed. */
@@ -23,7 +26,7 @@ const INTERRUPTED = new Set([
   "ER_SERVER_SHUTDOWN",
   "ER_CONNECTION_KILLED",
   "ER_QUERY_INTERRUPTED",
-  // An error during the commit. A rollback is reported as ER_XA_RBROLLBACK.
+  // These two report an error during the commit. A rollback would be reported as ER_XA_RBROLLBACK instead.
   "ER_XAER_RMERR",
   "ER_ERROR_DURING_COMMIT",
 ]);
@@ -31,16 +34,19 @@ const INTERRUPTED = new Set([
 /** A branch on its own connection, which runs the application's queries until the branch is prepared. */
 export class MariaDbBranch implements DatabaseBranch {
   label = "";
-  /** Undefined once the connection was released or destroyed. */
+  /** The branch's connection, or undefined once it was released or destroyed. */
   private held: PoolConnection | undefined;
   private isPrepared = false;
   /** Whether the server has refused a write. It may be a former primary, so the connection is not reused. */
   private isReadOnly = false;
   /** Whether the application has sent no statement but `SET TRANSACTION`. */
   private isEmpty = true;
-  /** Whether the application has made it `READ ONLY`. */
+  /** Whether the application has made the branch `READ ONLY`. */
   private isUnwritable = false;
-  /** Whether a result has shown a write, or an error after which the server may have rolled back. A prepare finds out. */
+  /**
+   * Set when a result shows a write, or after an error on which the server may have rolled the branch back. The branch
+   * must then be prepared, which reveals such a rollback.
+   */
   private mustPrepare = false;
   private readonly isSerializable: boolean;
   private readonly tx: TxId;
@@ -48,7 +54,7 @@ export class MariaDbBranch implements DatabaseBranch {
   private readonly resetMs: number;
   private readonly explain: (error: unknown) => Error;
 
-  /** @param resetMs - Time for the reset of the connection after the branch. */
+  /** @param resetMs - Timeout for resetting the connection after the branch has ended. */
   constructor(
     connection: PoolConnection,
     tx: TxId,
@@ -81,14 +87,15 @@ export class MariaDbBranch implements DatabaseBranch {
     const options = typeof query === "string" ? { sql: query } : query;
     const modes = this.isEmpty ? SET_TRANSACTION.exec(options.sql)?.[1] : undefined;
     if (modes !== undefined) return this.restart(modes);
-    // The driver checks the values.
+    // The cast is safe because the driver checks the values.
     return this.lend(options.sql, (connection, sql) =>
       connection.query<Result>({ ...options, sql }, values as never),
     );
   }
 
   /**
-   * For the pools: calls `send` with the connection and the labelled statement. Its first result is the rows or their number.
+   * Lends the connection to a pool for one statement: calls `send` with the connection and the labelled statement. The
+   * first element of `send`'s result must be the rows, or the count of affected rows.
    * @internal
    */
   async lend<Result extends readonly unknown[]>(
@@ -100,7 +107,7 @@ export class MariaDbBranch implements DatabaseBranch {
       throw this.explain(new Error("XA is refused: run() commits all participants"));
     }
     if (keyword === "USE") {
-      // The reset of a connection keeps its database, so later branches would write there.
+      // Resetting a connection does not restore its default database, so later branches would write to the wrong one.
       throw this.explain(new Error("USE is refused: name tables as DATABASE.TABLE"));
     }
     this.isEmpty = false;
@@ -110,7 +117,7 @@ export class MariaDbBranch implements DatabaseBranch {
       this.mustPrepare ||= affectedRows > 0;
       return result;
     } catch (error) {
-      // The stack trace leads to the application's query.
+      // Replace the stack trace with one that leads to the application's query.
       if (error instanceof Error) Error.captureStackTrace(error);
       this.isReadOnly ||= codeOf(error) === "ER_OPTION_PREVENTS_STATEMENT";
       this.mustPrepare ||= isTemporary(error);
@@ -118,7 +125,10 @@ export class MariaDbBranch implements DatabaseBranch {
     }
   }
 
-  /** The server accepts the modes of a transaction only before its start, so the empty branch begins again. */
+  /**
+   * Applies `SET TRANSACTION` by restarting the still empty branch, because the server accepts these modes only before
+   * a transaction starts.
+   */
   private async restart<Result extends QueryResult>(modes: string): Promise<[Result, unknown]> {
     const name = xid(this.tx, this.participant);
     try {
@@ -130,7 +140,8 @@ export class MariaDbBranch implements DatabaseBranch {
       if (/READ\s+(ONLY|WRITE)/i.test(modes)) this.isUnwritable = /ONLY/i.test(modes);
       return result;
     } catch (error) {
-      // Outside a transaction, the next statement would commit alone.
+      // Drop the connection, because it may now be outside a transaction, where the next statement would commit on its
+      // own.
       this.abandon();
       throw error;
     }
@@ -174,7 +185,10 @@ export class MariaDbBranch implements DatabaseBranch {
     return "committed";
   }
 
-  /** Inserts the marker row and ends the work. @throws the driver's error */
+  /**
+   * Inserts the marker rows, which later prove that the branch committed, and sends `XA END`.
+   * @throws the driver's error
+   */
   private async end(
     connection: PoolConnection,
     state: "follows" | "decides",
@@ -198,7 +212,8 @@ export class MariaDbBranch implements DatabaseBranch {
     const connection = this.connection();
     const name = xid(this.tx, this.participant);
     try {
-      // Fails if the server has chosen the branch as the victim of a deadlock, which then only needs its rollback.
+      // `XA END` fails if the server chose the branch as a deadlock victim. Ignore that, because the branch then only
+      // needs its rollback.
       if (!this.isPrepared) await connection.query(`XA END ${name}`).catch(() => {});
       const isOnePhase = outcome === "committed" && !this.isPrepared;
       await connection.query(`${endOf(outcome)} ${name}${isOnePhase ? " ONE PHASE" : ""}`);
@@ -217,7 +232,10 @@ export class MariaDbBranch implements DatabaseBranch {
     this.held = undefined;
   }
 
-  /** A session that has lost its branch answers OK to `XA COMMIT` and commits nothing. */
+  /**
+   * Checks that the commit really happened by reading the marker row. A session that has lost its branch answers OK to
+   * `XA COMMIT` but commits nothing.
+   */
   private async verify(connection: PoolConnection): Promise<void> {
     const branch = branchId(this.tx, this.participant);
     const query = "SELECT branch FROM quorate_branches WHERE branch = ?";
@@ -245,11 +263,11 @@ export async function giveBack(connection: PoolConnection, limitMs: number): Pro
 }
 
 export function socketOf(connection: object): Socket {
-  // The types of the driver omit it.
+  // The driver's type declarations omit `stream`.
   return (connection as { readonly stream: Socket }).stream;
 }
 
-/** Names have no character that needs quoting. */
+/** Formats a branch's XA identifier. The names contain no character that needs escaping. */
 export function xid(tx: TxId, participant: string): string {
   return `'${tx}','${participant}'`;
 }

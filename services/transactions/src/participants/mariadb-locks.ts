@@ -1,4 +1,4 @@
-/** The statements that a branch in MariaDB or MySQL may block. */
+/** Finds the statements that a MariaDB or MySQL branch may be blocking. */
 
 import type { Connection, RowDataPacket } from "mysql2/promise";
 
@@ -6,8 +6,9 @@ import type { BlockedStatement } from "./database-branch.ts";
 import { LABEL } from "./labels.ts";
 
 /**
- * The labelled statements that may wait for a lock of this idle session. Only users with the privilege `PROCESS` see
- * which session waits for which, so these are all that run in the database while any session waits for a lock.
+ * Returns the labelled statements that may be waiting for this idle session's locks. Only users with the `PROCESS`
+ * privilege can see which session waits for which. So if any session waits for a lock, this returns every labelled
+ * statement that is running in the database.
  */
 export async function blockedStatements(
   connection: Connection,
@@ -19,7 +20,7 @@ export async function blockedStatements(
   );
   if (running.length === 0) return [];
   const [waits] = await rows("SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'");
-  // The state shows waits for table locks and user locks, but not those for rows.
+  // The `State` column shows waits for table locks and user locks, but not waits for row locks.
   return running
     .filter(({ State }) => Number(waits?.["Value"]) !== 0 || /\block\b/.test(String(State)))
     .map(({ Info }) => ({ text: String(Info), isCertain: false }));

@@ -45,7 +45,7 @@ test(
     await admin.query("SET GLOBAL read_only = 0");
     await untilNothingIsInDoubt();
     assert.deepEqual([await countItems(), await rows("XA RECOVER")], [0, []]);
-    // This would wait for the lock of the branch.
+    // If the branch still held its lock, this insert would block.
     await admin.query("INSERT INTO items VALUES ('lamp', 2)");
   },
 );

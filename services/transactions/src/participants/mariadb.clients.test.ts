@@ -205,7 +205,7 @@ test("outcomes and recovery do not depend on the server's default for autocommit
 test("USE is refused, so that later branches on the connection keep their database", async () => {
   const query = (text: string) => transactions.run((tx) => tx.mariadb("stock").query(text));
   await assert.rejects(query("use information_schema"), /USE is refused/);
-  // Drizzle passes options instead of a text.
+  // Drizzle passes an options object instead of a string.
   const withOptions = transactions.run((tx) => tx.mariadb("stock").query({ sql: "use bank" }));
   await assert.rejects(withOptions, /USE is refused/);
   await query("INSERT INTO items VALUES ('lamp', 1)");
@@ -320,7 +320,7 @@ test("recovery reports no lost commits on a replica, and does not stay connected
   const connections = async (): Promise<number> => {
     return Number((await rows("SHOW GLOBAL STATUS LIKE 'Connections'"))[0]!["Value"]);
   };
-  // A replica that has not received the commit yet.
+  // Simulate a replica that has not received the commit yet.
   await admin.query("DELETE FROM quorate_branches WHERE branch = ?", [`${tx}.stock`]);
   const first = await connections();
   await until(
@@ -370,7 +370,7 @@ test("a running node reads a changed password from its file", async () => {
     const sessions = await rows(
       "SELECT id AS id FROM information_schema.processlist WHERE user = 'rotated'",
     );
-    // A session may have ended since.
+    // A session may have closed since it was listed.
     for (const { id } of sessions) await admin.query(`KILL ${id}`).catch(() => {});
     return (await problem()).includes("the password is wrong");
   });
@@ -389,7 +389,7 @@ test("a deletion by a condition waits for prepared branches, and the removal of 
   await admin.query("SET SESSION innodb_lock_wait_timeout = 1");
   const byCondition = "DELETE FROM bank.quorate_branches WHERE state = 'refused' AND at < now()";
   await assert.rejects(admin.query(byCondition), { code: "ER_LOCK_WAIT_TIMEOUT" });
-  // If it waited, it would fail when the time for locks is over.
+  // If `forget` waited for the open branch, it would fail with a lock timeout.
   await participant.forget([manager.newTx()], 0);
   await branch.settle("aborted");
 });
@@ -467,7 +467,8 @@ test(
     });
     assert.match(await register(plain), /after each restart MySQL accepts this user only with TLS/);
     assert.match(await register(`${plain}?ssl={}`), /self-signed certificate/);
-    // The driver compares the certificate with the host only on request, and this one names another.
+    // The driver compares the certificate with the host name only when asked to, and this certificate names another
+    // host.
     const strict = encodeURIComponent(JSON.stringify({ ca, verifyIdentity: true }));
     assert.match(await register(`${plain}?ssl=${strict}`), /does not match certificate/);
     assert.equal(await register(`${plain}?ssl=${encodeURIComponent(JSON.stringify({ ca }))}`), "");

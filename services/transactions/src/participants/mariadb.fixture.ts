@@ -108,7 +108,10 @@ export async function prepared(tx: string): Promise<MariaDbBranch> {
   return branch;
 }
 
-/** The reset that pools perform on a released connection. The client never releases one with a prepared branch. */
+/**
+ * Resets a branch's session, as pools do with a released connection. The real client never releases a connection that
+ * has a prepared branch.
+ */
 export function resetSession(branch: MariaDbBranch): Promise<void> {
   const { held } = branch as unknown as {
     readonly held: { readonly connection: { reset(onDone: () => void): void } };

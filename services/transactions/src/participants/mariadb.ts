@@ -1,13 +1,14 @@
 /**
- * MariaDB or MySQL as a participant, through XA. Tables must be InnoDB tables.
+ * MariaDB or MySQL as a participant, through XA. All tables must use InnoDB. Two quirks of MariaDB shape this code.
  *
- * While the session that prepared a branch is open in MariaDB, other sessions cannot end the branch: they get the error
- * that it does not exist. So that error does not prove that the branch has ended; only the list of prepared branches and
- * the marker row do.
+ * While the session that prepared a branch is open, other sessions cannot end the branch: they are told that it does
+ * not exist. So that error does not prove that the branch has ended. Only the list of prepared branches and the marker
+ * row, which each branch inserts into `quorate_branches`, prove that.
  *
- * A session that closes releases the name of its branch first, then its user locks and its entry in the process list, and
- * the transaction in InnoDB last. Meanwhile `XA COMMIT` and `XA ROLLBACK` of other sessions answer OK and remove only the
- * name: the transaction stays prepared, and is not listed. A lost rollback is repeated; a lost commit needs a restart.
+ * A closing session first releases its branch's name, then its user locks and its entry in the process list, and its
+ * InnoDB transaction last. In between, `XA COMMIT` and `XA ROLLBACK` from other sessions answer OK but remove only the
+ * name: the transaction stays prepared, and is no longer listed. We repeat a rollback that was lost this way. A lost
+ * commit needs a restart of the server.
  */
 
 import { randomUUID } from "node:crypto";
@@ -31,37 +32,54 @@ import {
   withPassword,
 } from "./participant.ts";
 
-/** `state`: `follows` a decision, `decides` for all branches, or `refused` to a branch that has not committed. */
+/**
+ * The table of marker rows, which record the branches that have committed. `state` is `follows` if the branch followed
+ * a decision stored elsewhere, and `decides` if the row is the decision for all branches. A `refused` row prevents a
+ * branch from ever committing.
+ */
 const TABLE = `CREATE TABLE IF NOT EXISTS quorate_branches
   (branch varchar(128) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY,
   state varchar(8) NOT NULL,
   at timestamp NOT NULL DEFAULT current_timestamp) ENGINE=InnoDB`;
-/** Not among the marker rows: recovery must connect while their table is locked. The key allows only one row. */
+/**
+ * Holds the database's identity. It is a separate table because recovery must be able to connect while the marker table
+ * is locked. The primary key allows only one row.
+ */
 const IDENTITY_TABLE = `CREATE TABLE IF NOT EXISTS quorate_identity
   (one int PRIMARY KEY DEFAULT 1, id char(36) CHARACTER SET ascii NOT NULL) ENGINE=InnoDB`;
 const IDENTITY = "SELECT concat(id, '@', database()) AS identity FROM quorate_identity";
-/** Without an alias, MySQL returns the name of a column of this table in capitals. */
+/**
+ * Finds a table that does not use InnoDB. The columns have aliases because MySQL would otherwise return their names in
+ * capitals.
+ */
 const OTHER_ENGINES = `SELECT table_name AS name, engine AS engine FROM information_schema.tables
   WHERE table_schema = database() AND table_type = 'BASE TABLE' AND engine <> 'InnoDB' LIMIT 1`;
-/** Changes nothing, and fails unless the user may write marker rows. */
+/** Tests the permission to write marker rows, without changing anything. */
 const WRITABLE =
   "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
 const READ_ONLY = "SELECT @@global.read_only AS setting";
 /**
- * A read may queue behind `ALTER TABLE` or `OPTIMIZE TABLE`, which wait until recovery has ended the prepared branches.
- * The first comment limits the wait in MariaDB, the second in MySQL.
+ * A `SELECT` that waits at most 2 s for a table lock. A read may queue behind `ALTER TABLE` or `OPTIMIZE TABLE`, which
+ * in turn wait for recovery to end the prepared branches. The first SQL comment sets the limit in MariaDB, the second
+ * in MySQL.
  */
 const LIMITED_SELECT =
   "/*M! SET STATEMENT lock_wait_timeout = 2 FOR */ SELECT /*+ SET_VAR(lock_wait_timeout = 2) */";
-/** Does not wait, since a table lock may itself wait for the branches that recovery ends next. */
+/**
+ * Reads a marker row without waiting for locks, because a table lock may itself be waiting for the branches that
+ * recovery ends next.
+ */
 const MARKER_NOW = `SET STATEMENT lock_wait_timeout = 0 FOR
   SELECT branch FROM quorate_branches WHERE branch = ? AND state = 'follows'`;
 const OLDER_THAN = "at < now() - INTERVAL ? SECOND";
-/** Number of marker rows that are removed together. */
+/** Number of old marker rows that are removed in one batch. */
 const SWEPT = 1000;
 const CONNECT_MS = 5000;
 
-/** Options of the driver with which MySQL receives the password itself, as it requires after each restart. */
+/**
+ * Driver options that allow sending the password itself instead of a hash. MySQL requires that for the first login
+ * after each restart.
+ */
 const FULL_LOGIN = ["ssl", "serverPublicKey", "allowPublicKeyRetrieval", "socketPath"];
 const NO_FULL_LOGIN =
   'after each restart MySQL accepts this user only with TLS or with the public key of the server: add ?ssl={"verifyIdentity":true} to the address, or ?allowPublicKeyRetrieval=true in a trusted network';
@@ -87,9 +105,9 @@ interface IdentityRow extends RowDataPacket {
 
 /** A row of `XA RECOVER`. */
 interface PreparedRow extends RowDataPacket {
-  /** Both parts of the name. */
+  /** Both parts of the branch's XA name, concatenated. */
   readonly data: Buffer;
-  /** The length of the first part. */
+  /** Length of the first part of the name in `data`. */
   readonly gtrid_length: number;
 }
 
@@ -98,11 +116,14 @@ export class MariaDbParticipant implements Participant {
   private readonly name: string;
   private readonly url: URL;
   private readonly identity: string | undefined;
-  /** Connections that lead to the registered database. */
+  /** Connections that have been verified to lead to the registered database. */
   private readonly identified = new WeakSet<object>();
   private readonly queryMs: number;
   private readonly pool: Pool;
-  /** The open sockets. The driver closes only its own direction, and waits for the server. */
+  /**
+   * The open sockets, kept so that `destroy` can close them. The driver only half-closes a socket and then waits for
+   * the server.
+   */
   private readonly sockets = new Set<Socket>();
   /** Whether the storage engines of the tables were checked. */
   private isChecked = false;
@@ -117,7 +138,7 @@ export class MariaDbParticipant implements Participant {
       uri: this.url.href,
       connectionLimit: connections,
       connectTimeout: CONNECT_MS,
-      // The driver would capture a stack trace for each query, also if it succeeds.
+      // With tracing on, the driver would capture a stack trace for every query, even a successful one.
       trace: false,
     });
     this.pool.pool.on("connection", (connection) => {
@@ -125,7 +146,8 @@ export class MariaDbParticipant implements Participant {
       this.sockets.add(socket.once("close", () => this.sockets.delete(socket)));
     });
     if (password === undefined) return;
-    // The driver accepts no function for the password. Its types omit the settings of a pool's new connections.
+    // The driver accepts no function for the password, so a getter supplies the current one. The cast is needed because
+    // the driver's types omit `connectionConfig`.
     const { connectionConfig } = this.pool.pool.config as { readonly connectionConfig: object };
     Object.defineProperty(connectionConfig, "password", { get: () => options.password });
   }
@@ -155,7 +177,7 @@ export class MariaDbParticipant implements Participant {
   }
 
   async inDoubt(ledger: string): Promise<readonly TxId[]> {
-    // The second part of a name is the participant.
+    // An XA name has two parts: the transaction, then the participant.
     return (await this.preparedBranches()).flatMap(({ data, gtrid_length: length }) => {
       const name = data.toString("latin1");
       const branch = branchId(name.slice(0, length), name.slice(length));
@@ -192,10 +214,10 @@ export class MariaDbParticipant implements Participant {
   }
 
   /**
-   * If MariaDB has lost a rollback, prepares an empty branch of the same name. The server lists that one, and its rollback
-   * ends the lost transaction, too. This cannot repeat a commit: `XA COMMIT` of an empty branch is a rollback.
-   *
-   * @param wasEmpty - Whether the rollback was that of such a branch.
+   * Checks whether MariaDB has lost a rollback, and if so prepares an empty branch of the same name. The server lists
+   * that branch, and rolling it back also ends the lost transaction. The trick does not work for a lost commit, because
+   * `XA COMMIT` of an empty branch is a rollback.
+   * @param wasEmpty - Whether the rollback just sent was for such an empty branch.
    * @throws ParticipantError if the rollback was lost
    */
   private async verifyRollback(tx: TxId, wasEmpty: boolean): Promise<void> {
@@ -250,8 +272,8 @@ export class MariaDbParticipant implements Participant {
   }
 
   /**
-   * Removes marker rows one by one. A deletion locks all rows that it examines, and would wait for those of prepared
-   * branches. Even for a list of names it may examine the whole table.
+   * Deletes marker rows one at a time by primary key. A `DELETE` locks every row that it examines, so it would wait for
+   * the rows of prepared branches, and even with a list of names it may scan the whole table.
    */
   private async remove(branches: readonly string[]): Promise<void> {
     if (branches.length === 0) return;
@@ -268,7 +290,8 @@ export class MariaDbParticipant implements Participant {
 
   async decide(tx: TxId): Promise<Outcome> {
     const branch = branchId(tx, this.name);
-    // Waits for the row lock of a branch that is committing. The second row is new, so it also waits for a replica.
+    // The insert waits for the row lock of a branch that is committing. The second, random row is always new, so the
+    // statement also waits for a replica's acknowledgement.
     const refuse = `INSERT IGNORE INTO quorate_branches (branch, state)
       VALUES (?, 'refused'), (?, 'refused')`;
     await this.rows(refuse, [branch, randomUUID()]);
@@ -303,10 +326,11 @@ export class MariaDbParticipant implements Participant {
     try {
       connection = await this.connect();
       timer = destroyAfter(socketOf(connection.connection), idleMs);
-      // After a reset, a session of MySQL has the server's character set instead of the driver's. MariaDB keeps it,
-      // and skips comments for MySQL 8.
+      // Set the character set again, because a reset gives a MySQL session the server's character set instead of the
+      // driver's. MariaDB keeps the driver's, and skips the SQL comment marked for MySQL 8.
       const charset = connection.config.charsetNumber;
-      // The server closes the session of a client that hangs, and rolls back its branch unless it is prepared.
+      // With `wait_timeout`, the server closes the session of a client that hangs, and rolls back its branch unless it
+      // is prepared.
       await connection.query(
         `SET SESSION autocommit = 1, wait_timeout = ${seconds(idleMs)}, innodb_lock_wait_timeout = ${seconds(lockMs)}
           /*!80000 , character_set_client = ${charset}, character_set_results = ${charset}, collation_connection = ${charset} */`,
@@ -331,7 +355,10 @@ export class MariaDbParticipant implements Participant {
     );
   }
 
-  /** @throws the driver's error, or ParticipantError if the connection leads to another database */
+  /**
+   * Takes a connection from the pool, and verifies on first use that it leads to the registered database.
+   * @throws the driver's error, or ParticipantError if the connection leads to another database
+   */
   private async connect(): Promise<PoolConnection> {
     const { name, identity, identified } = this;
     const connection = await this.pool.getConnection();
@@ -352,7 +379,10 @@ export class MariaDbParticipant implements Participant {
     return connection;
   }
 
-  /** Other engines accept XA statements, but lose the locks or some rows of prepared transactions. */
+  /**
+   * Refuses a database with tables that do not use InnoDB. Other engines accept XA statements, but lose the locks or
+   * some rows of prepared transactions.
+   */
   private async checkEngines(): Promise<void> {
     const [other] = await this.rows<{ name: string; engine: string } & RowDataPacket>(
       OTHER_ENGINES,
@@ -363,8 +393,9 @@ export class MariaDbParticipant implements Participant {
   }
 
   /**
-   * MySQL accepts a hash of the password only while it has cached an earlier login. Without this check, a participant
-   * could work until its server crashes, and be unreachable for recovery then.
+   * Refuses an address that would stop working when MySQL restarts. MySQL accepts a hash of the password only while it
+   * has an earlier login cached. Without this check, a participant could work until its server crashes, and then be
+   * unreachable for recovery.
    */
   private async checkLogin(): Promise<void> {
     const { password, searchParams } = this.url;
@@ -375,7 +406,7 @@ export class MariaDbParticipant implements Participant {
     throw new ParticipantError(this.name, NO_FULL_LOGIN);
   }
 
-  /** Those of the whole server. */
+  /** Lists the prepared branches of the whole server, not only of this database. */
   private async preparedBranches(): Promise<readonly PreparedRow[]> {
     try {
       return await this.query<PreparedRow>([["XA RECOVER"]], ANSWER_MS);
@@ -412,7 +443,7 @@ export class MariaDbParticipant implements Participant {
     const timer = destroyAfter(socketOf(connection.connection), limitMs);
     try {
       await connection.query("SET SESSION autocommit = 1");
-      // READ UNCOMMITTED would show the marker rows of prepared branches.
+      // Set the isolation level, because under READ UNCOMMITTED the marker rows of prepared branches would be visible.
       await connection.query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
       const [mode] = await connection.query<RowDataPacket[]>(READ_ONLY);
       let rows: Row[] = [];
@@ -420,12 +451,13 @@ export class MariaDbParticipant implements Participant {
         [rows] = await connection.query<Row[]>(text, [...values]);
         timer.refresh();
       }
-      // Reads succeed on a replica, so recovery would stay there after the address leads to the primary again.
+      // Do not reuse a connection to a read-only server. Reads succeed on a replica, so recovery would stay there even
+      // after the address leads to the primary again.
       if (isReadOnly(mode)) connection.destroy();
       else void giveBack(connection, limitMs);
       return rows;
     } catch (error) {
-      // The server may be a former primary, and a new connection may reach its successor.
+      // Drop the connection, because the server may be a former primary and a new connection may reach its successor.
       connection.destroy();
       throw error;
     } finally {

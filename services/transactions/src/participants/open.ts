@@ -12,13 +12,13 @@ import { codeOf, ParticipantError, type ParticipantOptions } from "./participant
 import type { PostgresParticipant } from "./postgres.ts";
 import type { RemoteKeyspace } from "./remote-keyspace.ts";
 
-/** A participant with its `type`. */
+/** A participant of any type. Its `type` field says which. */
 export type OpenParticipant = ParticipantTypes[ParticipantType];
 
-/** A participant before its registration. */
+/** A participant that has not been registered yet, and so has no identity. */
 export type Candidate = Omit<Registration, "identity">;
 
-/** With an identity, each connection is compared with it. */
+/** What is needed to open a participant. If it includes an identity, every connection is verified against it. */
 export type Openable = Candidate & Partial<Registration>;
 
 interface ParticipantTypes {
@@ -95,8 +95,9 @@ export async function openParticipant(
 }
 
 /**
- * Whether a package is missing beside an installed Quorate. Node remembers a failed import, so it would not find the
- * package after its installation. A bundle or Yarn's archives may have it elsewhere.
+ * Whether a driver package is missing beside an installed Quorate. We check before importing because Node caches a
+ * failed import, and so would not find the package once it is installed. In a bundle or under Yarn's Plug'n'Play the
+ * driver may be elsewhere, so the answer is false there.
  */
 function isAbsent(driver: string): boolean {
   const here = import.meta.url;
@@ -106,7 +107,10 @@ function isAbsent(driver: string): boolean {
   return folders?.every((folder) => !fs.existsSync(path.join(folder, driver))) === true;
 }
 
-/** Returns a function for the current password. @throws ParticipantError if it cannot be read now */
+/**
+ * Returns a function that gives the current password, which it reads again at most once a second.
+ * @throws ParticipantError if the password cannot be read now
+ */
 export function followSecret(participant: string, secret: string): () => string | undefined {
   let password = readSecret(participant, secret);
   let readMs = performance.now();
@@ -116,7 +120,7 @@ export function followSecret(participant: string, secret: string): () => string 
     try {
       password = readSecret(participant, secret);
     } catch {
-      // The file may be missing while it is replaced.
+      // Keep the old password, because the file may be missing while it is being replaced.
     }
     return password;
   };

@@ -1,4 +1,4 @@
-/** What the drivers of all types of participants have in common. */
+/** The interface, options, errors and timeouts that all types of participants share. */
 
 import type { Duplex } from "node:stream";
 
@@ -13,7 +13,10 @@ import {
 
 import { TimeLimit, within } from "../time.ts";
 
-/** An interface of the protocol as a driver implements it: its replies are promises. */
+/**
+ * Converts one of the commit protocol's interfaces into the form that a participant implements, in which each `Reply`
+ * is a promise.
+ */
 export type Promised<Port> = { [Name in keyof Port]: PromisedMethod<Port[Name]> };
 type PromisedMethod<Method> = Method extends (...values: infer Values) => Reply<infer T>
   ? (...values: Values) => Promise<T>
@@ -38,13 +41,13 @@ export interface Participant extends Promised<Resource> {
   destroy?(): void;
 }
 
-/** Times of a branch in milliseconds. */
+/** The timeouts, in milliseconds, and the isolation level with which a branch begins. */
 export interface BranchLimits {
   /** The longest wait for a lock. */
   readonly lockMs: number;
   /** The database rolls back if the client sends nothing for this time. */
   readonly idleMs: number;
-  /** The isolation level in SQL, instead of the default of the database. */
+  /** The isolation level, as written in SQL. If undefined, the database's default applies. */
   readonly level?: string | undefined;
 }
 
@@ -53,7 +56,7 @@ export interface ParticipantOptions {
   readonly url: string;
   /** The registered identity, with which each connection is compared. Undefined before the registration. */
   readonly identity?: string | undefined;
-  /** May change: participants read it for each new connection. */
+  /** The current password. It may change, so participants read it again for each new connection. */
   readonly password: string | undefined;
   /** Maximum number of connections. */
   readonly connections: number;
@@ -72,21 +75,24 @@ export class ParticipantError extends QuorateError {
   }
 }
 
-/** The error of a branch that cannot be prepared, but could decide. */
+/** The error of a database that cannot prepare its branch, but could take part as the deciding database. */
 export class CannotPrepare extends ParticipantError {}
 
 export const ENABLE_PREPARED =
   "run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
 
 /**
- * Time for other queries outside a branch. They may wait for a synchronous standby, and the server keeps such a session
- * after its connection is closed, so a short limit would add sessions quickly.
+ * Default timeout for queries outside a branch. It is long because such a query may wait for a synchronous standby. The
+ * server keeps a waiting session even after its connection is closed, so a short timeout would pile up sessions.
  */
 export const QUERY_MS = 30_000;
-/** Time for running calls when the connections are closed. */
+/** How long a shutdown waits for running calls before it destroys the connections. */
 const CLOSE_MS = 1000;
 
-/** Limits the wait for a call, which itself goes on. @throws ParticipantError after `limitMs` */
+/**
+ * Waits for a participant's answer for at most `limitMs`. The call itself is not cancelled.
+ * @throws ParticipantError after `limitMs`
+ */
 export async function answerOf<T>(
   name: string,
   call: Promise<T>,
@@ -101,8 +107,8 @@ export async function answerOf<T>(
 }
 
 /**
- * Destroys the socket of a query unless the timer is cleared. The query then fails with a temporary error, and may or may
- * not have been executed. A connection that loses its answers would otherwise keep its place in the pool forever.
+ * Starts a timer that destroys a query's socket. The query then fails with a temporary error, and may or may not have
+ * been executed. Without this, a connection that never answers would occupy its slot in the pool forever.
  */
 export function destroyAfter(socket: Duplex, limitMs: number): NodeJS.Timeout {
   return setTimeout(() => {
@@ -110,13 +116,13 @@ export function destroyAfter(socket: Duplex, limitMs: number): NodeJS.Timeout {
   }, limitMs).unref();
 }
 
-/** Closes the connections of a participant, also if it does not answer. */
+/** Closes a participant's connections, by force if it does not answer. */
 export async function shutDown(participant: Participant): Promise<void> {
   await within(performance.now() + CLOSE_MS, participant.close()).catch(() => {});
   participant.destroy?.();
 }
 
-/** The address of a database with its password. */
+/** Returns a database's URL with the password inserted. */
 export function withPassword(url: string, password: string | undefined): string {
   const target = new URL(url);
   if (password !== undefined) target.password = encodeURIComponent(password);

@@ -15,7 +15,7 @@ export class Participants {
   >();
   private isClosed = false;
 
-  /** @param connections - Maximum number for each participant. */
+  /** @param connections - Maximum number of connections to each participant. */
   constructor(registered: ReadonlyMap<string, Openable>, connections: number) {
     this.registered = registered;
     this.connections = connections;
@@ -34,7 +34,10 @@ export class Participants {
     return this.registered.get(name)?.type === "keyspace";
   }
 
-  /** Undefined if no participant has that name. @throws ParticipantError */
+  /**
+   * Returns the participant of this name, and opens it if necessary. Resolves to undefined if there is none.
+   * @throws ParticipantError
+   */
   async get(name: string): Promise<OpenParticipant | undefined> {
     if (this.isClosed) throw new ParticipantError(name, "its connections are closed");
     const registration = this.registered.get(name);
@@ -46,7 +49,7 @@ export class Participants {
     if (registration === undefined) return undefined;
     const participant = openParticipant(registration, this.connections);
     this.open.set(name, { registration, participant });
-    // A missing password may be available at the next attempt.
+    // Do not cache a failure to open, because a missing password may be available at the next attempt.
     participant.catch(() => this.open.delete(name));
     return participant;
   }

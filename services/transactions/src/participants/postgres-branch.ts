@@ -22,10 +22,13 @@ const CLEAN = `SET SESSION AUTHORIZATION DEFAULT; RESET ALL; CLOSE ALL; DISCARD 
  * roles cannot end it. Deferred triggers run first, with the settings of the application.
  */
 const RESTORE = "SET CONSTRAINTS ALL IMMEDIATE; RESET ROLE; RESET search_path";
-/** A decision is on disk before other branches follow it. A prepare is, whatever this setting says. */
+/**
+ * Turns on `synchronous_commit` if it is off, because the decision must be on disk before other branches follow it. A
+ * prepare is always flushed, whatever this setting says.
+ */
 const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
   WHERE current_setting('synchronous_commit') = 'off'`;
-/** Statements that would make a branch durable without the others. */
+/** Matches statements that would commit or prepare a branch independently of the others. */
 const COMMITS = /^(COMMIT|END|PREPARE TRANSACTION)\b/;
 const LOCK_FREE = new Set(["SET", "RESET", "SHOW", "SAVEPOINT", "RELEASE", "ROLLBACK"]);
 const ENDED = "the application has ended the transaction";
@@ -33,7 +36,7 @@ const ENDED = "the application has ended the transaction";
 /** A branch on its own connection, which runs the application's queries until the branch is prepared. */
 export class PostgresBranch implements DatabaseBranch {
   label = "";
-  /** Undefined once the connection was released or destroyed. */
+  /** The branch's connection, or undefined once it was released or destroyed. */
   private client: pg.PoolClient | undefined;
   private isPrepared = false;
   /** Whether a result has shown a write. */
@@ -47,7 +50,7 @@ export class PostgresBranch implements DatabaseBranch {
   private readonly resetMs: number;
   private readonly explain: (error: unknown) => Error;
 
-  /** @param resetMs - Time for the reset of the connection after the branch. */
+  /** @param resetMs - Timeout for resetting the connection after the branch has ended. */
   constructor(
     client: pg.PoolClient,
     branch: string,
@@ -81,7 +84,8 @@ export class PostgresBranch implements DatabaseBranch {
     if (commit !== undefined) {
       throw this.explain(new Error(`${commit} is refused: run() commits all participants`));
     }
-    // In the extended protocol the server refuses several statements, so the check above is complete.
+    // The check above sees only the first statement. That is enough, because in the extended protocol the server
+    // refuses a query with several.
     const checked = mayEnd ? { ...options, queryMode: "extended" } : options;
     const result = await client.query<Row>(
       { ...checked, text, ...this.labelled(text) },
@@ -100,7 +104,8 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   async blocked(): Promise<readonly BlockedStatement[]> {
-    // The probe takes a snapshot, after which the application could not set the isolation level.
+    // Skip the probe while the branch cannot hold locks. The probe takes a snapshot, after which the application could
+    // no longer set the isolation level.
     return this.mayHoldLocks ? blockedStatements(this.connection()) : [];
   }
 
@@ -109,7 +114,7 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   /**
-   * For the pools: starts a cursor or stream.
+   * Starts a cursor or a stream on the branch's connection, on behalf of a pool.
    * @internal
    */
   submit(query: pg.Submittable & { readonly cursor?: object }, text: string): void {
@@ -117,7 +122,7 @@ export class PostgresBranch implements DatabaseBranch {
     if (client.getTransactionStatus() === "I") throw this.explain(new Error(ENDED));
     if (mayEndTransaction(text))
       throw this.explain(new Error("a cursor must not end the transaction"));
-    // A stream has its text in its cursor.
+    // A stream keeps its SQL text in its `cursor` object.
     Object.assign(query.cursor ?? query, this.labelled(text));
     this.mayHoldLocks = true;
     this.hasCursor = true;
@@ -125,8 +130,9 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   async prepare(): Promise<void> {
-    // The empty transaction keeps the connection that a pooler has assigned. Otherwise sessions that wait for the locks
-    // of this branch could take all connections, and leave none for its commit.
+    // Open an empty transaction right after the prepare, so that a pooler such as PgBouncer leaves the server
+    // connection with us. Otherwise sessions that wait for this branch's locks could take all connections, and leave
+    // none for its commit.
     const keep = `BEGIN; SET LOCAL idle_in_transaction_session_timeout = ${this.resetMs}`;
     try {
       await this.end("follows", `PREPARE TRANSACTION '${this.branch}'; ${keep}`, [this.branch]);
@@ -156,20 +162,25 @@ export class PostgresBranch implements DatabaseBranch {
     return "committed";
   }
 
-  /** Inserts the marker row and ends the work. @throws the driver's error */
+  /**
+   * Inserts the marker rows and runs `statement`, which prepares or commits the branch.
+   * @throws the driver's error
+   */
   private async end(
     state: "follows" | "decides",
     statement: string,
     markers: readonly string[],
   ): Promise<void> {
-    // After the end of the transaction or `RESET ALL` the setting is empty, and a constraint of the table rejects the row.
+    // Guard against an application that has ended the transaction or run `RESET ALL`. The setting `quorate.branch` is
+    // empty then, so the row gets an empty name, which the table's constraint rejects.
     const guarded = (name: string) =>
       `CASE current_setting('quorate.branch') WHEN '' THEN '' ELSE '${name}' END`;
     const rows = markers.map((name) => `(${guarded(name)}, '${state}')`).join(", ");
     const insert = `INSERT INTO quorate_branches (branch, state) VALUES ${rows}`;
     const text = [RESTORE, insert, ...(state === "decides" ? [DURABLE] : []), statement].join("; ");
     const client = this.connection();
-    // The server only warns of a cancelled wait. The text of the warning depends on its language.
+    // If the wait for a synchronous standby is cancelled, the server only sends a warning. Recognise it by its routine,
+    // because its text depends on the server's language.
     const onNotice = ({ routine }: { readonly routine: string | undefined }): void => {
       this.isOnlyLocal ||= routine === "SyncRepWaitForLSN";
     };
@@ -190,7 +201,7 @@ export class PostgresBranch implements DatabaseBranch {
 
   async settle(outcome: Outcome): Promise<void> {
     const client = this.connection();
-    // The server rolls back when the connection ends.
+    // An open cursor blocks further statements, so close the connection, which makes the server roll back.
     if (this.hasCursor && outcome === "aborted") return this.abandon();
     try {
       if (this.isPrepared) await afterRollback(client, endOf(outcome, this.branch));
@@ -208,7 +219,10 @@ export class PostgresBranch implements DatabaseBranch {
     this.client = undefined;
   }
 
-  /** The options that give a statement the label, if there is one. A named statement cannot change its text. */
+  /**
+   * Returns the query options that put the label, if any, in front of a statement. They also clear the statement's
+   * name, because a named statement cannot change its text.
+   */
   private labelled(text: string): object {
     return this.label === "" ? {} : { name: "", text: this.label + text };
   }
@@ -223,7 +237,10 @@ export class PostgresBranch implements DatabaseBranch {
   }
 }
 
-/** The reason and remedy if the server has refused a prepare that no repetition helps. Messages depend on its language. */
+/**
+ * Returns the reason and a remedy if the server has refused a prepare in a way that a retry cannot fix. Errors are
+ * recognised by code and routine, because messages depend on the server's language.
+ */
 export function obstacleToPrepare(error: unknown): string | undefined {
   if (!(error instanceof pg.DatabaseError)) return undefined;
   if (error.code === "55000" && error.routine === "MarkAsPreparing") {
@@ -233,7 +250,10 @@ export function obstacleToPrepare(error: unknown): string | undefined {
   return `${error.message}, which only the deciding database may do: name it in decidedBy, and move such work of other databases out of the transaction`;
 }
 
-/** Resets a connection and returns it to the pool. Closes a connection to a standby: a new one may reach the primary. */
+/**
+ * Resets a connection and returns it to the pool. A connection to a standby is closed instead, because a new one may
+ * reach the primary.
+ */
 async function giveBack(client: pg.PoolClient, limitMs: number): Promise<void> {
   try {
     if ((await resultWithin(client, CLEAN, limitMs)).rowCount === 0) return client.release(true);
@@ -243,7 +263,10 @@ async function giveBack(client: pg.PoolClient, limitMs: number): Promise<void> {
   client.release();
 }
 
-/** The result of the last statement. Destroys the connection if there is no answer in time. */
+/**
+ * Runs statements and returns the result of the last one. Destroys the connection if there is no answer within
+ * `limitMs`.
+ */
 export async function resultWithin<Row extends pg.QueryResultRow>(
   client: pg.PoolClient,
   statements: string,
@@ -266,7 +289,10 @@ async function allResults<Row extends pg.QueryResultRow>(
   return [await client.query<Row>(statements)].flat();
 }
 
-/** The name of a prepared transaction cannot be a parameter. It has no character that needs quoting. */
+/**
+ * Builds the statement that ends a prepared branch. The name is inlined because it cannot be a parameter; it contains
+ * no character that needs escaping.
+ */
 export function endOf(outcome: Outcome, branch: string): string {
   return `${outcome === "committed" ? "COMMIT" : "ROLLBACK"} PREPARED '${branch}'`;
 }

@@ -1,19 +1,27 @@
-/** What a branch in PostgreSQL does about locks: its ticket, the statements that it blocks, and its release of them. */
+/**
+ * Lock handling for PostgreSQL branches: the lock that orders serializable transactions, the query for statements that
+ * a branch blocks, and a way to end a prepared branch without losing the connection to a pooler.
+ */
 
 import pg from "pg";
 
 import type { BlockedStatement } from "./database-branch.ts";
 
 /**
- * The ticket of Georgakopoulos, Rusinkiewicz and Sheth, _Using tickets to enforce the serializability of multidatabase
- * transactions_ (1994): a conflict between any two branches, so that the database orders them as they commit.
+ * Takes a _ticket_ (Georgakopoulos, Rusinkiewicz and Sheth, _Using tickets to enforce the serializability of
+ * multidatabase transactions_, 1994). A ticket forces a conflict between any two branches, so that the database orders
+ * them as they commit.
  *
- * It is a table lock and no row. `LOCK` takes no snapshot, so a branch that has waited sees its predecessor's commit,
- * where an update would fail. The lock survives a crash with its prepared branch, and allows plain reads of the table.
+ * Our ticket is a table lock rather than a row update. `LOCK` takes no snapshot, so a branch that had to wait sees its
+ * predecessor's commit, whereas an update would fail. The lock survives a crash together with its prepared branch, and
+ * allows plain reads of the table.
  */
 export const TAKE_TICKET = "LOCK quorate_identity IN EXCLUSIVE MODE";
 
-/** Within a transaction, the server repeats its first list of sessions unless that is cleared. */
+/**
+ * Lists the statements that wait behind this session. It first clears the statistics snapshot, because within a
+ * transaction the server would keep returning its first list of sessions.
+ */
 const BLOCKED = `SELECT pg_stat_clear_snapshot();
   WITH RECURSIVE waits AS (
     SELECT pid, query, pg_blocking_pids(pid) AS blockers FROM pg_stat_get_activity(NULL) WHERE wait_event_type = 'Lock'
@@ -21,7 +29,10 @@ const BLOCKED = `SELECT pg_stat_clear_snapshot();
     SELECT pg_backend_pid() AS pid, '' AS query
     UNION SELECT waits.pid, waits.query FROM waits JOIN behind ON behind.pid = ANY(blockers)
   ) SELECT query FROM behind`;
-/** Another role may not see the statements. The savepoint restores the role, and keeps an error from the transaction. */
+/**
+ * Switches back to the login role for the probe, because the application's role may not be allowed to see the
+ * statements. Rolling back to the savepoint restores the role, and keeps an error from aborting the transaction.
+ */
 const ENTER = "SAVEPOINT quorate_probe; SET LOCAL ROLE NONE";
 const LEAVE = "ROLLBACK TO quorate_probe; RELEASE quorate_probe";
 

@@ -109,7 +109,7 @@ test("the name of a prepared transaction has no character that a driver removes"
   await branch.prepare();
   const { rows } = await query("SELECT gid FROM pg_prepared_xacts");
   assert.deepEqual(rows, [{ gid: branchId(tx, "orders") }]);
-  // The characters that the npm package `postgres` does not remove.
+  // The name may contain only characters that the npm package `postgres` does not remove.
   assert.match(rows[0]!.gid, /^[\w.-]+$/);
   await branch.settle("aborted");
 });
@@ -254,7 +254,7 @@ test("a database decides for the other participants if the application requests 
     ["committed", [], 1, 90],
   );
   assert.equal(await transactions.outcome(result.tx), "committed");
-  // The item is there already.
+  // The run fails with a duplicate key, because the item already exists.
   await assert.rejects(transactions.run(work, { decidedBy: "orders" }), { code: "23505" });
   assert.deepEqual([alice.prepared.size, alice.balance], [0, 90]);
   const other = transactions.run((tx) => tx.http("alice").add(1), { decidedBy: "alice" });

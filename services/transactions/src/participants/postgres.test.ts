@@ -20,7 +20,7 @@ async function serve(
   const server = net.createServer((socket) => onSocket(socket.on("error", () => {})));
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close());
-  // The server listens on TCP.
+  // The cast is safe because the server listens on TCP.
   const url = `postgres://bank@127.0.0.1:${(server.address() as net.AddressInfo).port}/bank`;
   const orders = new PostgresParticipant({ name: "orders", url, password: "", connections: 1 });
   t.after(() => orders.close());

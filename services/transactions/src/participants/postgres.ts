@@ -1,9 +1,10 @@
 /**
- * PostgreSQL as a participant, through prepared transactions. Without them, it can still decide.
+ * PostgreSQL as a participant, through prepared transactions. If those are turned off, it can still be the deciding
+ * database.
  *
- * Each branch inserts a marker row into `quorate_branches` in its own transaction: the row is visible if and only if
- * the branch has committed, even if an administrator ended it. If the branch is the only one of its transaction, the
- * row is the decision.
+ * Each branch inserts a marker row into `quorate_branches` as part of its own transaction. So the row is visible if and
+ * only if the branch has committed, even if an administrator ended it. If the branch is its transaction's only one, the
+ * row is the commit decision.
  */
 
 import { randomUUID } from "node:crypto";
@@ -27,24 +28,40 @@ import {
 import { endOf, obstacleToPrepare, PostgresBranch, resultWithin } from "./postgres-branch.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
-/** `state`: `follows` a decision, `decides` for all branches, or `refused` to a branch that has not committed. */
+/**
+ * The table of marker rows, which record the branches that have committed. `state` is `follows` if the branch followed
+ * a decision stored elsewhere, and `decides` if the row is the decision for all branches. A `refused` row prevents a
+ * branch from ever committing.
+ */
 const TABLE = `CREATE TABLE IF NOT EXISTS quorate_branches (
   branch text PRIMARY KEY CONSTRAINT quorate_in_transaction CHECK (branch <> ''),
   state text NOT NULL,
   at timestamptz NOT NULL DEFAULT now())`;
-/** Not among the marker rows: recovery must connect while their table is locked. */
+/**
+ * Holds the database's identity. It is a separate table because recovery must be able to connect while the marker table
+ * is locked.
+ */
 const IDENTITY_TABLE = `CREATE TABLE quorate_identity (id text PRIMARY KEY);
   GRANT SELECT ON quorate_identity TO PUBLIC`;
-/** A standby has the numbers of its primary. A database from a dump or a template has others. */
+/**
+ * Reads the database's identity. A standby has the same system identifier and database OID as its primary, whereas a
+ * database created from a dump or a template does not.
+ */
 const IDENTITY = `SELECT id || '@' || system_identifier || '.' || pg_database.oid AS identity
   FROM quorate_identity, pg_control_system(), pg_database WHERE datname = current_database()`;
-/** A standby lists no prepared transactions, although it has them. */
+/**
+ * Lists the prepared transactions. It also asks whether the server is a standby, because a standby lists none even
+ * though it has them.
+ */
 const PREPARED = `SELECT pg_is_in_recovery() AS standby,
   array(SELECT gid FROM pg_prepared_xacts WHERE database = current_database()) AS gids`;
-/** Changes nothing, and fails unless the user may write marker rows. */
+/** Tests the permission to write marker rows, without changing anything. */
 const WRITABLE =
   "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
-/** A read may queue behind `VACUUM FULL`, which waits until recovery has ended the prepared branches. */
+/**
+ * Lock timeout for reading marker rows. A read may queue behind `VACUUM FULL`, which in turn waits for recovery to end
+ * the prepared branches.
+ */
 const READ_LOCK_MS = 2000;
 const OLDER_THAN = "at < now() - interval '1 ms' *";
 const CONNECT_MS = 5000;
@@ -74,11 +91,11 @@ export class PostgresParticipant implements Participant {
   readonly type = "postgres";
   private readonly name: string;
   private readonly identity: string | undefined;
-  /** Connections that lead to the registered database. */
+  /** Connections that have been verified to lead to the registered database. */
   private readonly identified = new WeakSet<object>();
   private readonly queryMs: number;
   private readonly pool: pg.Pool;
-  /** Connections with an open socket, also those that the pool has removed. */
+  /** All connections with an open socket, including those that the pool has already removed. */
   private readonly clients = new Set<pg.Client>();
   /** Connections to PostgreSQL 12 or newer. Older servers reject the setting `tcp_user_timeout`. */
   private readonly withUserTimeout = new WeakSet<pg.ClientBase>();
@@ -90,11 +107,13 @@ export class PostgresParticipant implements Participant {
     this.identity = options.identity;
     this.queryMs = queryMs;
     this.pool = new pg.Pool({
-      // The driver ignores a function for the password if it is given a URL.
+      // A subclass supplies the current password to each new connection, because the driver ignores a password function
+      // when it is given a URL.
       Client: class extends pg.Client {
         constructor(config?: pg.ClientConfig) {
           super({ ...config, connectionString: withPassword(url, options.password) });
-          // An error can arrive with the end of the login, before `connect` of the pool has resolved.
+          // Listen for errors at once, because one can arrive at the end of the login, before the pool's `connect` has
+          // resolved.
           this.on("error", ignore);
           clients.add(this.once("end", () => clients.delete(this)));
           this.connection.on("parameterStatus", ({ parameterName, parameterValue }: Parameter) => {
@@ -108,7 +127,8 @@ export class PostgresParticipant implements Participant {
       keepAlive: true,
       allowExitOnIdle: true,
     });
-    // An idle connection was lost; the pool has removed it.
+    // The pool emits this error when an idle connection is lost. It has already removed the connection, so there is
+    // nothing to do.
     this.pool.on("error", () => {});
   }
 
@@ -160,7 +180,7 @@ export class PostgresParticipant implements Participant {
       client.release();
       return gids.flatMap((gid) => txOfBranch(gid, this.name, ledger) ?? []);
     } catch (error) {
-      // A new connection may reach the primary.
+      // Drop the connection, because a new one may reach the primary.
       client?.release(true);
       throw this.explain(error);
     }
@@ -211,7 +231,8 @@ export class PostgresParticipant implements Participant {
 
   async decide(tx: TxId): Promise<Outcome> {
     const branch = pg.escapeLiteral(branchId(tx, this.name));
-    // Waits for the row lock of a branch that is committing. The update changes nothing, and returns the row.
+    // The insert waits for the row lock of a branch that is committing. The update changes nothing, and only serves to
+    // return an existing row.
     const [row] = await this.rows<{ state: string }>(
       `INSERT INTO quorate_branches AS known (branch, state) VALUES (${branch}, 'refused')
         ON CONFLICT (branch) DO UPDATE SET state = known.state RETURNING state`,
@@ -236,11 +257,12 @@ export class PostgresParticipant implements Participant {
   async begin(tx: TxId, { lockMs, idleMs, level }: BranchLimits): Promise<PostgresBranch> {
     const branch = branchId(tx, this.name);
     const settings = {
-      // This setting ends with the transaction, even if the application ends it itself.
+      // This setting disappears when the transaction ends, so the branch can tell if the application has ended it.
       "quorate.branch": branch,
       lock_timeout: lockMs,
       idle_in_transaction_session_timeout: idleMs,
-      // A session is not idle while it receives a query or sends a result. Only TCP detects a silent link then.
+      // The idle timeout does not apply while a session receives a query or sends a result. Only TCP keepalives detect
+      // a dead link then.
       tcp_keepalives_idle: Math.ceil(idleMs / 1000),
       tcp_keepalives_interval: 1,
     };
@@ -248,7 +270,7 @@ export class PostgresParticipant implements Participant {
     let client: pg.PoolClient | undefined;
     try {
       client = await this.connect();
-      // TCP sends no keepalives while data is unacknowledged.
+      // TCP sends no keepalives while data is unacknowledged, so that case needs its own timeout.
       if (this.withUserTimeout.has(client)) set.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
       const begin = level === undefined ? "BEGIN" : `BEGIN ISOLATION LEVEL ${level}`;
       await resultWithin(client, [begin, ...set].join("; "), idleMs);
@@ -259,7 +281,10 @@ export class PostgresParticipant implements Participant {
     return new PostgresBranch(client, branch, this.queryMs, (error) => this.explain(error));
   }
 
-  /** @throws the driver's error, or ParticipantError if the connection leads to another database */
+  /**
+   * Takes a connection from the pool, and verifies on first use that it leads to the registered database.
+   * @throws the driver's error, or ParticipantError if the connection leads to another database
+   */
   private async connect(): Promise<pg.PoolClient> {
     const { name, identity, identified } = this;
     const client = await this.pool.connect();
@@ -281,8 +306,10 @@ export class PostgresParticipant implements Participant {
   }
 
   /**
-   * Runs a statement as a transaction of its own. It is sent together with its lock limit, so it can have no parameters.
-   * @param lockMs - Without this limit, the session of each destroyed connection would go on waiting for the lock.
+   * Runs a statement in its own transaction. It is sent in one request with its lock timeout, so it cannot have
+   * parameters.
+   * @param lockMs - The lock timeout. Without it, the session of each destroyed connection would keep waiting for the
+   *   lock.
    */
   async rows<Row extends pg.QueryResultRow>(
     text: string,
@@ -295,7 +322,10 @@ export class PostgresParticipant implements Participant {
     }
   }
 
-  /** @throws the driver's error */
+  /**
+   * Runs SQL on a pooled connection, which is discarded after an error.
+   * @throws the driver's error
+   */
   private async query<Row extends pg.QueryResultRow>(text: string): Promise<pg.QueryResult<Row>> {
     const client = await this.connect();
     try {
@@ -322,5 +352,5 @@ export class PostgresParticipant implements Participant {
   }
 }
 
-/** Ignored: the next query on a lost connection fails. */
+/** Connection errors can be ignored, because the next query on a lost connection fails anyway. */
 function ignore(): void {}

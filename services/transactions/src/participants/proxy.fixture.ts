@@ -1,4 +1,4 @@
-/** Checks of a participant with connections to its database that hang. */
+/** A TCP proxy that can make database connections hang, and checks that a participant replaces such connections. */
 
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
@@ -14,7 +14,7 @@ export interface Proxy {
   readonly url: string;
   /** Drops all further bytes of the open connections. Later connections work. */
   readonly hang: () => void;
-  /** Hangs once, when a client has sent these bytes. */
+  /** Makes the connections hang once, as soon as a client sends these bytes. */
   readonly hangAt: (request: string) => void;
 }
 
@@ -48,7 +48,7 @@ export async function assertReplacesConnections(
   }
 }
 
-/** The same for the first request of a branch, and for the reset of its connection afterwards. */
+/** Checks that a connection is replaced if it hangs in a branch's first request, or in the reset after the branch. */
 export async function assertReplacesBranchConnections(
   participant: OpenParticipant,
   hangAt: Proxy["hangAt"],

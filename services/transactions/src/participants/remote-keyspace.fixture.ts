@@ -13,7 +13,7 @@ import { type Manager, startManager } from "../services.fixture.ts";
 
 /** The production key space, with reads that a test can fail. */
 class TestKeyspace extends AtomicKeyspace {
-  /** Errors of the next reads. */
+  /** The errors with which the next reads will fail. */
   readErrors: string[] = [];
 
   static async start(t: TestContext): Promise<TestKeyspace> {
@@ -60,12 +60,12 @@ export interface Port {
   /** Number of reads that clients have given up during a pause. */
   lostReads: number;
   readonly pause: () => void;
-  /** Also answers the requests that have arrived during the pause. */
+  /** Ends the pause, and answers the requests that arrived during it. */
   readonly resume: () => void;
   readonly close: () => Promise<void>;
 }
 
-/** The HTTP port of a further node. */
+/** Opens another HTTP port for the cluster, which looks like a further node to clients. */
 export async function openPort(t: TestContext, cluster: Cluster): Promise<Port> {
   const answer = router({ routes: () => port.cluster?.server.routes ?? new Map() });
   let waiting: (() => void)[] | undefined;

@@ -56,7 +56,7 @@ test("a registered key space can get a new address, but not that of another key 
     assert.match(await register(home, url), /far is registered for another participant/);
   }
   assert.equal(await register(home, addressOf(await openPort(t, far))), "");
-  // As `tx participants` shows it.
+  // Register again with the URL that `tx participants` shows.
   assert.equal(await register(home, home.server.registrations[0]!.url), "");
 });
 

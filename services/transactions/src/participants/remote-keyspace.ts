@@ -1,6 +1,6 @@
 /**
- * A key space of another cluster as a participant. The client prepares its branch there, as in a database. The name of a
- * branch contains that of the participant, since one key space may be registered twice.
+ * Another cluster's key space as a participant. The client prepares its branch there, as in a database. A branch's name
+ * includes the participant's name, because one key space may be registered under two names.
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
@@ -28,7 +28,10 @@ import {
 
 /** Time for each node to answer the check of an address. */
 const CHECK_MS = 4000;
-/** A read fails this long before its transaction does, so that the application receives the error with the cause. */
+/**
+ * A read times out this many milliseconds before its transaction does, so that the application gets the read's error,
+ * which names the cause.
+ */
 const EARLY_MS = 10;
 
 export class RemoteKeyspace implements Participant {
@@ -51,7 +54,7 @@ export class RemoteKeyspace implements Participant {
     this.cluster = new LedgerClient(endpoints, tls, ledger);
   }
 
-  /** Asks all nodes of the address. One must answer, and those that do must be of one cluster. */
+  /** Asks all nodes in the address. At least one must answer, and all that answer must belong to the same cluster. */
   async check(ledger: string): Promise<string> {
     const { endpoints, keyspace, tls } = this.address;
     const deadlineMs = performance.now() + CHECK_MS;
@@ -80,10 +83,14 @@ export class RemoteKeyspace implements Participant {
     return `${found}/${keyspace}`;
   }
 
-  /** @throws ParticipantError */
+  /**
+   * Reads keys from the other cluster.
+   * @throws ParticipantError
+   */
   async read(range: KeyRange, deadlineMs: number): Promise<KeyAnswer> {
     const endMs = deadlineMs - EARLY_MS;
-    // The requests end first, so that the next transaction does not begin with a node that has not answered.
+    // Let the requests time out slightly earlier, so that the next transaction does not start with a node that has not
+    // answered.
     const requestsMs = endMs - EARLY_MS;
     const failures = new Map<string, unknown>();
     try {
@@ -93,7 +100,8 @@ export class RemoteKeyspace implements Participant {
       );
     } catch (error) {
       if (performance.now() < requestsMs) throw this.explain(error);
-      // With a temporary error as its cause, an attempt in the remaining time would replace this error.
+      // The error has no `cause`. A temporary cause would trigger a retry in the remaining time, and the retry's error
+      // would replace this one.
       throw new ParticipantError(this.name, whyLate([...failures.values()]));
     }
   }
@@ -129,7 +137,7 @@ export class RemoteKeyspace implements Participant {
     return branches.flatMap((branch) => txOfBranch(branch, name, ledger) ?? []);
   }
 
-  /** A key space has no marker rows: they would fill its memory. */
+  /** Always empty: a key space keeps no marker rows for committed branches, because they would fill its memory. */
   committed(): Promise<ReadonlySet<TxId>> {
     return Promise.resolve(new Set());
   }
@@ -139,7 +147,7 @@ export class RemoteKeyspace implements Participant {
   }
 
   async forget(): Promise<void> {
-    // There are no marker rows.
+    // Nothing to do, because a key space keeps no marker rows.
   }
 
   close(): Promise<void> {
@@ -147,7 +155,10 @@ export class RemoteKeyspace implements Participant {
     return Promise.resolve();
   }
 
-  /** @throws ParticipantError */
+  /**
+   * Sends a request to the other cluster with the standard timeout.
+   * @throws ParticipantError
+   */
   private async ask<T>(request: (deadlineMs: number) => Promise<T>): Promise<T> {
     try {
       return await request(performance.now() + ANSWER_MS);
@@ -166,11 +177,11 @@ export class RemoteKeyspace implements Participant {
 }
 
 export class RemoteBranch implements Branch {
-  /** Set when the work of the transaction has ended. */
+  /** The reads and writes to prepare. The transaction sets them when the application's work has ended. */
   work: KeyWorkRequest = { reads: [], writes: [] };
   private readonly tx: TxId;
   private readonly keyspace: RemoteKeyspace;
-  /** Undefined before the prepare. */
+  /** The key space's answer to the prepare, or undefined before that. */
   private vote: string | undefined;
 
   constructor(tx: TxId, keyspace: RemoteKeyspace) {
@@ -195,7 +206,7 @@ export class RemoteBranch implements Branch {
   }
 }
 
-/** The message for a read without a result, from the errors of the nodes. */
+/** Builds the error message for a read that timed out, from the nodes' errors. */
 function whyLate(errors: readonly unknown[]): string {
   const causes = errors.map(messageOf);
   if (errors.every((error) => codeOf(error) === "ETIMEDOUT")) {

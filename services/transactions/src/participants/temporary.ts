@@ -4,7 +4,7 @@ import { messageOf } from "@quorate/commit/ledger";
 
 import { codeOf, ParticipantError } from "./participant.ts";
 
-/** The end of an attempt that may be part of a deadlock across databases. */
+/** The error with which an attempt gives up and rolls back, because it may be part of a deadlock across databases. */
 export class Yielded extends ParticipantError {}
 
 const CODES = new Set([
@@ -33,7 +33,7 @@ const CODES = new Set([
   // `fetch`: the service has closed the connection.
   "UND_ERR_SOCKET",
 ]);
-/** Errors of the drivers without a code. */
+/** Matches the drivers' errors for a lost connection that have no code. */
 const LOST =
   /^(Connection terminated|Client has encountered a connection error|Can't add new command|timeout exceeded when trying to connect)/;
 
@@ -44,8 +44,11 @@ export function isTemporary(error: unknown): boolean {
   return error instanceof Error && error.cause !== undefined && isTemporary(error.cause);
 }
 
-/** Whether PostgreSQL has reached `max_prepared_transactions`. Its code also stands for a lack of memory. */
+/**
+ * Whether PostgreSQL has reached `max_prepared_transactions`. The routine is checked because the same code also means
+ * "out of memory".
+ */
 export function lacksPreparedSlot(error: unknown): boolean {
-  // Only the driver's errors have this code.
+  // The cast is safe because only the driver's errors have this code.
   return codeOf(error) === "53200" && (error as { routine?: string }).routine === "MarkAsPreparing";
 }

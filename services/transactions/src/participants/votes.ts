@@ -1,19 +1,28 @@
-/** Whether a branch has written anything. One that has not needs neither a prepare nor a marker row. */
+/**
+ * Finds out whether a branch has written anything. A branch that has not written needs neither a prepare nor a marker
+ * row.
+ */
 
 import type { Connection, RowDataPacket } from "mysql2/promise";
 import type pg from "pg";
 
 import type { Vote } from "./database-branch.ts";
 
-/** A row lock counts as a write. So does the end of the transaction by the application, which the prepare reports. */
+/**
+ * Asks PostgreSQL whether the branch has written. A row lock counts as a write. So does a transaction that the
+ * application has ended itself, so that the prepare reports that mistake.
+ */
 const POSTGRES_VOTE = `SELECT CASE
   WHEN txid_current_if_assigned() IS NOT NULL OR current_setting('quorate.branch') = '' THEN 'written'
   WHEN current_setting('transaction_read_only') = 'on' THEN 'unwritable' ELSE 'unwritten' END AS vote`;
-/** The reset of a session clears these counters. They include the writes of stored functions. */
+/**
+ * Lists the session's write counters that are not zero. They start at zero after each reset of the session, and include
+ * writes by stored functions.
+ */
 const MARIADB_WRITES = `SHOW SESSION STATUS
   WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete') AND Value <> '0'`;
 
-/** Whether the result of a query proves a write, which saves the request for the vote. */
+/** Whether a query's result proves a write. If it does, the database need not be asked for its vote. */
 export function showsWrite({ command, rowCount }: pg.QueryResult): boolean {
   return ["INSERT", "UPDATE", "DELETE", "MERGE"].includes(command) && rowCount !== 0;
 }
@@ -26,7 +35,7 @@ export async function postgresVote(client: pg.ClientBase): Promise<Vote> {
 /** @param isUnwritable - Whether the branch was begun as `READ ONLY`. */
 export async function mariaDbVote(connection: Connection, isUnwritable: boolean): Promise<Vote> {
   const [writes] = await connection.query<RowDataPacket[]>(MARIADB_WRITES);
-  // MySQL also counts the rows of its internal temporary tables.
+  // Ignore the counters for a read-only branch, because MySQL also counts writes to its internal temporary tables.
   if (isUnwritable) return "unwritable";
   return writes.length > 0 ? "written" : "unwritten";
 }

@@ -1,14 +1,16 @@
 /**
- * Outside `run`, a connection without a socket borrows a real one for each statement or transaction.
+ * The pools for ORMs hand out virtual connections, which have no socket. Outside `run`, a virtual connection borrows a
+ * real one for each statement or transaction.
  *
- * An ORM's own pool must not limit the connections of runs: those that wait for a lock would occupy it, and the holder of
- * the lock could not send its next query. So that pool is unlimited and has no sockets, and the limit is that of the lender.
+ * The reason is that an ORM's own pool must not limit the connections of runs. Runs that wait for a lock would fill the
+ * pool, and the lock's holder could not send its next query. So the ORM's pool is unlimited and holds only virtual
+ * connections, and the limit applies to the lender of real connections.
  */
 
 import type { Settings } from "./settings.ts";
 import type { Statement } from "./statements.ts";
 
-/** A pool of a driver. */
+/** A database driver's pool, which lends real connections. */
 export interface Lender<Connection extends object> {
   acquire(): Promise<Connection>;
   release(connection: Connection, isBroken: boolean): void;
@@ -20,7 +22,7 @@ export interface Lender<Connection extends object> {
 /** The settings that each real connection has received. */
 const applied = new WeakMap<object, Map<string, string>>();
 
-/** Shares a lender between connections, and ends it with the last one. */
+/** Shares one lender among virtual connections, and closes it when the last of them closes. */
 export class SharedLender<Connection extends object> {
   private lender: Lender<Connection> | undefined;
   private count = 0;
@@ -39,7 +41,10 @@ export class SharedLender<Connection extends object> {
 
 export class Borrower<Connection extends object> {
   private readonly lender: Lender<Connection>;
-  /** The connection of an open transaction. It stays after a failure, so that later statements cannot commit alone. */
+  /**
+   * The real connection of an open transaction. It is kept after a failed statement, so that later statements cannot
+   * commit on their own.
+   */
   private held: Connection | undefined;
   private last: Promise<unknown> = Promise.resolve();
   private isEnded = false;
@@ -52,7 +57,7 @@ export class Borrower<Connection extends object> {
     return this.held !== undefined && this.lender.isInTransaction(this.held);
   }
 
-  /** Runs a statement after the earlier ones. */
+  /** Runs a statement once the earlier ones have finished. */
   run<Result>(
     statement: Statement,
     settings: Settings,
@@ -85,7 +90,8 @@ export class Borrower<Connection extends object> {
       await settings.apply(applied.get(connection)!, (sql) => lender.execute(connection, sql));
       const result = await send(connection);
       if (type === "setting" && statement.name === "ALL") applied.delete(connection);
-      // MariaDB applies the modes to the next transaction of the same connection.
+      // Keep the connection after `SET TRANSACTION` too, because MariaDB applies those modes to the next transaction on
+      // the same connection.
       this.held = type === "modes" || lender.isInTransaction(connection) ? connection : undefined;
       if (this.held === undefined) lender.release(connection, false);
       return result;

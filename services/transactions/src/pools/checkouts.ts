@@ -5,7 +5,10 @@ import type { Transaction } from "../client/transaction.ts";
 export class Checkouts<Connection> {
   private readonly idle = new WeakMap<Transaction, Connection[]>();
 
-  /** A connection that the same transaction has released. Its settings still hold, and the pool's hooks need not run again. */
+  /**
+   * Returns a connection that the same transaction has released, if any. Its settings still hold, and the pool's hooks
+   * need not run again.
+   */
   take(tx: Transaction): Connection | undefined {
     return this.idle.get(tx)?.pop();
   }

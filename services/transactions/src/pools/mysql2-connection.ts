@@ -16,7 +16,7 @@ const { PromisePoolConnection } = promises as unknown as {
 
 export class VirtualConnection extends EventEmitter {
   readonly config: Config;
-  /** Sequelize discards a connection if its stream is destroyed. */
+  /** A stand-in for the socket. Sequelize reads it, and discards a connection whose stream is destroyed. */
   readonly stream: { destroyed: boolean } = { destroyed: false };
   private readonly options: RouterOptions;
   private readonly router: Router;
@@ -24,7 +24,7 @@ export class VirtualConnection extends EventEmitter {
 
   constructor(options: RouterOptions, onRelease: () => void = () => {}) {
     super();
-    // Knex changes it.
+    // Copy the configuration, because Knex modifies it.
     this.config = { ...options.config };
     this.options = options;
     this.router = new Router(options);

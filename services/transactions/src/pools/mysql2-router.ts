@@ -1,4 +1,4 @@
-/** Sends the queries of a connection of `mysql2` to the branch of their run. */
+/** Routes the queries of a `mysql2` connection to the branch of the run that they belong to. */
 
 import { AsyncResource } from "node:async_hooks";
 import { EventEmitter } from "node:events";
@@ -30,7 +30,7 @@ interface Query extends EventEmitter {
   readonly values: unknown;
   readonly onResult: Callback | undefined;
   readonly _queryOptions: object;
-  /** A stream of the rows pauses this connection. */
+  /** The connection that a row stream pauses for backpressure. */
   _connection: Core | null;
 }
 
@@ -60,7 +60,7 @@ const CLIENT_OPTIONS = [
   "timezone",
   "typeCast",
 ];
-/** The driver's types omit it. */
+/** The driver's factory for query objects, which its types omit. */
 const { createQuery } = (
   mysql as unknown as { Connection: { createQuery: (...args: unknown[]) => Query } }
 ).Connection;
@@ -78,7 +78,7 @@ export class Router {
     );
   }
 
-  /** Makes a connection with a socket route its queries. */
+  /** Patches a real connection so that its queries go through this router. */
   attach(core: Core): void {
     for (const method of ["query", "execute"] as const) {
       const own = core[method].bind(core);
@@ -95,7 +95,7 @@ export class Router {
     };
   }
 
-  /** Undefined if the query is for the connection's own socket. */
+  /** Routes a query. Returns undefined if the query should go to the connection's own socket. */
   send(
     method: Method,
     [first, second, third]: readonly unknown[],
@@ -103,7 +103,7 @@ export class Router {
   ): Query | undefined {
     const { database, pool, config, borrower } = this.options;
     const { session } = this;
-    // The driver's pool passes the object that it has returned to its caller.
+    // The driver's pool passes a query object that it has already created and returned to its caller.
     const query =
       first instanceof EventEmitter ? (first as Query) : createQuery(first, second, third, config);
     const { sql, values } = query;
@@ -127,7 +127,10 @@ export class Router {
     throw new ParticipantError(this.options.database.name, reason);
   }
 
-  /** Runs a query on another connection, with the options of this one. Resolves to the results for its callback. */
+  /**
+   * Runs a query on the connection `core`, but with this router's formatting and parsing options. Resolves to the
+   * arguments for the query's callback.
+   */
   private async sendOn(core: Core, method: Method, query: Query, sql: string): Promise<unknown[]> {
     const { config } = core;
     let onLoss: (error: unknown) => void = () => {};
@@ -163,7 +166,10 @@ export function isInTransaction({ serverStatus }: Core): boolean {
   return (serverStatus & 1) !== 0;
 }
 
-/** Ends a query as the driver would, in the context of its caller. A string stands for a statement without rows. */
+/**
+ * Completes a query as the driver would, in its caller's async context. A string as the result stands for a statement
+ * without rows.
+ */
 function answer(query: Query, result: Promise<unknown[] | string>): Query {
   const end = AsyncResource.bind((error: unknown, results: unknown[]) => {
     if (query.onResult !== undefined) query.onResult(error, ...results);
@@ -178,7 +184,7 @@ function answer(query: Query, result: Promise<unknown[] | string>): Query {
     warningStatus: 0,
     changedRows: 0,
   };
-  // An exception of the callback is uncaught, as in the driver.
+  // Call back through `nextTick`, so that an exception in the callback is uncaught, as it is with the driver.
   result.then(
     (results) => process.nextTick(end, null, typeof results === "string" ? [header] : results),
     (error: unknown) => process.nextTick(end, error, []),
