@@ -1,4 +1,7 @@
-/** The transaction manager on a node, and the key spaces that it brings, each a group of its own. */
+/**
+ * Sets up the transaction manager on a node, and its additional key spaces. Each key space is a consensus group of its
+ * own.
+ */
 
 import { once } from "node:events";
 import net from "node:net";
@@ -28,7 +31,7 @@ export function prepare(
   const shared: ServiceHost = { ...host, listenAt: () => first };
   const spaces = new Map(names.map((name, index) => [name, prepareKeyspace(shared, name, index)]));
   const own = Array.from(spaces, ([name, { keyspace }]) => [name, keyspace] as const);
-  // The result of etcd's `prepare`.
+  // The cast is safe because `uses` returns the result of etcd's `prepare`.
   const main = host.uses(etcd.name) as EtcdService | undefined;
   const keyspaces = new Map(main === undefined ? own : [[etcd.name, main.keyspace], ...own]);
   const { denialOf, clock } = host;
@@ -41,7 +44,7 @@ export function prepare(
       });
       const ports = await Promise.all(addresses);
       const bound = ports[0]?.[1];
-      // Other members derive the ports of all key spaces from the first.
+      // Announce the first port, because other members derive the ports of all key spaces from it.
       return { ...(bound && { keyspaces: bound }), ...Object.fromEntries(ports) };
     },
     close: async (graceMs) => {
@@ -61,7 +64,7 @@ export function machine(index: number): Ledger | EtcdStore {
   return index === 0 ? new Ledger() : new EtcdStore();
 }
 
-/** A store that etcd clients use at a port of its own. */
+/** Sets up one additional key space: an etcd store that etcd clients reach at its own port. */
 function prepareKeyspace(host: ServiceHost, name: string, index: number): EtcdService {
   const shift = (port: number): number => (port === 0 ? 0 : port + index);
   const own: ServiceHost = {
@@ -89,7 +92,7 @@ function prepareKeyspace(host: ServiceHost, name: string, index: number): EtcdSe
   return prepareEtcd(own, settings, new Registry());
 }
 
-/** The first of `count` consecutive ports that are free now; port 0 if none were found. */
+/** Finds `count` consecutive ports that are free right now, and returns the first. Returns port 0 if it finds none. */
 async function freeBlock(host: string, count: number): Promise<Address> {
   for (let attempt = 0; attempt < BLOCK_ATTEMPTS; attempt++) {
     const probes = Array.from({ length: count }, () => net.createServer((peer) => peer.destroy()));
@@ -102,7 +105,7 @@ async function freeBlock(host: string, count: number): Promise<Address> {
       }
       return { host, port };
     } catch {
-      // One of the ports is in use. The key spaces report other errors when they listen.
+      // One of the ports is in use, so try again. Any other error will be reported when the key spaces listen.
     } finally {
       await Promise.all(probes.map((probe) => once(probe.close(), "close")));
     }

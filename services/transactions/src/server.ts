@@ -48,7 +48,7 @@ export interface TransactionServerOptions {
     readonly clock: Pick<Node["clock"], "wallMs">;
     readonly metrics: Pick<Node["metrics"], "registry">;
   };
-  /** Default: that of the system. */
+  /** The source of timers. Default: the system clock. */
   readonly clock?: Clock;
   readonly group: Group<LedgerResult>;
   readonly ledger: Ledger;
@@ -58,7 +58,9 @@ export interface TransactionServerOptions {
   readonly denialOf: OperatorDenial;
   /** Polling interval of recovery for each participant. Default 1 s. */
   readonly recoveryMs?: number;
-  /** Time for clients to end the branches of a decided transaction. Default 2 s. */
+  /**
+   * How long recovery leaves a decided transaction's branches to its client before it ends them itself. Default 2 s.
+   */
   readonly graceMs?: number;
 }
 
@@ -70,7 +72,7 @@ const MUST_DECIDE = `prepared transactions are off, so it must decide each trans
 export type Refusal = string;
 
 export class TransactionServer {
-  /** Requests of clients, by path. */
+  /** The HTTP routes for clients, by path. */
   readonly routes: ReadonlyMap<string, Route>;
   private readonly replica: GroupReplica;
   private readonly coordinator: Coordinator;
@@ -140,12 +142,15 @@ export class TransactionServer {
     return perform(withLosses(listing, coordinator.ledger.name, coordinator, participants));
   }
 
-  /** "" for a transaction of this cluster. */
+  /** Returns why a transaction does not belong to this cluster, or "" if it does. */
   whyForeign(tx: TxId): Refusal {
     return this.coordinator.whyForeign(tx);
   }
 
-  /** The state is meaningless for a transaction of another cluster: see {@link whyForeign}. */
+  /**
+   * Returns a transaction's state. The result is meaningless for another cluster's transaction, so check {@link
+   * whyForeign} too.
+   */
   async show(tx: TxId): Promise<TxView | undefined> {
     const { ledger, decider } = parseTxId(tx) ?? {};
     if (ledger === this.coordinator.ledger.name && decider !== undefined) {
@@ -178,7 +183,8 @@ export class TransactionServer {
     if (!(await perform(this.coordinator.refresh())))
       return "the ledger does not answer: try again";
     const before = ledger.participants.get(name);
-    // Recovery would no longer see the branches and decisions of the former one.
+    // Refuse to reuse a name for a different participant, because recovery would no longer see the old participant's
+    // branches and decisions.
     if (
       before !== undefined &&
       (before.type !== registration.type || !hasSameData(before.identity, identity))
@@ -193,8 +199,10 @@ export class TransactionServer {
   }
 
   /**
-   * Removes a participant. Rejected while it decides an open transaction, or still holds locks of one.
-   * @param isForced - Whether to remove it if it cannot list its branches. Recovery never ends those afterwards.
+   * Removes a participant. This is refused while the participant decides an open transaction, or still holds locks for
+   * one.
+   * @param isForced - Remove the participant even if it cannot list its branches. Recovery will never end those
+   *   branches.
    */
   async unregister(name: string, isForced: boolean = false): Promise<Refusal> {
     const { transactions, problems } = await perform(inspect(this.coordinator, this.participants));

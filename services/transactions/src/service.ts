@@ -8,10 +8,10 @@ export const transactions: Service<TransactionsSettings> = {
   groupId: 20,
   groupCount: 1 + MAX_KEYSPACES,
   namedGroups: { setting: "keyspaces", prefix: KEYSPACE_PREFIX },
-  // By position, since the list may grow.
+  // Each name is fixed by its position, so that the list may grow at its end.
   fixedSettings: ({ keyspaces }) =>
     Object.fromEntries(keyspaces.map((name, i) => [`name ${i + 1} of --keyspaces`, name])),
-  // The decisions must cover all transactions that have ended in a key space.
+  // A backup saves the ledger last, because its decisions must cover every transaction that has ended in a key space.
   isSavedLast: true,
   engines: ["raft", "paxos", "zab"],
   ports: [

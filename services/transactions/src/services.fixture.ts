@@ -29,7 +29,7 @@ export class Account {
   fault: "" | "unreachable" | "contrary" = "";
   /** A transaction that cannot be ended here. */
   stuck = "";
-  /** Runs before each answer with the prepared transactions. */
+  /** A hook that runs before the service lists its prepared transactions. */
   onInDoubt: (() => Promise<void>) | undefined;
   /** Prepared amounts by transaction. */
   readonly prepared: Map<string, number> = new Map();
@@ -112,7 +112,7 @@ export class Account {
         const body = await readJson(request, 1 << 20);
         if ("refusal" in body) return body.refusal;
         try {
-          // The client in these tests sends valid requests.
+          // The cast is safe because the client in these tests sends only valid requests.
           return json(200, await answer(body.value as Parameters<typeof answer>[0]));
         } catch (error) {
           return json(409, { error: String(error) });
@@ -126,7 +126,7 @@ export interface Manager {
   readonly metrics: Node["metrics"];
   readonly server: TransactionServer;
   readonly ledger: Ledger;
-  /** Denies clients the rights of an operator, with this reason, or grants them. */
+  /** Makes the manager deny operator rights with this reason. `undefined` grants them again. */
   readonly deny: (reason: string | undefined) => void;
   /** `host:port` for clients. */
   readonly endpoint: string;

@@ -24,5 +24,5 @@ export const settings: SettingTable<TransactionsSettings> = {
   },
 };
 
-/** The group of a key space has this prefix before its name. */
+/** A key space's consensus group is named with this prefix followed by the key space's name. */
 export const KEYSPACE_PREFIX = "keyspace-";

@@ -1,4 +1,4 @@
-/** The pool and the driver module for `mysql2`. */
+/** Drop-in replacements for `mysql2`'s pool and module, through which ORMs take part in a run. */
 
 import { AsyncResource } from "node:async_hooks";
 import { promisify } from "node:util";
@@ -13,26 +13,31 @@ import { VirtualConnection } from "./mysql2-connection.ts";
 import { type Config, type Core, isInTransaction, Router } from "./mysql2-router.ts";
 import { type Database, databaseOf, missingParameter } from "./session.ts";
 
-/** The members of the module `mysql2` that differ. It has all others too. */
+/**
+ * The members of the `mysql2` module that {@link mysqlDriver} replaces. The returned object has all its other members
+ * too.
+ */
 export interface MysqlDriver {
   readonly createPool: typeof mysql.createPool;
   readonly createConnection: typeof mysql.createConnection;
 }
 
-/** Options that the address of the participant replaces. */
+/** Pool options that are ignored, because the participant's address takes their place. */
 const ADDRESS = new Set(["uri", "host", "port", "socketPath", "user", "password", "database"]);
-/** Flags of the login that change results, and their parameters in an address. Branches log in with the address alone. */
+/**
+ * Login flags that change query results, each with the URL parameter that sets it. Branches log in with the address
+ * alone, so the pool's flags must match those of the address.
+ */
 const LOGIN_FLAGS = new Map([
   [0x2, "flags=-FOUND_ROWS"],
   [0x10000, "multipleStatements=true"],
 ]);
 
 /**
- * A pool of `mysql2` for a participant; `promise()` returns that of `mysql2/promise`. Within `transactions.run` its
- * queries run in the branch, and `BEGIN`, `COMMIT` and `ROLLBACK` become savepoints. Outside it is an ordinary pool. Close
- * it with `end`.
- *
- * @param options - Those of `createPool`. The address is that of the participant.
+ * Creates a `mysql2` pool for a participant; `promise()` returns the `mysql2/promise` version. Within
+ * `transactions.run`, its queries run in the transaction's branch, and `BEGIN`, `COMMIT` and `ROLLBACK` become
+ * savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
+ * @param options - The options of `createPool`. The address is always the participant's.
  * @throws ParticipantError if `transactions` has no address of MariaDB or MySQL for `name`, or the address lacks an option
  * that takes effect at the login
  * @example
@@ -53,7 +58,8 @@ export function mysqlPool(
   });
   const getConnection = pool.getConnection.bind(pool);
   pool.getConnection = (callback) => {
-    // The driver would call a callback that has waited in the context of another caller.
+    // Bind the callback to this caller's async context. If it had to wait for a connection, the driver would call it in
+    // another caller's context.
     const bound = AsyncResource.bind(callback);
     const owner = transactions.current;
     if (owner === undefined) return getConnection(bound);
@@ -69,11 +75,11 @@ export function mysqlPool(
 }
 
 /**
- * The module `mysql2` for an ORM that connects by itself. Its `createPool` is {@link mysqlPool}. Its `createConnection` is
- * for an ORM's own pool, which must be unlimited: a connection has no socket, and outside `run` borrows one for each query
- * or transaction.
- *
- * @param options - Those of `createPool` for the real connections, such as `connectionLimit`. They override those of the ORM.
+ * Returns a replacement for the `mysql2` module, for an ORM that opens its own connections. Its `createPool` is {@link
+ * mysqlPool}. Its `createConnection` is for an ORM's own pool, which must be unlimited: such a connection has no
+ * socket, and outside `run` it borrows a real one for each query or transaction.
+ * @param options - The options of `createPool` for the real connections, such as `connectionLimit`. They override the
+ *   ORM's options.
  * @throws ParticipantError if `transactions` has no address of MariaDB or MySQL for `name`
  * @example
  * const stock = new DataSource({ type: "mysql", database: "shop", driver: mysqlDriver(transactions, "stock"), entities });
@@ -95,7 +101,7 @@ export function mysqlDriver(
     const borrower = new Borrower(lender);
     const connection = new VirtualConnection({ database, pool, config: configOf(pool), borrower });
     process.nextTick(() => connection.emit("connect"));
-    // It has the members that ORMs use.
+    // The virtual connection has all the members that ORMs use.
     return connection as unknown as mysql.Connection;
   };
   const createPool = (config?: string | mysql.PoolOptions) =>
@@ -109,7 +115,7 @@ function plainPool(database: Database, options: mysql.PoolOptions): mysql.Pool {
   const own = Object.entries(options).filter(([option]) => !ADDRESS.has(option));
   const pool = mysql.createPool({ ...Object.fromEntries(own), uri });
   const config = configOf(pool);
-  // This pool never connects.
+  // This pool never connects. It only shows which options the address alone gives to branches.
   const branches = configOf(mysql.createPool({ uri }));
   for (const [flag, parameter] of LOGIN_FLAGS) {
     if (((Number(config["clientFlags"]) ^ Number(branches["clientFlags"])) & flag) === 0) continue;
@@ -118,7 +124,7 @@ function plainPool(database: Database, options: mysql.PoolOptions): mysql.Pool {
   if (config["ssl"] && !branches["ssl"]) {
     throw missingParameter(database, 'ssl={"verifyIdentity":true}');
   }
-  // The driver accepts no function for the password.
+  // The driver accepts no function for the password, so a getter supplies the current one.
   if (password() !== undefined) Object.defineProperty(config, "password", { get: password });
   return pool;
 }

@@ -1,4 +1,4 @@
-/** A client of `pg` that sends the queries of a run to its branch. */
+/** A `pg` client that sends a run's queries to the run's branch. */
 
 import { AsyncResource } from "node:async_hooks";
 
@@ -9,7 +9,10 @@ import type { Borrower } from "./borrower.ts";
 import { type Database, Session } from "./session.ts";
 import { classify, type Statement, withoutTransaction } from "./statements.ts";
 
-/** Where a client runs queries outside `run`: on its socket, on a borrowed client, or nowhere if it belongs to a run. */
+/**
+ * Where a client sends queries outside `run`: to its own socket, to a borrowed client, or nowhere, because the client
+ * was checked out by a run and serves only that run.
+ */
 export type Outside =
   | { readonly type: "socket" }
   | { readonly type: "borrowed"; readonly borrower: Borrower<pg.PoolClient> }
@@ -43,7 +46,8 @@ export class RoutedClient extends pg.Client {
     this.participant = database.name;
     this.outside = outside;
     this.session = new Session(database, outside.type === "nowhere" ? outside.owner : undefined);
-    // A pool calls these, which would wait for the socket. The driver's types omit them.
+    // A pool calls `ref` and `unref`, which would wait for a socket that this client never opens. The driver's types
+    // omit both.
     if (outside.type !== "socket") Object.assign(this, { ref() {}, unref() {} });
     for (const [name, value] of loginSettings(config)) {
       const sql = `SELECT set_config(${pg.escapeLiteral(name)}, ${pg.escapeLiteral(value)}, false)`;
@@ -66,7 +70,7 @@ export class RoutedClient extends pg.Client {
 
   override query(...args: unknown[]): never {
     const [first, second] = args;
-    // Wrong arguments fail in the driver.
+    // The arguments are not validated here, because the driver rejects wrong ones.
     const query = (typeof first === "string" ? { text: first } : first) as Options | Submittable;
     const text = query.text ?? (query as Submittable).cursor?.text ?? "";
     const { outside, session } = this;
@@ -131,7 +135,8 @@ export class RoutedClient extends pg.Client {
     statement: Statement,
     send: (client: pg.PoolClient) => Promise<Result>,
   ): Promise<Result> {
-    // `route` returns a transaction for each statement of a client that belongs to one.
+    // The cast is safe: a client that belongs to a run never gets here, because `route` returns its transaction for
+    // every statement.
     const { borrower } = this.outside as Extract<Outside, { type: "borrowed" }>;
     return borrower.run(statement, this.session.settings, send);
   }
@@ -141,7 +146,7 @@ export class RoutedClient extends pg.Client {
 export function deliver(result: Promise<unknown>, callback: unknown): never {
   if (typeof callback !== "function") return result as never;
   const done = AsyncResource.bind(callback as Callback);
-  // An exception of the callback is uncaught, as in the driver.
+  // Call back through `nextTick`, so that an exception in the callback is uncaught, as it is with the driver.
   result.then(
     (value) => process.nextTick(done, null, value),
     (error: unknown) => process.nextTick(done, error),
@@ -168,12 +173,15 @@ function endOf(query: Submittable): Promise<void> {
       onError(error, connection);
     };
   });
-  // The branch may refuse the query, which then has no other listener.
+  // Avoid an unhandled rejection: if the branch refuses the query, nothing else awaits this promise.
   end.catch(() => {});
   return end;
 }
 
-/** The names and values of the settings among the driver's options, such as `options: "-c search_path=shop"`. */
+/**
+ * Extracts the session settings from the driver's options, such as `options: "-c search_path=shop"`, as pairs of name
+ * and value.
+ */
 function loginSettings(config: pg.ClientConfig): readonly (readonly [string, string])[] {
   const flags = (config.options ?? "").matchAll(/(?:-c\s*|--)([\w.-]+)=((?:\\.|\S)*)/g);
   return [

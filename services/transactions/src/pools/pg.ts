@@ -1,4 +1,4 @@
-/** The pool and the driver module for `pg`. */
+/** Drop-in replacements for `pg`'s pool and module, through which ORMs take part in a run. */
 
 import { AsyncResource } from "node:async_hooks";
 import { setImmediate } from "node:timers/promises";
@@ -13,7 +13,7 @@ import { Checkouts } from "./checkouts.ts";
 import { deliver, RoutedClient } from "./pg-client.ts";
 import { type Database, databaseOf, missingParameter } from "./session.ts";
 
-/** The members of the module `pg` that differ. It has all others too. */
+/** The members of the `pg` module that {@link pgDriver} replaces. The returned object has all its other members too. */
 export interface PgDriver {
   readonly Pool: typeof pg.Pool;
   readonly Client: typeof pg.Client;
@@ -33,10 +33,9 @@ const TWO_COPIES =
   'a library has mistaken the pool for an options object, because it uses a different copy of pg: run "npm dedupe"';
 
 /**
- * A `pg.Pool` for a participant. Within `transactions.run` its queries run in the branch, and `BEGIN`, `COMMIT` and
- * `ROLLBACK` become savepoints. Outside it is an ordinary pool. Close it with `end`.
- *
- * @param options - Those of `pg.Pool`. The address is that of the participant.
+ * Creates a `pg.Pool` for a participant. Within `transactions.run`, its queries run in the transaction's branch, and
+ * `BEGIN`, `COMMIT` and `ROLLBACK` become savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
+ * @param options - The options of `pg.Pool`. The address is always the participant's.
  * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
  * @example
  * const pool = pgPool(transactions, "orders");
@@ -51,10 +50,10 @@ export function pgPool(
 }
 
 /**
- * The module `pg` for an ORM that connects by itself. Its `Pool` is that of {@link pgPool}. Its `Client` is for an ORM's own
- * pool, which must be unlimited: it has no socket, and outside `run` borrows one for each query or transaction.
- *
- * @param options - Those of `pg.Pool` for the real connections, such as `max`. They override those of the ORM.
+ * Returns a replacement for the `pg` module, for an ORM that opens its own connections. Its `Pool` works like {@link
+ * pgPool}. Its `Client` is for an ORM's own pool, which must be unlimited: such a client has no socket, and outside
+ * `run` it borrows a real connection for each query or transaction.
+ * @param options - The options of `pg.Pool` for the real connections, such as `max`. They override the ORM's options.
  * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`
  * @example
  * const orders = new DataSource({ type: "postgres", driver: pgDriver(transactions, "orders"), entities });
@@ -86,9 +85,9 @@ export function pgDriver(
 }
 
 /**
- * Keeps Prisma from mixing runs. It collects `findUnique` and `$transaction([…])` of all callers until the next tick, and
- * then sends them as if the first caller had. With this extension each operation of a run has its own tick.
- *
+ * Keeps Prisma from mixing the queries of different runs. Prisma batches the `findUnique` and `$transaction([…])` calls
+ * of all callers until the next tick, and then sends them in the first caller's async context. With this extension,
+ * each operation of a run gets its own tick.
  * @example
  * const prisma = new PrismaClient({ adapter }).$extends(prismaExtension(transactions));
  */
@@ -103,7 +102,10 @@ export function prismaExtension(transactions: Transactions): PrismaExtension {
   };
 }
 
-/** Drizzle recognises a pool by the name of its class. */
+/**
+ * A `pg.Pool` that hands out clients without sockets within a run. The class name must contain `Pool`, because Drizzle
+ * recognises a pool by that.
+ */
 class RoutedPool extends pg.Pool {
   private readonly participant: Database;
   private readonly checkouts = new Checkouts<RoutedClient>();
@@ -118,16 +120,17 @@ class RoutedPool extends pg.Pool {
     }
     super({ ...options, Client });
     this.participant = database;
-    // The pool has only clients of this class.
+    // The cast is safe because the pool creates only clients of this class.
     this.on("release", (_, client) => void (client as unknown as Client).session.reset());
   }
 
-  // The driver's overloads cannot be inherited.
+  // The return type is `never` because the driver's overloads cannot be inherited.
   override connect(callback?: unknown): never {
     const tx = this.participant.transactions.current;
-    // A pool that has ended answers with the driver's error.
+    // If the pool has been ended, let the driver report its usual error.
     if (tx === undefined || this.ending) {
-      // The driver would call a callback that has waited in the context of another caller.
+      // Bind the callback to this caller's async context. If it had to wait for a connection, the driver would call it
+      // in another caller's context.
       const bound =
         typeof callback === "function" ? AsyncResource.bind(callback as () => void) : undefined;
       return super.connect(bound as never) as never;
@@ -160,7 +163,7 @@ function lenderOf(database: Database, options: pg.PoolConfig): Lender<pg.PoolCli
   class Client extends pg.Client {
     constructor(config: pg.ClientConfig = {}) {
       super(withAddress(database, config));
-      // The next query on a lost connection fails.
+      // Connection errors can be ignored, because the next query on a lost connection fails anyway.
       this.on("error", () => {});
     }
   }
@@ -174,9 +177,12 @@ function lenderOf(database: Database, options: pg.PoolConfig): Lender<pg.PoolCli
   };
 }
 
-/** Queries within `run` must not be sent in the clear if others are encrypted. */
+/**
+ * Throws if the pool's options ask for TLS but the address does not. Branches connect with the address alone, so
+ * queries within `run` would be sent unencrypted.
+ */
 function checkTls(database: Database, { ssl }: pg.PoolConfig): void {
-  // This client never connects.
+  // This client never connects. It only parses the address.
   if (ssl && !new pg.Client(database.url).ssl) {
     throw missingParameter(database, "sslmode=verify-full");
   }

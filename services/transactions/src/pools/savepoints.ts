@@ -1,10 +1,11 @@
 /**
- * The transactions that an application begins within one branch, as savepoints.
+ * Emulates the transactions that an application or its ORM begins within a run, as savepoints in the branch.
  *
- * The application sees many connections, but the branch has one, and a rollback to a savepoint undoes all later
- * statements. So while a savepoint is open, the statements of other connections wait. Its transaction may in turn wait for
- * one of them, as when its callback uses the outer handle of an ORM. That cannot be seen from here, so after some idle
- * time the others go ahead, and the savepoint is *shared*. It can still commit. Its rollback fails the attempt.
+ * The application sees many connections, but the branch has only one, and a rollback to a savepoint undoes all later
+ * statements. So while a savepoint is open, statements from the other connections wait. But the savepoint's transaction
+ * may itself be waiting for one of those statements, for example when its callback uses the ORM's outer handle. We
+ * cannot detect that, so after some idle time the other statements go ahead, and the savepoint becomes _shared_. A
+ * shared savepoint can still commit, but rolling it back fails the attempt.
  */
 
 import { setImmediate } from "node:timers/promises";
@@ -18,11 +19,11 @@ import { type DatabaseType, LEVELS, type Modes } from "./statements.ts";
 export interface Needs {
   /** Isolation levels by participant, if the default is too weak. */
   readonly levels: Map<string, NonNullable<Modes["level"]>>;
-  /** Whether statements wait {@link PATIENT_MS} for an idle savepoint. */
+  /** Whether statements wait {@link PATIENT_MS} instead of {@link IDLE_MS} for an idle savepoint. */
   isPatient: boolean;
 }
 
-/** The attempt has failed, and the next one has other {@link Needs}. */
+/** Fails the attempt so that the run starts again with updated {@link Needs}. */
 export class Restart extends ParticipantError {}
 
 export class Savepoint {
@@ -44,10 +45,15 @@ interface Waiter {
   readonly start: () => void;
 }
 
-/** Idle times after which a savepoint is shared: at first, and after that has failed an attempt. */
+/**
+ * How long a savepoint may be idle before other connections' statements go ahead. `PATIENT_MS` applies once the shorter
+ * wait has failed an attempt.
+ */
 const IDLE_MS = 20;
 const PATIENT_MS = 1000;
-/** The savepoint of a single statement. */
+/**
+ * The guard: a savepoint around a single statement, so that the statement's failure does not abort the whole branch.
+ */
 const GUARD = "SAVEPOINT quorate_statement";
 const ISOLATION: Readonly<Record<DatabaseType, string>> = {
   postgres: "SHOW transaction_isolation",
@@ -59,12 +65,15 @@ const OVERLAP =
   "a transaction of the ORM was rolled back after it had waited for a query outside it, which the rollback would undo: send that query through the transaction, or after it";
 
 export class Savepoints {
-  /** The {@link error}, once the application has received it. After a failed rollback it may throw its own first. */
+  /**
+   * Set to {@link error} once that has been thrown to the application. After a failed rollback, the application may
+   * throw its own error before it sees ours.
+   */
   reported: Error | undefined;
   /** Why the attempt must not commit. */
   private error: Error | undefined;
   private readonly options: SavepointsOptions;
-  /** From the oldest to the newest. */
+  /** The open savepoints, oldest first. */
   private readonly open: Savepoint[] = [];
   private count = 0;
   private readonly waiters: Waiter[] = [];
@@ -135,10 +144,13 @@ export class Savepoints {
     });
   }
 
-  /** Resolves to what has happened: PostgreSQL rolls back a transaction in which a statement has failed. */
+  /**
+   * Commits a savepoint. Resolves to `ROLLBACK` if one of its statements has failed, because that is what PostgreSQL
+   * does with such a transaction.
+   */
   commit(savepoint: Savepoint): Promise<"COMMIT" | "ROLLBACK"> {
     return this.inTurn(savepoint, async () => {
-      // A release would also end the newer savepoints.
+      // If newer savepoints are open, send no `RELEASE`, because it would end them too.
       if (this.open.at(-1) !== savepoint) return this.remove(savepoint, "COMMIT");
       try {
         await this.release(savepoint);
@@ -151,7 +163,10 @@ export class Savepoints {
     });
   }
 
-  /** Never rejects, since ORMs would report that instead of the cause. A failure fails the attempt. */
+  /**
+   * Rolls back to a savepoint. It never rejects, because ORMs would report that error instead of the original cause. If
+   * the rollback fails, the whole attempt fails.
+   */
   async rollback(savepoint: Savepoint): Promise<void> {
     this.rollbacks = Promise.allSettled([
       this.rollbacks,
@@ -160,9 +175,13 @@ export class Savepoints {
     await this.rollbacks;
   }
 
-  /** Checks the end of the work. @throws Error if the attempt has failed, or a query or transaction is open */
+  /**
+   * Checks that the work has left nothing unfinished.
+   * @throws Error if the attempt has failed, or a query or transaction is still open
+   */
   async end(): Promise<void> {
-    // Neither the release of a connection nor the end of a stream waits for its statement here.
+    // Let pending statements finish first, because neither releasing a connection nor ending a stream waits for its
+    // statement.
     await this.rollbacks;
     if (this.isRunning) await setImmediate();
     if (this.error !== undefined) throw (this.reported = this.error);
@@ -180,7 +199,7 @@ export class Savepoints {
       await this.options.execute(`ROLLBACK TO ${savepoint.name}`);
       await this.release(savepoint);
     } catch (error) {
-      // The drivers and branches throw only errors.
+      // The cast is safe because drivers and branches throw only `Error` objects.
       this.error ??= error as Error;
     }
   }
@@ -195,14 +214,18 @@ export class Savepoints {
     return command;
   }
 
-  /** The statement that releases the guard, if it is open. */
+  /** Returns the SQL that releases the {@link GUARD} savepoint, or "" if it is not open. The caller must send it. */
   private takeGuard(): string {
     const statement = this.isGuarded ? `RELEASE ${GUARD};` : "";
     this.isGuarded = false;
     return statement;
   }
 
-  /** The level of a branch cannot change. @throws Restart if it is weaker than the requested one */
+  /**
+   * Checks that the branch has at least the requested isolation level. A branch's level cannot change, so the run must
+   * otherwise start again.
+   * @throws Restart if the level is too weak
+   */
   private async demand({ level }: Modes): Promise<void> {
     const { name, type, needs, execute } = this.options;
     if (level === undefined) return;
@@ -215,7 +238,10 @@ export class Savepoints {
     throw (this.error = new Restart(name, `the work runs again at the isolation level ${level}`));
   }
 
-  /** In PostgreSQL the restriction ends with the savepoint. MariaDB cannot change it, so `query` refuses writes. */
+  /**
+   * Makes a savepoint read-only if `Modes` asks for it. In PostgreSQL the restriction ends with the savepoint. MariaDB
+   * cannot change the access mode within a transaction, so `query` refuses writes instead.
+   */
   private async restrict(savepoint: Savepoint, { isReadOnly }: Modes): Promise<void> {
     if (isReadOnly !== true) return;
     if (this.options.type === "mariadb") savepoint.isReadOnly = true;
@@ -258,7 +284,10 @@ export class Savepoints {
     }
   }
 
-  /** Starts the next statement of the newest savepoint, or else the oldest of the others. */
+  /**
+   * Starts the next waiting statement. Those of the newest savepoint come first; otherwise the oldest statement runs,
+   * once that savepoint is shared or has been idle long enough.
+   */
   private next(): void {
     if (this.isRunning || this.waiters.length === 0) return;
     const newest = this.error === undefined ? this.open.at(-1) : undefined;

@@ -1,6 +1,7 @@
 /**
- * One connection as the application sees it. It decides where each statement runs: in the branch of the `run` that has
- * sent it, or outside. A transaction stays where it began, since ORMs send some statements from the context of another caller.
+ * One connection as the application sees it. It decides where each statement runs: in the branch of the `run` that sent
+ * it, or outside any run. An open transaction stays where it began, because ORMs send some of its statements from
+ * another caller's async context.
  */
 
 import { unreachable } from "@quorate/kernel";
@@ -13,7 +14,7 @@ import { Savepoint } from "./savepoints.ts";
 import { Settings } from "./settings.ts";
 import type { DatabaseType, Modes, Statement } from "./statements.ts";
 
-/** The participant of a pool. */
+/** The database that a pool connects to. */
 export interface Database {
   readonly transactions: Transactions;
   readonly name: string;
@@ -22,7 +23,7 @@ export interface Database {
   readonly password: () => string | undefined;
 }
 
-/** The answer to a statement that was replaced. */
+/** The command tag that answers a statement which was emulated instead of being sent. */
 export type Command = "BEGIN" | "SET" | "COMMIT" | "ROLLBACK";
 
 const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = {
@@ -34,7 +35,10 @@ const LATE =
 const UNSUPPORTED =
   "within run(), a transaction must begin with BEGIN or START TRANSACTION in a query of its own";
 
-/** @throws ParticipantError unless the client has the address of such a database */
+/**
+ * Looks up a pool's database among the client's participants.
+ * @throws ParticipantError unless `name` has an address of this database type
+ */
 export function databaseOf(transactions: Transactions, name: string, type: DatabaseType): Database {
   const { url = "", secret = "" } = transactions.addressOf(name) ?? {};
   if (!SCHEMES[type].test(url)) {
@@ -47,7 +51,11 @@ export function databaseOf(transactions: Transactions, name: string, type: Datab
   return { transactions, name, type, url, password: followSecret(name, secret) };
 }
 
-/** Branches connect with the address alone. @param parameter - Gives the address an option that the pool has. */
+/**
+ * The error for an option that the pool has but the address lacks. Branches connect with the address alone, so they
+ * would not get the option.
+ * @param parameter - The URL parameter that sets the option.
+ */
 export function missingParameter({ name }: Database, parameter: string): ParticipantError {
   return new ParticipantError(
     name,
@@ -60,9 +68,9 @@ export class Session {
   private readonly database: Database;
   /** The transaction in which the connection was taken from its pool. */
   private readonly owner: Transaction | undefined;
-  /** The application's transaction, if it is a savepoint. */
+  /** The transaction that the application has begun on this connection within a run, emulated as a savepoint. */
   private open: { readonly tx: Transaction; readonly savepoint: Savepoint } | undefined;
-  /** MariaDB sets the modes of a transaction before it begins. */
+  /** Modes from `SET TRANSACTION` for the next transaction. In MariaDB, that statement comes before `BEGIN`. */
   private nextModes: Modes = {};
 
   constructor(database: Database, owner?: Transaction) {
@@ -71,7 +79,8 @@ export class Session {
   }
 
   /**
-   * The transaction in which a statement runs, if any. That may have ended, and then refuses it.
+   * Returns the transaction in which a statement must run, if any. If that transaction has already ended, it will
+   * refuse the statement.
    * @param isInTransaction - Whether the connection has an open transaction outside `run`.
    */
   route(statement: Statement, isInTransaction: boolean): Transaction | undefined {
@@ -79,12 +88,16 @@ export class Session {
     if (isInTransaction) return undefined;
     const tx = this.owner ?? this.database.transactions.current;
     if (statement.type !== "setting" || (tx !== undefined && statement.name === "ALL")) return tx;
-    // A connection outlasts the run in which an ORM has opened and configured it.
+    // Remember the setting on the session, because a connection outlives the run in which an ORM opened and configured
+    // it.
     this.settings.record(statement.name, statement.sql);
     return this.owner;
   }
 
-  /** Runs a statement in a branch. @param send - Sends it unchanged. */
+  /**
+   * Runs a statement in a branch, and emulates transaction control with savepoints.
+   * @param send - Sends the statement unchanged.
+   */
   async run<Result>(
     tx: Transaction,
     statement: Statement,
@@ -98,7 +111,8 @@ export class Session {
         "a branch cannot reset all settings: reset each by its name",
       );
     }
-    // It is sent with the next query. A pool's hooks do not await their settings, so these must not fail.
+    // The setting is only sent with the next query. A pool's hooks do not await their `SET` statements, so these must
+    // not fail here.
     if (statement.type === "setting" && savepoint === undefined) return "SET";
     if (!tx.isWorking && statement.type !== "rollback") throw new ParticipantError(name, LATE);
     const savepoints = tx.savepointsOf(name, type);
@@ -138,7 +152,7 @@ export class Session {
     const { name, type } = this.database;
     const modes = { ...this.nextModes, ...own };
     this.nextModes = {};
-    // Statements that follow without waiting for this one belong to the savepoint.
+    // Set `open` before awaiting, so that statements sent without waiting for `BEGIN` also belong to the savepoint.
     const open = (this.open = { tx, savepoint: new Savepoint() });
     try {
       await tx.savepointsOf(name, type).begin(open.savepoint, modes, this.settings);

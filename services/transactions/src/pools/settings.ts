@@ -1,4 +1,7 @@
-/** The session settings of a connection, which must also hold on the other connections that run its queries. */
+/**
+ * The session settings that the application has made on a connection. They are replayed on the real connections that
+ * run its queries.
+ */
 
 export class Settings {
   /** The last statement for each setting, in the order of their execution. */
@@ -23,7 +26,7 @@ export class Settings {
       try {
         await execute(sql);
       } catch (error) {
-        // An invalid setting fails once, as it does on its own connection.
+        // Forget an invalid setting, so that it fails only once, as it would on an ordinary connection.
         if (isRejected(error)) this.statements.delete(name);
         throw error;
       }
@@ -32,7 +35,10 @@ export class Settings {
   }
 }
 
-/** Whether the SQLSTATE is that of a wrong name or value. MariaDB has a general one for an unknown variable. */
+/**
+ * Whether an error's SQLSTATE means a wrong name or value. The general class `HY` counts because MariaDB uses it for an
+ * unknown variable.
+ */
 function isRejected(error: unknown): boolean {
   const { code, sqlState = code } = Object(error) as Record<string, unknown>;
   return /^(22|42|HY)/.test(String(sqlState));

@@ -4,7 +4,7 @@ import { mariaDbKeyword, postgresKeywords } from "../participants/keywords.ts";
 
 export type DatabaseType = "postgres" | "mariadb";
 
-/** From the weakest to the strictest. */
+/** The isolation levels, from the weakest to the strictest. */
 export const LEVELS = [
   "READ UNCOMMITTED",
   "READ COMMITTED",
@@ -24,11 +24,11 @@ export type Statement =
   | { readonly type: "commit" | "rollback" }
   /** `SET` or `RESET` for the session. A later statement with the same `name` replaces it. */
   | { readonly type: "setting"; readonly name: string; readonly sql: string }
-  /** It begins a transaction in a way that no savepoint can replace. */
+  /** A statement that begins a transaction in a way that a savepoint cannot emulate. */
   | { readonly type: "unsupported" }
   | { readonly type: "query"; readonly sql: string };
 
-/** Strings and comments. */
+/** Matches SQL strings and comments. */
 const QUOTED = /'(?:[^'\\]|\\.)*'|--.*|\/\*(?!M?!)[^]*?\*\//g;
 const FIRST_WORDS = /^(BEGIN|START|COMMIT|END|ROLLBACK|ABORT|SET|RESET|DISCARD)$/;
 const MODE = `(?:ISOLATION LEVEL (?:${LEVELS.join("|")})|READ ONLY|READ WRITE|(?:NOT )?DEFERRABLE|WITH CONSISTENT SNAPSHOT)`;
@@ -67,7 +67,10 @@ function controlOf(words: string): Statement | undefined {
   return type && { type, modes: { ...(level && { level }), ...(isReadOnly && { isReadOnly }) } };
 }
 
-/** The inner statements of `BEGIN; …; COMMIT` in one query of PostgreSQL, or else the query. */
+/**
+ * If a PostgreSQL query has the form `BEGIN; …; COMMIT`, returns the inner statements. Otherwise returns the query
+ * unchanged.
+ */
 export function withoutTransaction(sql: string): string {
   return /^\s*BEGIN\s*;([^]*;)\s*COMMIT[\s;]*$/i.exec(sql)?.[1] ?? sql;
 }

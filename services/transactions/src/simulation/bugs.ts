@@ -1,4 +1,7 @@
-/** Planted bugs of the transaction manager. It once had most of them; a comment then names the commit of the repair. */
+/**
+ * Bugs that tests plant in the transaction manager, to check that the simulator finds them. Most are real bugs that it
+ * once had, and their comments name the commit that fixed them.
+ */
 
 import type { Outcome, TxId } from "@quorate/commit";
 import {
@@ -26,7 +29,7 @@ import {
 } from "@quorate/commit/ledger";
 import type { Bug } from "@quorate/simulation";
 
-/** The code that a run simulates. */
+/** The classes and functions that a simulated run uses. A planted bug replaces one of them. */
 export interface Code {
   readonly Ledger: typeof Ledger;
   readonly Coordinator: typeof Coordinator<unknown>;
@@ -34,7 +37,7 @@ export interface Code {
   readonly DatabaseRecovery: typeof DatabaseRecovery;
   readonly Commit: typeof Commit;
   readonly outcomeAt: typeof outcomeAt;
-  /** Changes the requests to a database. */
+  /** Wraps a database, so that a bug can change the requests to it. */
   readonly resource: (database: Resource) => Resource;
 }
 
@@ -48,7 +51,7 @@ const PRODUCTION: Code = {
   resource: (database) => database,
 };
 
-/** 77a4eed8 */
+/** Reports every attempt of a committed transaction as the committed one (fixed in 77a4eed8). */
 class CommitsEachAttempt extends Ledger {
   protected override commit(command: Extract<LedgerCommand, { type: "commit" }>): LedgerResult {
     const result = super.commit(command);
@@ -56,7 +59,7 @@ class CommitsEachAttempt extends Ledger {
   }
 }
 
-/** 77a4eed8 */
+/** Rolls back the key spaces before the ledger has recorded the abort (fixed in 77a4eed8). */
 class RollsBackFirst extends Coordinator {
   protected override *prepare(
     tx: TxId,
@@ -70,49 +73,52 @@ class RollsBackFirst extends Coordinator {
   }
 }
 
-/** 274bd55f */
+/** Refuses a commit for the reason `foreign` without recording the abort (fixed in 274bd55f). */
 class ForgetsRefusal extends Ledger {
   protected override refuse(tx: TxId, reason: AbortReason, by: string = ""): LedgerResult {
     return reason === "foreign" ? { type: "aborted", reason, by } : super.refuse(tx, reason, by);
   }
 }
 
-/** 3a54cdea */
+/** Forgets an idempotency key as soon as its transaction's decision is forgotten (fixed in 3a54cdea). */
 class DropsKeys extends Ledger {
   override committedWith(key: string): TxId | undefined {
     return this.decision(super.committedWith(key) ?? "")?.tx;
   }
 }
 
-/** bb23d842 */
+/** Never rechecks confirmed commits, and so misses those that a failover has lost (fixed in bb23d842). */
 class TrustsConfirmations extends Ledger {
   override latestConfirmedAt(): undefined {
     return undefined;
   }
 }
 
-/** 9bc67471 */
+/** Reports outcomes for another cluster's transactions (fixed in 9bc67471). */
 class AnswersForOthers extends Coordinator {
   override whyForeign(): string {
     return "";
   }
 }
 
-/** 9e65fc88 */
+/** Deletes old decisions from a database even if a branch may still need them (fixed in 9e65fc88). */
 class SweepsDecisions extends Recovery {
   protected override maySweep(): boolean {
     return true;
   }
 }
 
-/** 990db6d9 */
+/**
+ * Treats every error as temporary, so one failing branch keeps recovery from the participant's other branches (fixed in
+ * 990db6d9).
+ */
 class StopsAtFirstError extends Recovery {
   constructor(options: RecoveryOptions) {
     super({ ...options, isTemporary: () => true });
   }
 }
 
-/** 23fadabe and f0c17361 */
+/** Waits up to an hour for a poll whose reply was lost (fixed in 23fadabe and f0c17361). */
 class WaitsForLostReply extends Recovery {
   constructor(options: RecoveryOptions) {
     super({ ...options, pollMs: MAX_TIMEOUT_MS });
@@ -132,14 +138,14 @@ class CopySweepsDecisions extends DatabaseRecovery {
   }
 }
 
-/** c3198eda */
+/** Assumes an abort after an error, instead of asking for the outcome (fixed in c3198eda). */
 class AbortsAfterError extends Commit {
   protected override resolve(): Task<Outcome> {
     return wait(Future.of<Outcome>("aborted"));
   }
 }
 
-/** 3d3528b0 */
+/** Gives each step a fresh timeout, so the steps together exceed the time limit (fixed in 3d3528b0). */
 class AddsTimeouts extends Commit {
   private readonly timers: Timers;
 
@@ -153,7 +159,7 @@ class AddsTimeouts extends Commit {
   }
 }
 
-/** 479085e8 */
+/** Trusts a visible commit decision without waiting until the standby has it (fixed in 479085e8). */
 function followsVisibleCommit(database: Resource): Resource {
   const decide = function* (tx: TxId): Task<Outcome> {
     return (yield* wait(database.committed([tx]))).has(tx)
@@ -163,7 +169,10 @@ function followsVisibleCommit(database: Resource): Resource {
   return { ...database, decide: (tx) => start(decide(tx)) };
 }
 
-/** 1e1c699f */
+/**
+ * Ignores a transaction's age when it asks for the outcome, although an old decision may have been deleted (fixed in
+ * 1e1c699f).
+ */
 const ignoresAge: typeof outcomeAt = (participants, tx, _, isOver) =>
   outcomeAt(participants, tx, { nowMs: 0 }, isOver);
 

@@ -1,6 +1,6 @@
 /**
- * Checks atomic commitment. Each end of a branch and each answer to a client states an outcome, and all statements about
- * one transaction must agree. The checker does not read the ledger.
+ * Checks atomic commitment. Every branch that ends and every answer to a client reports an outcome, and all reports
+ * about one transaction must agree. The checker does not read the ledger.
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
@@ -28,7 +28,7 @@ export interface Checked {
   readonly participants: readonly string[];
   /** The participants with a commit that no fault can undo. */
   readonly durable: Set<string>;
-  /** The first statement. */
+  /** The first outcome reported for the transaction. All later reports must agree with it. */
   first?: { readonly outcome: Outcome; readonly source: string; readonly isAnswer: boolean };
 }
 
@@ -63,12 +63,12 @@ export class Checker {
     durable.add(participant);
   }
 
-  /** By any of its names. */
+  /** Looks up a transaction by any form of its name, with or without its deciding database. */
   get(tx: TxId): Checked {
     return this.transactions.get(ownPart(tx))!;
   }
 
-  /** The branches of committed transactions that have not committed. */
+  /** Lists the branches that have not committed yet although their transaction has. */
   *missingBranches(): Iterable<{ readonly tx: TxId; readonly participant: string }> {
     for (const { id: tx, first, participants, durable } of this.transactions.values()) {
       if (first?.outcome !== "committed") continue;

@@ -60,7 +60,7 @@ export class SimulatedClient {
     this.driver = { timers, participants: connectAll(models, this.deliver) };
   }
 
-  /** Returns whether the transaction has committed. */
+  /** Runs one transaction, reports its outcome to the checker, and returns whether it committed. */
   *transact(plan: Plan): Task<boolean> {
     const { checker } = this;
     const { world } = this.models;
@@ -146,7 +146,10 @@ export class SimulatedClient {
     throw LOST;
   }
 
-  /** A proxy may send a copy to another node, at once or much later. */
+  /**
+   * Sends a request to a random node. As a fault, a duplicate may go to another node at once or much later, as if a
+   * proxy had retried it.
+   */
   private request(request: Request, deadlineMs: number): Task<Response> {
     const { world } = this.models;
     const send = () => world.request(world.pick(world.run.nodes), request);

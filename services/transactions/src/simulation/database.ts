@@ -27,7 +27,7 @@ export class ModelDatabase {
   readonly ended: Set<TxId> = new Set();
   private readonly world: World;
   private readonly checker: Checker;
-  /** Sessions and their requests end with a crash. */
+  /** Number of crashes so far. Requests from a session that began before the last crash fail. */
   private crashes = 0;
   private downUntilMs = 0;
 
@@ -48,7 +48,7 @@ export class ModelDatabase {
     this.rows.restart();
   }
 
-  /** The requests of one process outside branches. */
+  /** Returns the interface through which one process queries the database outside branches. */
   connect(deliver: Deliver): Resource {
     const { rows, world } = this;
     const call = <T>(text: string, execute: () => Reply<T>) =>
@@ -72,7 +72,7 @@ export class ModelDatabase {
     };
   }
 
-  /** A branch in a session of its own. Requests on their way are still executed after it was abandoned. */
+  /** Begins a branch in its own session. Requests in flight are still executed after the branch is abandoned. */
   begin(deliver: Deliver, tx: TxId): ResourceBranch {
     const { crashes, rows, world } = this;
     const call = (execute: () => Reply<void>) => this.call(deliver, crashes, tx, execute);

@@ -42,7 +42,7 @@ export class ModelKeyspace {
     };
   }
 
-  /** Drops a branch that another attempt has prepared than the committed one. */
+  /** Ends a branch. If the attempt that prepared it is not the one that committed, the branch is dropped. */
   settle(tx: TxId, outcome: Outcome, attempt?: string): void {
     const prepared = this.attempts.get(tx);
     if (!this.attempts.delete(tx)) return;

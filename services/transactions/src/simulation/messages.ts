@@ -7,7 +7,7 @@ import type { ServiceRun } from "@quorate/simulation";
 export const DATABASES: readonly string[] = ["orders", "stock"];
 export const KEYS = "keys";
 
-/** Without a cluster: the ledger of a database. */
+/** The ledger name of a deciding database, in runs without a cluster. */
 export function ledgerOf(database: string): string {
   return database.padEnd(DATABASE_LEDGERS.length, "0");
 }
@@ -21,14 +21,14 @@ export type Request =
       readonly participants: readonly string[];
       readonly hasKeys: boolean;
     }
-  /** `abort`: from a client, or `quorate tx resolve`. `show`: `quorate tx show`. */
+  /** `abort` comes from a client or from `quorate tx resolve`, and `show` from `quorate tx show`. */
   | { readonly type: "abort" | "show"; readonly tx: TxId };
 
 export interface Response {
   readonly outcome: TxState | "unknown";
   readonly reason?: string;
   readonly by?: string;
-  /** For `describe`, once the participants are registered. */
+  /** The answer to `describe`. It is missing until the participants are registered. */
   readonly cluster?: { readonly ledger: string; readonly timeMs: number };
 }
 

@@ -1,6 +1,6 @@
 /**
- * The transaction manager of a simulated node: the production coordinator and recovery, connected to the models. Without a
- * cluster, the node is a copy of the application, and its ledger stays empty.
+ * The transaction manager of a simulated node: the production coordinator and recovery, connected to the models. In
+ * runs without a cluster, the node stands for an application instance, and its ledger stays empty.
  */
 
 import type { TxId } from "@quorate/commit";
@@ -40,7 +40,7 @@ import {
 } from "./messages.ts";
 import { type Deliver, Fault, LOST, type World } from "./world.ts";
 
-/** Shorter than in production, since a run takes seconds. */
+/** Recovery's intervals. They are shorter than in production because a simulated run lasts only seconds. */
 const TIMES: RecoveryTimes = {
   intervalMs: 400,
   longestIntervalMs: 1000,
@@ -64,7 +64,10 @@ export class SimulatedNode {
   private readonly coordinator: Coordinator;
   private readonly participants: Resources;
   private readonly clock: LedgerClock;
-  /** Replies of participants on their way. They take a connection to the node, so that each is handled in a step of it. */
+  /**
+   * Handlers for participants' replies that are in flight. Each reply travels over a simulated connection to the node,
+   * so that it is handled in one of the node's steps.
+   */
   private readonly replies = new Map<number, () => void>();
   private lastReply = 0;
 
@@ -72,7 +75,7 @@ export class SimulatedNode {
     const { world, keyspace, code } = models;
     const { node, group, machine, clock, random } = host;
     const wallMs = clock.wallMs.bind(clock);
-    // The group reads this clock, too.
+    // Patch the host's clock in place, because the consensus group reads it too.
     clock.wallMs = () => wallMs() + world.suspendedMs;
     const deliver: Deliver = (text, handler) => {
       if (world.run.host(node) !== host) return;
@@ -140,7 +143,7 @@ export class SimulatedNode {
         keyspaces: new Map(request.hasKeys ? [[KEYS, {}]] : []),
       });
       const { outcome } = answer;
-      // Also the answers that no client receives.
+      // Report the outcome to the checker here, so that it also sees answers that never reach a client.
       if (outcome === "committed" || outcome === "aborted")
         this.models.checker.answered(request.tx, outcome, "a coordinator");
       return answer;
@@ -160,7 +163,7 @@ export class SimulatedNode {
     return (yield* inspectAtDecider(participants, tx, this.clock)).state;
   }
 
-  /** Registers the databases first, in a new cluster. */
+  /** Describes the cluster. In a new cluster, it registers the databases first. */
   private *describe(): Task<Response> {
     const { coordinator } = this;
     const { ledger } = coordinator;
@@ -178,7 +181,7 @@ export class SimulatedNode {
   }
 }
 
-/** The databases as one process reaches them. */
+/** Connects one simulated process to all model databases. */
 export function connectAll({ databases, code, hasCluster }: Models, deliver: Deliver): Resources {
   return {
     names: DATABASES,
@@ -189,7 +192,10 @@ export function connectAll({ databases, code, hasCluster }: Models, deliver: Del
   };
 }
 
-/** Tasks catch the errors of participants, and so they would hide those of bugs. */
+/**
+ * Reports a violation for any error that is not an injected fault or a timeout. Tasks catch participants' errors, so
+ * they would otherwise hide errors caused by bugs.
+ */
 export function checkError(world: World, error: unknown): void {
   const cause = error instanceof Error ? (error.cause ?? error) : error;
   if (!(cause instanceof Fault || cause instanceof Timeout))

@@ -1,7 +1,7 @@
 /**
- * The storage of a model database: a primary and its standby. A write is on the disk of the primary at once, and reaches
- * the standby later. With synchronous replication it is acknowledged and visible only then, or visible after a restart,
- * as in PostgreSQL. A fail-over loses the writes that the standby lacks.
+ * The storage of a model database: a primary and its standby. A write is on the primary's disk at once, and reaches the
+ * standby later. With synchronous replication, the write is acknowledged and becomes visible only then. As in
+ * PostgreSQL, a restart also makes it visible. A failover loses the writes that the standby lacks.
  */
 
 import type { TxId } from "@quorate/commit";
@@ -16,7 +16,7 @@ export interface Row {
 }
 
 interface Write {
-  /** Undefined removes a row. */
+  /** The rows that this write sets. An undefined value removes the row. */
   readonly rows: ReadonlyMap<TxId, Row | undefined>;
   readonly acknowledged: Future<void>;
   readonly onReplicated: (() => void) | undefined;
@@ -49,7 +49,9 @@ export class ReplicatedRows {
     ).get(tx);
   }
 
-  /** The row as a write finds it, which waits for earlier ones. */
+  /**
+   * The row as a write sees it. This includes earlier writes that are not visible yet, because a write waits for them.
+   */
   latest(tx: TxId): Row | undefined {
     return (this.writes.findLast(({ rows }) => rows.has(tx))?.rows ?? this.standby).get(tx);
   }
