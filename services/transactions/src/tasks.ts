@@ -1,4 +1,4 @@
-/** Runs tasks of the protocol on the event loop and the clocks of the host. */
+/** Runs the commit protocol's tasks on the real event loop and clocks. */
 
 import { start, type Task, Timeout, type Timers } from "@quorate/commit/ledger";
 
@@ -13,7 +13,10 @@ export const systemTimers: Timers = {
   },
 };
 
-/** @throws the error of the task, or TimeLimit if it has timed out */
+/**
+ * Runs a task and returns a promise of its result.
+ * @throws the task's error, or TimeLimit if it has timed out
+ */
 export function perform<T>(task: Task<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     start(task).then(resolve, (error) => {

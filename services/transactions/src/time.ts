@@ -1,4 +1,4 @@
-/** Timeouts. */
+/** The timeout error, and a helper that puts a deadline on a promise. */
 
 import { QuorateError } from "@quorate/calls";
 

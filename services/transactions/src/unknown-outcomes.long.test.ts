@@ -39,7 +39,7 @@ async function losing(t: TestContext, endpoint: string, lost: "request" | "respo
   return client;
 }
 
-// Both tests mostly wait for the time limit.
+// The two tests run concurrently because they mostly wait for the time limit.
 describe("the outcome is unknown", { concurrency: true }, () => {
   for (const [lost, outcome, balances] of [
     ["request", "aborted", [100, 100]],

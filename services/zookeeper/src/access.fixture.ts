@@ -1,4 +1,4 @@
-/** The rights to a node with an ACL, to the four-letter words and to the commands over HTTP. */
+/** Who may access a znode with an ACL, the four-letter words and the HTTP commands. */
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -43,7 +43,7 @@ import { Code } from "./state/errors.ts";
 import { Op } from "./state/requests.ts";
 
 const REQUEST_RULES: Rules = {
-  // Events of watches are checked when they fire.
+  // Anyone may set a watch, because the ACL is checked when its event fires.
   anonymous:
     "sync ping auth sasl whoAmI close getEphemerals addWatch setWatches setWatches2 checkWatches removeWatches",
   user: `exists getData getAcl getChildren getChildren2 getAllChildrenNumber multiRead
@@ -116,7 +116,7 @@ metricsProvider.className=PrometheusMetricsProvider
 metricsProvider.httpHost=127.0.0.1
 metricsProvider.httpPort=0
 DigestAuthenticationProvider.superDigest=${digestOf(LOGINS.admin)}`;
-  // The node does not report these ports.
+  // Spy on `listen`, because the node does not report which ports these HTTP servers get.
   const { mock } = t.mock.method(HttpPort.prototype, "listen");
   return {
     settings: {
@@ -162,7 +162,7 @@ async function protect(t: TestContext, zookeeper: string): Promise<void> {
   const renewing = setInterval(() => void owner.request(read("exists", "/")).catch(() => {}), 5000);
   atEnd(t, () => clearInterval(renewing));
   await owner.request(create(PATH, { acl: ACL }));
-  // Commands that list ephemeral nodes or watches would show these paths.
+  // Create an ephemeral node and a watch, so that commands which list them would reveal the protected path.
   await owner.request(create(`${PATH}/lock-0000000001`, { acl: ACL, flags: EPHEMERAL }));
   await owner.request(watchTree(PATH));
 }
@@ -209,18 +209,19 @@ async function admits(address: string, name: string, role: Role): Promise<boolea
   // A check is valid only within a multi.
   const op = name === "check" ? Op.multi : OPCODES[name]!;
   const replies = [connection.request({ ...requestOf(name), op })];
-  // Replies to these have fixed xids, which the connection ignores. A refusal would fail the next request.
+  // Replies to `ping` and `auth` have fixed xids, which the connection ignores. So send a further request, which fails
+  // if they were refused.
   if (op === Read.ping || op === Read.auth) replies.push(connection.request(read("exists", "/")));
   const { code, body } = await Promise.race(replies).finally(() => connection.close());
   if (op !== Op.multi && op !== Read.multiRead)
     return code !== Code.noAuth && code !== Code.reconfigDisabled;
-  // The header of the first part: its type, whether it is the end, and its code.
+  // Read the header of the first result: its type, the "done" flag and its error code.
   body.int();
   body.boolean();
   return body.int() !== Code.noAuth;
 }
 
-/** A request with the record of this name; the caller sets the opcode. */
+/** Builds a request body for the named operation. The caller sets the opcode. */
 function requestOf(name: string): Operation {
   const getData = read("getData", PATH);
   const empty = { op: 0, record: new Uint8Array(28) };

@@ -1,4 +1,7 @@
-/** The transactions of a run, the faults of its databases, and what must hold once the faults have ended. */
+/**
+ * The workload of a simulated run: its transactions, the faults of its databases, and the checks that must pass once
+ * the faults have ended.
+ */
 
 import type { TxId } from "@quorate/commit";
 import {
@@ -24,7 +27,7 @@ import { DATABASES, type Down, ledgerOf, type Run, type Up } from "./messages.ts
 import { type Models, SimulatedNode } from "./node.ts";
 import { World } from "./world.ts";
 
-/** Longer than decisions and marker rows are kept. */
+/** How long all machines are suspended as a fault. It is longer than decisions and marker rows are kept. */
 const SUSPENSION_MS = 25 * 3_600_000;
 const FOREIGN = ledgerOf("foreign");
 
@@ -37,7 +40,10 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   /** The names under which clients can ask for outcomes. */
   private readonly names: TxId[] = [];
   private readonly clients: SimulatedClient[] = [];
-  /** `originMs`: the time of the ledger at the start of the run, by the last answer of a node. */
+  /**
+   * What the clients know of the cluster. `originMs` is the ledger's time at the start of the run, according to the
+   * last answer from a node.
+   */
   private cluster: { readonly ledger: string; readonly originMs: number } | undefined;
   private nextMs = 0;
   /** Whether the ledger has committed a transaction after the faults. */
@@ -111,9 +117,9 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   private plan(op: number, ledger: string, nowMs: number): Plan {
     const { world } = this;
     const timeoutMs = world.pick([100, 1000, 2000]);
-    // With asynchronous replication, a database can lose its own decision.
+    // A database decides only if replication is synchronous, because otherwise it could lose its own decision.
     const isAtDatabase = this.isSynchronous && world.fault(2);
-    // A client may have its time from a node with a wrong clock, or from before the suspension.
+    // Skew the deadline: a client may have got its time from a node with a wrong clock, or from before the suspension.
     const errorMs = !world.fault(15)
       ? 0
       : isAtDatabase
@@ -149,14 +155,18 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
       txIdOf({ ledger: ledgerOf(database), deadlineMs: nowMs + timeoutMs + errorMs }, String(op));
     const decidedBy = world.pick(DATABASES);
     const participants = world.fault(3) ? [world.pick(DATABASES)] : DATABASES;
-    // With a key, the chosen database decides even without work. The model has no table of keys, so each is new.
+    // With an idempotency key, the chosen database decides even if it has no work. The model has no key table, so every
+    // key is new.
     const key = world.fault(2) ? `key${op}` : "";
     const decider = participants.length === 1 && key === "" ? participants[0]! : decidedBy;
     this.names.push(branchId(nameAt(decider), decider));
     return { id: nameAt(decidedBy), timeoutMs, participants, key, hasKeys: false, decidedBy };
   }
 
-  /** Another application shares `stock`, and has committed at an `orders` of its own. */
+  /**
+   * Leaves a prepared branch in `stock` for another application, which shares that database and has committed in its
+   * own `orders`.
+   */
   private leaveForeignBranch(op: number): void {
     const { checker, world } = this;
     const deadlineMs = this.cluster!.originMs + world.timeMs;
@@ -199,7 +209,7 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     const someMs = (): number => world.random.below(world.pick([100, 3000]));
     if (this.isSynchronous && world.suspendedMs === 0 && world.fault(8)) {
       world.suspendedMs = SUSPENSION_MS;
-      // No session outlasts a day.
+      // Crash the databases too, because no session survives a suspension of a day.
       for (const each of databases) each.crash(someMs());
     } else if (world.fault(10)) database.forbidden ??= database.prepared[0];
     else if (world.fault(2)) database.crash(someMs());
@@ -216,7 +226,10 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     }
   }
 
-  /** Describes a branch that has not ended. Does what the guide leaves to an operator. */
+  /**
+   * Describes a branch that has not ended yet, if there is one. It also takes the manual steps that the guide leaves to
+   * an operator.
+   */
   private openBranch(ledger: Ledger): string | undefined {
     const databases = [...this.models.databases.values()];
     if (!databases.every(({ rows }) => rows.isReplicated)) return "a standby is behind";
@@ -230,14 +243,15 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
         open.push(`${tx} is prepared at ${participant.name}`);
         const { decider, deadlineMs } = parseTxId(tx)!;
         const outcome = this.checker.get(tx).first?.outcome ?? "aborted";
-        // A branch that returns by a fail-over was not listed when its decision was removed.
+        // A failover can bring back a branch that had ended. Its decision may be gone, because the branch was not
+        // listed when the decision was removed.
         const hasReturned = participant instanceof ModelDatabase && participant.ended.has(tx);
         const isForgotten =
           decider === undefined
             ? ledger.state(tx) === "forgotten"
             : (outcome === "aborted" || hasReturned) && mayBeForgotten(tx, nowMs);
         if (isForgotten || isOfLedger(tx, FOREIGN)) participant.settle(tx, outcome);
-        // Its deadline is from a wrong clock.
+        // The deadline is far ahead because it came from a wrong clock, so abort by hand.
         else if (deadlineMs > nowMs + 10_000) start(this.newClient().inquire(tx, "abort"));
       }
     }

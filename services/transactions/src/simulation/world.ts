@@ -9,7 +9,7 @@ import type { Request, Response, Run, Up } from "./messages.ts";
 /** Runs the handler of a reply in the process that has sent the request, unless that has crashed. */
 export type Deliver = (text: string, handler: () => void) => void;
 
-/** An error of a model, unlike one of the code under test. */
+/** An injected failure from a model, as opposed to an error in the code under test. */
 export class Fault extends Error {}
 
 export const LOST: Fault = new Fault("connection lost");
@@ -19,7 +19,7 @@ const STALL_MS = 2000;
 
 export class World {
   readonly run: Run;
-  /** That of the latest operation. */
+  /** The random generator of the latest operation. */
   random: Random = new Random(0);
   hasFaults = true;
   /** The time for which all machines were suspended. Their monotonic clocks do not count it. */
@@ -32,12 +32,12 @@ export class World {
     this.run = run;
   }
 
-  /** Milliseconds since the start of the run, by the time of day. */
+  /** Wall-clock milliseconds since the start of the run, including suspensions. */
   get timeMs(): number {
     return this.run.now + this.suspendedMs;
   }
 
-  /** True once in `odds` calls, while there are faults. */
+  /** Decides whether to inject a fault: true with a chance of 1 in `odds`, and never once the faults have ended. */
   fault(odds: number): boolean {
     return this.hasFaults && this.random.chance(1, odds);
   }
@@ -73,7 +73,7 @@ export class World {
     return future;
   }
 
-  /** Fails if the connection closes. */
+  /** Sends a request to a node. The reply fails if the connection closes. */
   request(node: NodeId, request: Request): Reply<Response> {
     const future = new Future<Response>();
     this.asked.set(++this.requests, { node, future });

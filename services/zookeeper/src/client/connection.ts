@@ -1,4 +1,4 @@
-/** A connection of a client to one server. Requests are sent at once, and answered in their order. */
+/** A client's connection to one ZooKeeper server. Requests are pipelined, and the server answers them in order. */
 
 import net from "node:net";
 import tls from "node:tls";
@@ -22,7 +22,7 @@ import type { Operation } from "./requests.ts";
 
 /** What a client needs to resume its session on another connection. */
 export interface SessionKey {
-  /** A 64-bit number in two halves. */
+  /** The 64-bit session id, as its high and low 32 bits. */
   readonly id: readonly [number, number];
   readonly password: string;
 }
@@ -40,7 +40,7 @@ export interface ConnectionOptions {
     | undefined;
   /** `USER:PASSWORD` for access control lists. */
   readonly login?: string | undefined;
-  /** Time for the handshake. */
+  /** Timeout for connecting and for the handshake. */
   readonly timeoutMs: number;
   /** Called for each event of a watch. */
   readonly onEvent: (path: string, type: number) => void;
@@ -49,7 +49,7 @@ export interface ConnectionOptions {
 
 export interface Reply {
   readonly zxid: number;
-  /** 0, or a negative error code: then there is no body. */
+  /** 0 for success, or a negative error code, in which case the reply has no body. */
   readonly code: number;
   readonly body: JuteReader;
 }
@@ -60,9 +60,9 @@ interface Waiting {
   readonly isBackground: boolean;
 }
 
-/** Replies can list many nodes. */
+/** Maximum size of a reply. It is large because a reply can list many nodes. */
 const REPLY_BYTES = 256 << 20;
-/** Stands for the reply to the handshake, which has no header. */
+/** A pseudo xid for the handshake's reply, which has no header and so no real xid. */
 const HANDSHAKE_XID = 0;
 
 export class ClientConnection {
@@ -73,12 +73,12 @@ export class ClientConnection {
   private readonly framed: FramedConnection<Uint8Array>;
   /** Requests without a reply, by xid. */
   private readonly waiting = new Map<number, Waiting>();
-  /** Number of requests for which the process stays alive. */
+  /** Number of pending requests that keep the process alive. */
   private awaited = 0;
   private xid = 0;
 
   /**
-   * Connects to `host:port`. The session is undefined if it has expired.
+   * Connects to `host:port`. The `session` in the result is undefined if the session to resume has expired.
    * @throws Error if the server does not accept the client
    */
   static async open(
@@ -126,7 +126,7 @@ export class ClientConnection {
       decode: lengthPrefixed,
       frameBytes: REPLY_BYTES,
       onFrame: (bytes, done) => {
-        // The bytes are overwritten by what follows them.
+        // Copy the frame, because the next data overwrites its buffer.
         this.receive(new JuteReader(Uint8Array.from(bytes)));
         done();
       },
@@ -135,9 +135,9 @@ export class ClientConnection {
   }
 
   /**
-   * Resolves to the reply.
-   * @param isBackground - Whether the process may end before the reply.
-   * @throws Error if the connection ends before it. It is unknown then whether the request was executed.
+   * Sends a request and resolves to its reply.
+   * @param isBackground - Whether the process may exit before the reply arrives.
+   * @throws Error if the connection closes first. It is then unknown whether the request was executed.
    */
   request(operation: Operation, isBackground: boolean = false): Promise<Reply> {
     return this.send(++this.xid, operation, isBackground);
@@ -148,7 +148,7 @@ export class ClientConnection {
     await this.send(PING_XID, { op: Read.ping, record: new Uint8Array(0) }, true);
   }
 
-  /** Ends the session, with its ephemeral nodes. */
+  /** Closes the session, which deletes its ephemeral nodes. */
   async endSession(): Promise<void> {
     await this.request({ op: CLOSE, record: new Uint8Array(0) });
     this.close();
@@ -215,7 +215,7 @@ export class ClientConnection {
     const code = body.int();
     if (xid !== NOTIFICATION_XID) return this.settle(xid, zxid, code, body);
     const type = body.int();
-    // The state is always the same.
+    // Skip the event's connection state, which is always the same.
     body.int();
     this.options.onEvent(body.text(), type);
   }

@@ -1,4 +1,6 @@
-/** The client's side of ZooKeeper's protocol: connections and packets, without a policy for errors. */
+/**
+ * The client side of ZooKeeper's protocol: connections and packets. Error handling and retries are left to the caller.
+ */
 
 export { Code } from "../state/errors.ts";
 export type { Stat } from "../state/node-table.ts";

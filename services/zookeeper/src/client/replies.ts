@@ -1,10 +1,10 @@
-/** The bodies of replies, as clients read them. */
+/** Decodes the bodies of replies on the client side. */
 
 import type { JuteReader } from "../wire/reader.ts";
 import type { Stat } from "../state/node-table.ts";
 
 export interface NodeData {
-  /** One character per byte; undefined for null. */
+  /** The node's data with one character per byte, or undefined if the data is null. */
   readonly data: string | undefined;
   readonly stat: Stat;
 }
@@ -25,19 +25,19 @@ export function readStat(body: JuteReader): Stat {
   };
 }
 
-/** Of `getData`. */
+/** Decodes the reply to `getData`. */
 export function readNode(body: JuteReader): NodeData {
   return { data: body.binary(), stat: readStat(body) };
 }
 
-/** Of `getChildren2`: names. */
+/** Decodes the children's names from the reply to `getChildren2`. */
 export function readChildren(body: JuteReader): readonly string[] {
   return body.vector((item) => item.text());
 }
 
 /**
- * The index and code of the operation because of which a `multi` has failed; undefined if it was executed. Each result of a
- * failed one is an error: 0 before that operation, and "runtime inconsistency" after it.
+ * Returns the index and error code of the operation that made a `multi` fail, or undefined if the `multi` succeeded. In
+ * a failed `multi` every result is an error: code 0 before that operation, and "runtime inconsistency" after it.
  */
 export function readFailure(
   body: JuteReader,

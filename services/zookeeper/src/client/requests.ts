@@ -1,18 +1,18 @@
-/** Requests of clients: the type of an operation and its record. */
+/** Builds client requests. Each consists of an opcode and an encoded record. */
 
 import { Read } from "../gateway/opcodes.ts";
 import { JuteWriter } from "../wire/writer.ts";
 import { type Acl, OPEN_ACL } from "../state/acl.ts";
 import { Op } from "../state/requests.ts";
 
-/** For use alone, or in {@link multi}. */
+/** An encoded request, which can be sent alone or as part of a {@link multi}. */
 export interface Operation {
   readonly op: number;
   readonly record: Uint8Array;
 }
 
 interface CreateOptions {
-  /** One character per byte; null for a node without data. Default empty. */
+  /** The node's data with one character per byte, or null for a node without data. Default: empty. */
   readonly data?: string | null;
   readonly acl?: Acl;
   /** {@link EPHEMERAL}, {@link SEQUENTIAL} or both. */
@@ -20,9 +20,9 @@ interface CreateOptions {
   readonly ttlMs?: number;
 }
 
-/** The node is deleted with the session. */
+/** Create flag: the node is deleted when its session ends. */
 export const EPHEMERAL = 1;
-/** The server appends a number to the path. */
+/** Create flag: the server appends a sequence number to the path. */
 export const SEQUENTIAL = 2;
 const CONTAINER = 4;
 
@@ -46,7 +46,10 @@ export function create(
   });
 }
 
-/** @param version - That of the data; -1 for any. */
+/**
+ * Deletes a node.
+ * @param version - The expected data version, or -1 for any.
+ */
 export function remove(path: string, version: number = -1): Operation {
   return operation(Op.delete, (out) => {
     out.text(path);
@@ -66,7 +69,7 @@ export function setData(path: string, data: string | undefined, version: number 
   });
 }
 
-/** All operations or none. */
+/** Combines operations into one that applies all of them or none. */
 export function multi(...operations: readonly Operation[]): Operation {
   return operation(Op.multi, (out) => {
     for (const { op, record } of operations) {
@@ -81,10 +84,10 @@ export function multi(...operations: readonly Operation[]): Operation {
   });
 }
 
-/** Reads of a path. */
+/** The read operations that take a path and a watch flag. */
 type ReadName = "exists" | "getData" | "getChildren2";
 
-/** @param isWatched - Whether the next change causes an event. */
+/** @param isWatched - Whether to set a watch, which fires once at the next change. */
 export function read(name: ReadName, path: string, isWatched: boolean = false): Operation {
   return operation(Read[name], (out) => {
     out.text(path);
@@ -92,12 +95,15 @@ export function read(name: ReadName, path: string, isWatched: boolean = false): 
   });
 }
 
-/** The paths of this session's ephemeral nodes that begin with a prefix. The reply has the form of a list of children. */
+/**
+ * Lists this session's ephemeral nodes whose paths begin with `prefix`. The reply has the same form as a list of
+ * children.
+ */
 export function readEphemerals(prefix: string): Operation {
   return operation(Read.getEphemerals, (out) => out.text(prefix));
 }
 
-/** A mode of {@link watchTree}. */
+/** The `addWatch` mode for a persistent recursive watch, used by {@link watchTree}. */
 const RECURSIVE = 1;
 
 /** Lets this connection's server catch up with the leader. */
@@ -105,7 +111,7 @@ export function sync(path: string): Operation {
   return operation(Read.sync, (out) => out.text(path));
 }
 
-/** Causes an event for each change of the node and of all below it. */
+/** Sets a persistent watch that fires for every change to the node or its descendants. */
 export function watchTree(path: string): Operation {
   return operation(Read.addWatch, (out) => {
     out.text(path);

@@ -1,4 +1,7 @@
-/** The ports that a `zoo.cfg` names, and its files, which both follow a dynamic configuration. */
+/**
+ * Opens the ports that a `zoo.cfg` names. After a `reconfig`, it moves the client port and rewrites the configuration
+ * files.
+ */
 
 import { HttpPort, json, type Route, router } from "@quorate/http";
 import { type Address, ListenError, type Listener, type PortTls } from "@quorate/net";
@@ -12,19 +15,19 @@ import { writeDynamicConfig } from "./dynamic-config.ts";
 import { toBind } from "./port-settings.ts";
 import type { ZooConfig } from "./zoo-config.ts";
 
-/** Time to upload a snapshot of some gigabytes. */
+/** Timeout of an HTTP request, long enough to upload a snapshot of several gigabytes. */
 const REQUEST_MS = 600_000;
 
 export class ConfiguredPorts {
   private readonly config: ZooConfig;
   private readonly host: ServiceHost;
   private readonly server: ZooKeeperServer;
-  /** For clients. */
+  /** TLS settings of the client ports. */
   private readonly tls: PortTls | undefined;
   private readonly http: HttpPort[] = [];
-  /** The last write of the files, or the last change of the port for clients. */
+  /** Resolves when the last queued change is done: a write of the files, or a move of the client port. */
   private changing: Promise<void> = Promise.resolve();
-  /** The port for clients that was opened last; undefined if the server requires TLS. */
+  /** The client port that was opened last, or undefined if the server accepts only TLS. */
   private clientPort: number | undefined;
 
   constructor(
@@ -40,7 +43,10 @@ export class ConfiguredPorts {
     this.clientPort = config.client?.port;
   }
 
-  /** Resolves to the addresses for clients, by the name of the port. @throws ListenError */
+  /**
+   * Opens all ports, and resolves to the addresses for clients by port name.
+   * @throws ListenError
+   */
   async listen(): Promise<Record<string, Address>> {
     const { server, host, config, tls } = this;
     const { client, secure, admin, metrics } = config;
@@ -57,11 +63,14 @@ export class ConfiguredPorts {
     return bound;
   }
 
-  /** `/zookeeper/config` has new data. */
+  /**
+   * Called when `/zookeeper/config` has new data. Rewrites the configuration files, and moves the client port if it has
+   * changed.
+   */
   follow(configuration: string): void {
     const { flags, file, id, client } = this.config;
     if (flags.zookeeperReconfig !== true) return;
-    // The directory may be read-only. The log has the members, too.
+    // A failure only causes a warning: the directory may be read-only, and the replicated log has the members too.
     this.change(`write the dynamic configuration of ${file}`, () =>
       writeDynamicConfig(file, id, configuration),
     );
@@ -77,7 +86,7 @@ export class ConfiguredPorts {
     await Promise.all(this.http.map((port) => port.close()));
   }
 
-  /** As in ZooKeeper, the server runs without its AdminServer or metrics if the port is in use. */
+  /** Opens the AdminServer or the metrics port. As in ZooKeeper, the server runs without it if the port is in use. */
   private async serveHttp(
     name: string,
     listener: Listener,
@@ -107,7 +116,9 @@ export class ConfiguredPorts {
   }
 }
 
-/** These commands answer as disabled, also under their short names. */
+/**
+ * Replaces the routes of `commands`, including their short names, with ones that answer that the command is disabled.
+ */
 function without(
   commands: readonly string[],
   routes: ReadonlyMap<string, Route>,

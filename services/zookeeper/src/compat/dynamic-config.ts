@@ -1,7 +1,8 @@
 /**
- * The files of a dynamic configuration, as ZooKeeper writes them. After each change of the members `zoo.cfg.dynamic.VERSION`
- * has their lines, and `zoo.cfg` names this file instead of them. So the next start requests the ensemble's configuration
- * from its present members, and the original's server can continue with the same files.
+ * Writes the files of a dynamic configuration as ZooKeeper does. After each membership change,
+ * `zoo.cfg.dynamic.VERSION` has the members' lines, and `zoo.cfg` points to that file instead of listing them. So at
+ * its next start the server asks the current members for the ensemble's configuration, and Apache ZooKeeper can
+ * continue with the same files.
  */
 
 import { copyFile } from "node:fs/promises";
@@ -16,12 +17,12 @@ import { ENCODING, parseProperties } from "./properties.ts";
 const POINTER = "dynamicConfigFile";
 /** Keys that the dynamic file replaces. */
 const REPLACED = /^(server\.|group|weight|peerType|dynamicConfigFile)/;
-/** The address for clients moves there, too, if the server's line has one. */
+/** The client address also moves to the dynamic file, if this server's `server.N` line has one. */
 const CLIENT_PORT = /^clientPort(Address)?$/;
 
 /**
- * Writes both files, unless the configuration lacks the server itself: if it is removed, it keeps the members that can
- * add it again.
+ * Writes the dynamic file and updates `zoo.cfg`. Nothing is written if the configuration lacks this server, so that a
+ * removed server still knows the members that can add it again.
  * @param file - The `zoo.cfg`. At the first change, a copy of it remains in `zoo.cfg.bak`.
  * @param id - The number of this server.
  * @param config - The data of `/zookeeper/config`.
@@ -42,7 +43,7 @@ export async function writeDynamicConfig(file: string, id: number, config: strin
     const hasMoved = REPLACED.test(node.key) || (own.client && CLIENT_PORT.test(node.key));
     return hasMoved ? [] : node.rawLines;
   });
-  // The empty line ends a last value that would continue.
+  // The empty line keeps a trailing backslash in the last value from continuing into our new line.
   const text = `${kept.join("\n").trimEnd()}\n\n${POINTER}=${escapeValue(dynamic, true)}\n`;
   replaceFile(file, Buffer.from(text, ENCODING));
 }

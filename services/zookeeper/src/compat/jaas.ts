@@ -1,4 +1,7 @@
-/** The login configuration of Java (JAAS): sections `NAME { MODULE FLAG KEY="VALUE" …; };`, with comments as in Java. */
+/**
+ * Parses Java's login configuration (JAAS). It consists of sections `NAME { MODULE FLAG KEY="VALUE" …; };`, with
+ * comments as in Java.
+ */
 
 import { ZooConfigError } from "./config-error.ts";
 
@@ -8,10 +11,12 @@ export interface JaasSection {
   readonly options: ReadonlyMap<string, string>;
 }
 
-/** A comment, a quoted text, punctuation or a word. As in Java, a single slash begins a comment, too. */
+/**
+ * Matches a comment, a quoted string, punctuation or a word. As in Java's parser, even a single slash begins a comment.
+ */
 const TOKEN = /\/\*[^]*?(?:\*\/|$)|\/.*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[{};=]|[^\s{};="'/]+/g;
 
-/** Undefined if the text has no complete section of this name. */
+/** Parses the section called `name`. Returns undefined if the text has no complete section of that name. */
 export function parseJaasSection(text: string, name: string): JaasSection | undefined {
   const tokens = (text.match(TOKEN) ?? []).filter((token) => !token.startsWith("/"));
   const start = tokens.findIndex((token, i) => unquote(token) === name && tokens[i + 1] === "{");
@@ -23,7 +28,7 @@ export function parseJaasSection(text: string, name: string): JaasSection | unde
     const word = unquote(tokens[i]!);
     if (tokens[i + 1] === "=") {
       i += 2;
-      // An option without a value must not have the punctuation after it as its value.
+      // If an option has no value, do not take the punctuation that follows as its value.
       options.set(word, /^[{};=]/.test(tokens[i]!) ? "" : unquote(tokens[i]!));
     } else if (word !== ";") words.push(word);
   }
@@ -36,7 +41,10 @@ export function usersOf(options: JaasSection["options"]): ReadonlyMap<string, st
   return new Map(users.map(([key, password]) => [key.slice("user_".length), password]));
 }
 
-/** The users of clients, in the section `Server`. @throws ZooConfigError */
+/**
+ * Returns the clients' passwords by user, from the section `Server`.
+ * @throws ZooConfigError
+ */
 export function parseJaasUsers(text: string): ReadonlyMap<string, string> {
   const section = parseJaasSection(text, "Server");
   if (section?.words.some((word) => word.endsWith("Krb5LoginModule")) === true) {
@@ -47,7 +55,11 @@ export function parseJaasUsers(text: string): ReadonlyMap<string, string> {
   return users;
 }
 
-/** Java replaces `${NAME}` with a property. Here that name would be the password. @throws ZooConfigError */
+/**
+ * Rejects a password that contains `${NAME}`. Java would substitute a system property, but here the literal text would
+ * become the password.
+ * @throws ZooConfigError
+ */
 export function checkPassword(where: string, user: string, password: string): void {
   if (/\$\{.*\}/.test(password)) {
     throw new ZooConfigError(`${where} refers to a property: write the password of ${user} there`);

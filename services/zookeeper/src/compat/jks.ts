@@ -1,4 +1,7 @@
-/** Java's own format of key stores (JKS): a list of keys with their chains and of trusted certificates, and a checksum. */
+/**
+ * Reads Java's key store format (JKS): a list of private keys with their certificate chains and of trusted
+ * certificates, followed by a checksum.
+ */
 
 import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
 
@@ -14,17 +17,20 @@ interface JavaKeyStore {
 export const JKS_MAGIC = 0xfeedfeed;
 const KEY_ENTRY = 1;
 const SHA1_BYTES = 20;
-/** Part of the checksum in every file. */
+/** A fixed string that Java mixes into every key store's checksum. */
 const WHITENER = "Mighty Aphrodite";
 
-/** @throws if the store is damaged or has another password. As in Java, one without a password is not checked. */
+/**
+ * Parses a key store. As in Java, its checksum is not verified if `password` is empty.
+ * @throws if the store is damaged or has another password
+ */
 export function readJks(bytes: Buffer, password: string): JavaKeyStore {
   const secret = Buffer.from(password, "utf16le").swap16();
   const checksum = sha1(secret, Buffer.from(WHITENER), bytes.subarray(0, -SHA1_BYTES));
   if (password !== "" && !checksum.equals(bytes.subarray(-SHA1_BYTES))) {
     throw new Error("the password is wrong");
   }
-  // Numbers and byte strings have the encoding of ZooKeeper's records.
+  // JKS encodes numbers and byte strings as ZooKeeper's Jute format does, so that reader is reused.
   const input = new JuteReader(bytes, 8);
   const skipText = (): void => void (input.offset += 2 + bytes.readUInt16BE(input.offset));
   const block = (): Buffer => Buffer.from(input.binary() ?? "", "latin1");
@@ -34,7 +40,7 @@ export function readJks(bytes: Buffer, password: string): JavaKeyStore {
   };
   const entries = input.vector(() => {
     const isKey = input.int() === KEY_ENTRY;
-    // The alias and the time.
+    // Skip the entry's alias and timestamp.
     skipText();
     input.offset += 8;
     return isKey
@@ -50,9 +56,13 @@ export function readJks(bytes: Buffer, password: string): JavaKeyStore {
   return { identity, trusted: trusted.join("") };
 }
 
-/** A key is combined with a chain of hashes that begins with a salt, and is followed by a checksum. */
+/**
+ * Decrypts a private key. The stored form is a salt, then the key XORed with a chain of SHA-1 hashes that starts from
+ * the salt, then a checksum.
+ */
 function unseal(sealed: Buffer, secret: Buffer): string {
-  // In DER: a sequence of the algorithm and an octet string, which is the rest.
+  // The outer DER structure is a sequence of the algorithm and an octet string with the encrypted data. `content` skips
+  // one DER header.
   const content = (at: number): number =>
     at + 2 + (sealed[at + 1]! > 127 ? sealed[at + 1]! - 128 : 0);
   const algorithm = content(0);

@@ -1,6 +1,6 @@
 /**
- * The options of the JVM that `zkServer.sh`, Debian's service or Kafka's script would start: from variables, and from the
- * scripts beside `zoo.cfg`.
+ * Finds the options that `zkServer.sh`, Debian's service or Kafka's script would pass to the JVM. They come from
+ * environment variables and from the scripts beside `zoo.cfg`.
  */
 
 import { execFileSync } from "node:child_process";
@@ -13,9 +13,9 @@ import { ZooConfigError } from "./config-error.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** In the order in which they are read. */
+/** The scripts beside `zoo.cfg` that set variables, in the order in which they are read. */
 const SCRIPTS = ["zookeeper-env.sh", "java.env"];
-/** Debian's service reads these first. The second counts only if the first is beside `zoo.cfg`. */
+/** Debian's service reads these two scripts first. The second is used only if the first exists beside `zoo.cfg`. */
 const DEBIAN_SCRIPTS = ["environment", "/etc/default/zookeeper"] as const;
 const asGiven = (options: string): string => options;
 /** Each variable, and the options that its value stands for. Later options take precedence. */
@@ -26,7 +26,7 @@ const VARIABLES: Readonly<Record<string, (value: string) => string>> = {
   KAFKA_HEAP_OPTS: asGiven,
   KAFKA_OPTS: asGiven,
   ZOO_DATADIR_AUTOCREATE_DISABLE: () => "-Dzookeeper.datadir.autocreate=false",
-  // Encoded, since options are split at spaces.
+  // The directory is URI-encoded because options are split at spaces.
   ZOO_LOG_DIR: (directory) => `-Dzookeeper.log.dir=${encodeURI(directory)}`,
   ZOO_LOG4J_PROP: (logger) => `-Dzookeeper.root.logger=${logger}`,
   ZK_SERVER_HEAP: (megabytes) => `-Xmx${megabytes}m`,
@@ -37,7 +37,7 @@ const VARIABLES: Readonly<Record<string, (value: string) => string>> = {
 };
 
 /**
- * Options such as `-Dzookeeper.skipACL=yes` and `-Xmx1g`.
+ * Returns the JVM options, such as `-Dzookeeper.skipACL=yes` and `-Xmx1g`.
  * @param file - The `zoo.cfg`.
  * @throws ZooConfigError if a script cannot be run.
  */
@@ -55,7 +55,7 @@ function valuesOf(
 ): readonly (string | undefined)[] {
   const directory = path.resolve(path.dirname(file));
   const inDirectory = (name: string): string => path.resolve(directory, name);
-  // Debian's scripts would overwrite the variable of a service that has its own.
+  // Skip Debian's scripts if `JAVA_OPTS` is already set, because they would overwrite it.
   const isDebian = !environment["JAVA_OPTS"] && isFile(inDirectory(DEBIAN_SCRIPTS[0]));
   const scripts = [...(isDebian ? DEBIAN_SCRIPTS : []), ...SCRIPTS]
     .map(inDirectory)

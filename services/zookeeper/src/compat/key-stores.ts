@@ -1,6 +1,6 @@
 /**
- * Reads the files that `ssl.keyStore.location` and `ssl.trustStore.location` name, or the same keys below `ssl.quorum`.
- * Their content decides the format, since Java writes PKCS #12 under any name.
+ * Reads the key stores that `ssl.keyStore.location` and `ssl.trustStore.location` name, or the same keys under
+ * `ssl.quorum`. The format is detected from the content, because Java writes PKCS #12 under any file name.
  */
 
 import { createSecureContext } from "node:tls";
@@ -14,7 +14,7 @@ import type { Settings } from "./settings.ts";
 
 export type TlsPrefix = "ssl" | "ssl.quorum";
 
-/** In PEM, with the names of the options of node:tls. */
+/** A private key and its certificate chain in PEM. The fields are named like the options of node:tls. */
 interface Identity {
   readonly key: string;
   readonly cert: string;
@@ -23,7 +23,7 @@ interface Identity {
 
 type Format = "pem" | "pkcs12" | "jks";
 
-/** The first byte of PKCS #12. */
+/** The first byte of a PKCS #12 file, which is the DER tag for a sequence. */
 const SEQUENCE = 0x30;
 
 /** The server's key and its chain. @throws ZooConfigError */
@@ -32,7 +32,7 @@ export function readKeyStore(settings: Settings, prefix: TlsPrefix): Identity | 
     if (format === "pkcs12") return keyStoreToPem(bytes, passphrase);
     if (format === "jks") return readJks(bytes, passphrase).identity();
     const identity = { key: bytes.toString(), cert: bytes.toString(), passphrase };
-    // Checks the password, and that the key fits the certificate.
+    // Creating a context verifies the password, and that the key matches the certificate.
     createSecureContext(identity);
     return identity;
   });
@@ -56,7 +56,7 @@ export function storeFiles(settings: Settings, prefix: TlsPrefix): readonly stri
   return files.filter((file) => file !== "");
 }
 
-/** Undefined if no file is named. */
+/** Reads and parses one store. Returns undefined if the settings name no file for it. */
 function readStore<T>(
   settings: Settings,
   store: string,
@@ -69,7 +69,7 @@ function readStore<T>(
     "passwordPath",
   ].map((key) => settings.text(`${store}.${key}`));
   if (file === "") return undefined;
-  // As in ZooKeeper, the end of the line is no part of the password.
+  // As in ZooKeeper, a trailing newline in the password file is not part of the password.
   const password =
     passwordFile === ""
       ? inline

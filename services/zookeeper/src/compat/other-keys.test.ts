@@ -12,7 +12,10 @@ import { temporaryDirectory } from "@quorate/testkit/cleanup";
 import { jvmOptions } from "./jvm-options.ts";
 import { readZooConfig, type ZooConfig } from "./zoo-config.ts";
 
-/** `-D` marks a property of the JVM; `z.` is short for `zookeeper.`. An entry after `&` is a precondition. */
+/**
+ * The keys that have an effect. `-D` marks a JVM property, and `z.` is short for `zookeeper.`. An entry after `&` is a
+ * precondition.
+ */
 const EFFECTIVE = `clientPort=1 secureClientPort=1 clientPortAddress=h secureClientPortAddress=h dataDir=DIR/. dataLogDir=/log
   tickTime=1 maxClientCnxns=1 minSessionTimeout=1 maxSessionTimeout=99999 server.3=c:1:2 group.1=1:2 weight.1=2&group.1=1:2
   standaloneEnabled=false reconfigEnabled=true localSessionsEnabled=true quorumListenOnAllIPs=true sslQuorum=false
@@ -32,7 +35,7 @@ const EFFECTIVE = `clientPort=1 secureClientPort=1 clientPortAddress=h secureCli
   ${both(`keyStore.location=DIR/other keyStore.password=a keyStore.passwordPath=DIR/jaas trustStore.location=DIR/other
     protocol=TLSv1.2 enabledProtocols=TLSv1.3 ciphersuites=TLS_AES_128_GCM_SHA256`)}`;
 
-/** After `|` is what the reason contains in place of the key. */
+/** The keys that are rejected. Text after `|` is what the error message contains in place of the key. */
 const REJECTED = `electionAlg=1 oraclePath=/a metricsProvider.className=a.B -Dz.emulate353TTLNodes=true -Dz.audit.enable=true
   -Dz.connection_throttle_tokens=1 -Dz.leaderServes=no -Dz.ssl.authProvider=a -Dz.authProvider.1=a.B -Dz.allowSaslFailedClients=true
   -Dz.ssl.clientHostnameVerification=true -Dz.ssl.quorum.clientAuth=none -Dznode.container.maxNeverUsedIntervalMs=1
@@ -73,7 +76,7 @@ const REPORTED = `observerMasterPort autopurge.snapRetainCount autopurge.purgeIn
 const BASE = `dataDir=DIR clientPort=2181 secureClientPort=2281 sslQuorum=true server.1=a:1:2 server.2=b:1:2
   ${both("keyStore.location=DIR/store trustStore.location=DIR/store")}`;
 
-/** Keys for clients, and for the quorum. */
+/** Expands each entry into two: one under `ssl` for clients, and one under `ssl.quorum`. */
 function both(entries: string): string {
   return ["ssl", "ssl.quorum"]
     .map((prefix) => entries.replaceAll(/\S+/g, `-Dz.${prefix}.$&`).replaceAll("PREFIX", prefix))
@@ -84,7 +87,7 @@ function keyOf(entry: string): string {
   return /^(?:-D(?:z\.)?)?([^=&]+)/.exec(entry)![1]!;
 }
 
-/** Each entry, and one that is a property also as a key of the file. */
+/** Splits a table into test cases. A JVM property is tested twice: as a property, and as a key in the file. */
 function casesOf(table: string): readonly string[] {
   return table
     .match(/\S+/g)!

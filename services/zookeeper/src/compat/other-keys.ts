@@ -1,6 +1,7 @@
 /**
- * The keys of ZooKeeper 3.9 that have no counterpart here. One that would change what clients can do,
- * is rejected. One that tunes a part that this server lacks is reported. In the lists, `*` stands for any text.
+ * The configuration keys of ZooKeeper 3.9 that have no counterpart here. A key that would change what clients can do is
+ * rejected. A key that only tunes a part this server lacks is reported as having no effect. In the lists, `*` stands
+ * for any text.
  */
 
 import { ZooConfigError } from "./config-error.ts";
@@ -9,7 +10,7 @@ import type { Settings } from "./settings.ts";
 const OFF = /^(false|0|)$/i;
 const NEVER = /(?!)/;
 
-/** Keys, the values that need nothing that is missing, and the reason for which others are rejected. */
+/** Each row has some keys, the values that are acceptable for them, and the reason why other values are rejected. */
 const REJECTED: readonly (readonly [keys: string, accepted: RegExp, reason: string])[] = [
   ["audit.enable", OFF, "there is no audit log"],
   [
@@ -50,7 +51,7 @@ const REJECTED: readonly (readonly [keys: string, accepted: RegExp, reason: stri
   ["ssl.quorum.clientAuth", /^(need|)$/i, "servers always need each other's certificates"],
 ];
 
-/** Keys by the reason for which they have no effect. */
+/** The keys that have no effect, grouped by the reason. */
 const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   "the log and its checkpoints manage their own files": `preAllocSize snapCount commitLogCount snapSizeLimitInKb
     txnLogSizeLimitInKb autopurge.* snapshot.compression.method snapshot.trust.empty snapshotSizeFactor
@@ -87,7 +88,10 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
 };
 const UNKNOWN = "ZooKeeper 3.9 has no such key or option";
 
-/** @throws ZooConfigError */
+/**
+ * Rejects settings that ask for a feature this server lacks.
+ * @throws ZooConfigError
+ */
 export function rejectUnsupported(settings: Settings): void {
   for (const [keys, accepted, reason] of REJECTED) {
     for (const [key, value] of settings.matching(patternOf(keys))) {
@@ -100,7 +104,7 @@ export function rejectUnsupported(settings: Settings): void {
   }
 }
 
-/** One sentence for each reason for which some of these keys have no effect. */
+/** Explains why these keys have no effect, with one sentence for each distinct reason. */
 export function explainUnused(keys: readonly string[]): readonly string[] {
   const byReason = new Map<string, readonly string[]>();
   for (const key of keys) {

@@ -16,7 +16,7 @@ const listed = (...ids: number[]) =>
 const foundersOf = ({ founders }: ServerPlacement): string =>
   founders.map(({ name }) => name).join();
 
-/** The election port of a server with this status. */
+/** Opens an election port that answers with this status, and returns its number. */
 async function answering(t: TestContext, status: object): Promise<number> {
   const port = new HttpPort({
     handler: (_request, response) => void response.end(JSON.stringify(status)),
@@ -38,7 +38,7 @@ function configure(t: TestContext, electionPorts: readonly number[]): ZooConfig 
   return readZooConfig(file);
 }
 
-/** As of a server that was down while server 3 was removed. */
+/** The status of a server that was down while server 3 was removed. */
 const outdated = {
   name: "1",
   reason: "",

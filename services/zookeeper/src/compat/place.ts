@@ -1,11 +1,13 @@
 /**
- * The place of a server in a cluster. A `zoo.cfg` does not say whether its server founds an ensemble or joins one, so a
- * new server reads the status of the others. If one belongs to an ensemble, it joins that; otherwise it founds one.
+ * Works out a server's placement: its cluster, its member name and its data directory. A `zoo.cfg` does not say whether
+ * its server founds an ensemble or joins one, so a new server reads the status of the others. If one of them belongs to
+ * an ensemble, it joins that ensemble. Otherwise it founds a new one.
  *
- * The others may be down although their ensemble exists. So the place is final, and saved, only when the server has a
- * leader. A founder without a quorum accepts no writes.
+ * The others may be down although their ensemble exists. So the placement becomes final, and is saved, only when the
+ * server has a leader. A founder without a quorum accepts no writes.
  *
- * A server that has lost its disk keeps its name: the node itself gives the new disk the place of the lost one.
+ * A server that has lost its disk keeps its name, because the node itself lets the new disk take over from the lost
+ * one.
  */
 
 import { createHash } from "node:crypto";
@@ -32,10 +34,10 @@ interface Cluster {
 /** A cluster as another server reports it. */
 interface Found extends Cluster {
   readonly removed: readonly string[];
-  /** The members that it has ever been connected to. */
+  /** The members that the reporting server has ever been connected to. */
   readonly met: readonly string[];
   readonly hasLeader: boolean;
-  /** False for a server that waits to be added, and only passes on what it has found. */
+  /** False for a server that is still waiting to be added, and only passes on what others told it. */
   readonly hasLog: boolean;
 }
 
@@ -44,11 +46,11 @@ export interface ServerPlacement extends Cluster {
   /** The node's directory. */
   readonly dataDir: string;
   readonly isSaved: boolean;
-  /** The report from which the server has this place, if any. */
+  /** The other server's report from which this placement was derived, if any. */
   readonly source?: Found;
 }
 
-/** A server has no place yet. */
+/** The result while a server cannot determine its placement yet. */
 interface Waiting {
   readonly waitingFor: string;
 }
@@ -57,7 +59,10 @@ interface Waiting {
 export interface Retained {
   /** Servers to query besides those in `zoo.cfg`, which may all have been removed. */
   readonly servers: readonly ConfiguredServer[];
-  /** Counts as one of the reports, so that a server that has found an ensemble does not found another one. */
+  /**
+   * The report behind the previous placement. It counts as one of the new reports, so that a server that has discovered
+   * an ensemble does not go on to create another.
+   */
   readonly source: Found | undefined;
 }
 
@@ -73,17 +78,23 @@ interface Status {
   readonly groups: readonly { readonly lastIndex: number; readonly leader: string | null }[];
 }
 
-/** A founder's directory has no name in it. So a server that was wrong to assume that role joins with an empty one. */
+/**
+ * Matches a node's data directory: `quorate` for a founder, and `quorate-NAME` for a server that joined. So a server
+ * that wrongly assumed it was a founder joins with an empty directory.
+ */
 const DIRECTORY = /^quorate(-\d+(\+\d+)?)?$/;
 const FIXED_GROUPS =
   "with group.N and weight.N the participants cannot change: restore the lines, or convert the data of a server back, and copy it to all";
-/** In `dataDir`. With `db.autocreate=false`, only a server with this file founds an ensemble. */
+/**
+ * Name of a marker file in `dataDir`. With `db.autocreate=false`, only a server that has this file founds an ensemble.
+ */
 export const INITIALIZE = "initialize";
 
 /**
- * The final place of a server, with the addresses that `zoo.cfg` has now; undefined if there is none.
+ * Returns the placement that this server has saved, updated with the addresses now in `zoo.cfg`, or undefined if there
+ * is none.
+ * @throws ZooConfigError if the saved data belongs to another server, or has other quorum groups.
  * @param read - Returns the cluster that a node has saved in a directory.
- * @throws ZooConfigError if it is that of another server, or has other groups.
  */
 export function savedPlace(
   config: ZooConfig,
@@ -95,7 +106,7 @@ export function savedPlace(
     const saved = DIRECTORY.test(directory) ? read(dataDir) : undefined;
     if (saved === undefined) continue;
     const founders = namesOf(saved.founders);
-    // After `recover` or `restore`, a directory with a name may be that of a founder with another one.
+    // After `recover` or `restore`, the directory `quorate-NAME` may belong to a founder with a different name.
     const joined = namesOf(saved.members).find((each) => directory === `quorate-${each}`);
     const name = joined ?? memberName(id, founders) ?? founders[0]!;
     if (servers.length > 0 && serverId(name) !== id) {
@@ -119,7 +130,8 @@ export function savedPlace(
 }
 
 /**
- * Queries the other servers. A founder with ZooKeeper's files still has to convert them.
+ * Determines the placement by asking the other servers. If it makes this server a founder, any data files from
+ * ZooKeeper still have to be converted.
  * @throws ZooConfigError if the server cannot join the ensemble that it has found.
  */
 export async function queryPlace(
@@ -131,7 +143,8 @@ export async function queryPlace(
   const answers = await Promise.all(others.map((server) => ask(config, server)));
   const reports = [...answers, retained?.source].filter((each) => typeof each === "object");
   const converts = unconvertedFiles(config).length > 0;
-  // Servers with an empty log could outvote the only one that has converted its files.
+  // In a migration, trust only a report with a leader. Otherwise servers with empty logs could outvote the only one
+  // that has converted ZooKeeper's files.
   const isSettled = ({ hasLeader, clusterToken }: Found): boolean =>
     hasLeader || !(converts || clusterToken.startsWith(CONVERTED));
   const source = latestOf(reports.filter(isSettled));
@@ -175,7 +188,7 @@ function placeIn(
   }
   const own = servers.find((server) => server.id === id);
   const self = own === undefined ? alone : memberOf(own, name);
-  // Its former member may have another address than its line.
+  // Leave out this server's former member, whose address may differ from its current `server.N` line.
   const others = (source?.members ?? founders).filter((member) => serverId(member.name) !== id);
   const grouped = groups?.hierarchy.flat().map(({ node }) => node) ?? names;
   if (grouped.toSorted().join() !== names.join()) {
@@ -204,7 +217,10 @@ export function otherEnsemble(dataDir: string): ZooConfigError {
   );
 }
 
-/** Undefined if the server does not answer, or only assumes that it is a founder. */
+/**
+ * Fetches another server's view of the cluster. Returns undefined if that server does not answer, or merely assumes
+ * that it is a founder.
+ */
 async function ask(
   config: ZooConfig,
   server: ConfiguredServer,
@@ -215,7 +231,7 @@ async function ask(
     return { name, ...address, ...(hasWildcards([address]) && { host: server.host }) };
   };
   try {
-    // Any other answer causes an error below.
+    // The cast is unchecked, but any other answer throws below and is treated as no answer.
     const status = (await json(
       await requestAt(server, "GET", "/status", config.quorumTls),
     )) as Status;
@@ -241,17 +257,21 @@ async function ask(
 }
 
 function latestOf(reports: readonly Found[]): Found | undefined {
-  // A name is added to the members and later moves to the removed ones. Both steps increase this number.
+  // Rank reports by how many membership changes they have seen. Adding a member and later removing it each increase
+  // this number by one.
   const changes = ({ members, removed }: Found): number => members.length + 2 * removed.length;
   const sorted = reports.toSorted((a, b) => changes(b) - changes(a));
-  // An observer without a log may have assumed other founders.
+  // Take the founders from a server with a log, because an observer without one may have assumed different founders.
   const certain = sorted.find(({ hasLog }) => hasLog);
   return sorted.find(
     ({ founders }) => namesOf(founders).join() === namesOf(certain?.founders ?? founders).join(),
   );
 }
 
-/** Quorums of other groups or weights may not intersect, so the cluster's token contains their hash. */
+/**
+ * A hash of the quorum groups and weights, which becomes part of the cluster token. It keeps servers with different
+ * groups apart, because their quorums might not intersect.
+ */
 function groupsTag({ groups }: ZooConfig): string {
   if (groups === undefined) return "";
   return `-groups-${createHash("sha256").update(groups.lines.join("\n")).digest("hex").slice(0, 16)}`;
@@ -261,7 +281,7 @@ function hasSameGroups(config: ZooConfig, { clusterToken }: Cluster): boolean {
   return (/-groups-[0-9a-f]{16}/.exec(clusterToken)?.[0] ?? "") === groupsTag(config);
 }
 
-/** Each of the `newer` members replaces those with its name or address. */
+/** Merges two member lists. Each of the `newer` members replaces any member with the same name or address. */
 function merged(members: readonly Member[], newer: readonly Member[]): readonly Member[] {
   const isReplaced = ({ name, host, port }: Member): boolean =>
     newer.some((each) => each.name === name || (each.host === host && each.port === port));

@@ -13,9 +13,9 @@ import { readTlsOptions } from "./tls-options.ts";
 interface AdminServer {
   readonly listener: Listener;
   readonly tls: TlsOptions | undefined;
-  /** The path of its list of commands. */
+  /** The URL path under which the commands are served. */
   readonly root: string;
-  /** Of the commands `snapshot` and `restore`. */
+  /** Which of the commands `snapshot` and `restore` are disabled. */
   readonly disabled: readonly string[];
 }
 
@@ -24,18 +24,19 @@ export interface PortSettings {
   readonly client: Listener | undefined;
   /** `secureClientPort`. */
   readonly secure: Address | undefined;
-  /** For both; undefined if neither has TLS. */
+  /** TLS options for both client ports, or undefined if neither uses TLS. */
   readonly clientTls: TlsOptions | undefined;
   readonly admin: AdminServer | undefined;
   readonly metrics: Address | undefined;
-  /** The host at which a port listens instead of `0.0.0.0`. As in Java, that includes IPv6. */
+  /** The wildcard address to listen on in place of `0.0.0.0`. As in Java, it includes IPv6 where available. */
   readonly anyHost: string;
 }
 
 const ANY = "0.0.0.0";
 
 /**
- * @param ofLine - The address for clients in this server's line `server.N`.
+ * Reads the settings of all ports.
+ * @param ofLine - The client address in this server's `server.N` line.
  * @throws ZooConfigError
  */
 export function readPorts(settings: Settings, ofLine: Address | undefined): PortSettings {
@@ -58,7 +59,7 @@ export function readPorts(settings: Settings, ofLine: Address | undefined): Port
   };
 }
 
-/** The same address, for `listen`. */
+/** Returns the address to pass to `listen`, with `0.0.0.0` replaced by `anyHost`. */
 export function toBind<A extends Address>(address: A, { anyHost }: PortSettings): A {
   return address.host === ANY ? { ...address, host: anyHost } : address;
 }
@@ -96,7 +97,7 @@ function readClientTls(settings: Settings, user: string): TlsOptions {
   return { ...options, requestCert, rejectUnauthorized: mode === "need" };
 }
 
-/** As in ZooKeeper, it has the certificates of the quorum. */
+/** Reads the AdminServer's settings. As in ZooKeeper, its TLS uses the quorum's certificates. */
 function readAdminServer(settings: Settings): AdminServer | undefined {
   const address = {
     host: hostOf(settings, "admin.serverAddress"),
@@ -106,7 +107,7 @@ function readAdminServer(settings: Settings): AdminServer | undefined {
   const disabled = ["snapshot", "restore"].filter(
     (name) => !settings.isTrue(`admin.${name}.enabled`, true),
   );
-  // Both are read, so that neither counts as unknown.
+  // Read both keys in any case, so that neither is reported as unknown.
   const flags = ["admin.forceHttps", "admin.portUnification"].map(
     (key) => settings.isTrue(key) && key,
   );

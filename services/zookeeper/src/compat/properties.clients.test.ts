@@ -15,7 +15,10 @@ const PIECES = [
   ["\\\\", "\\ ", "\\:", "\\n", "\\u0041", "a\\\n", "=\\\r\n", "b\\\r"],
 ].flat();
 
-/** Prints the entries of each file as ZooKeeper trims them, in hexadecimal. Keys that differ only in spaces have no order. */
+/**
+ * A Java program that prints each file's entries in hexadecimal, trimmed as ZooKeeper trims them. Keys that differ only
+ * in spaces have no defined order.
+ */
 const JAVA = `import java.util.*;
 class Read {
   static String hex(Object text) throws Exception {

@@ -7,7 +7,10 @@ import { readFile, ZooConfigError } from "./config-error.ts";
 /** Java reads these files as ISO 8859-1. */
 export const ENCODING = "latin1";
 
-/** @throws ZooConfigError */
+/**
+ * Reads and parses a properties file.
+ * @throws ZooConfigError
+ */
 export function parseProperties(file: string): Properties {
   const text = readFile(file).toString(ENCODING);
   try {
@@ -17,13 +20,16 @@ export function parseProperties(file: string): Properties {
   }
 }
 
-/** The last value of each key. As in ZooKeeper, both are trimmed. @throws ZooConfigError */
+/**
+ * Returns the last value of each key in a file. As in ZooKeeper, keys and values are trimmed.
+ * @throws ZooConfigError
+ */
 export function readProperties(file: string): ReadonlyMap<string, string> {
   const entries = parseProperties(file).getProperties();
   return new Map(entries.map(({ key, value }) => [trimmed(key), trimmed(value)]));
 }
 
-/** Java trims no character above the space. */
+/** Trims like Java's `String.trim`, which removes only characters up to U+0020. */
 function trimmed(text: string): string {
   return text.replaceAll(/^[^!-\uffff]+|[^!-\uffff]+$/g, "");
 }

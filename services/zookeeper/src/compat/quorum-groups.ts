@@ -8,12 +8,15 @@ import type { Settings } from "./settings.ts";
 
 export interface QuorumGroups {
   readonly hierarchy: Hierarchy;
-  /** As in `/zookeeper/config`: sorted, and with all weights. They are part of the identity of the stored data. */
+  /**
+   * The `group` and `weight` lines as `/zookeeper/config` shows them: sorted, and with all weights. They are part of
+   * the stored data's identity.
+   */
   readonly lines: readonly string[];
 }
 
 /**
- * Undefined for majorities.
+ * Reads the hierarchical quorums. Returns undefined if the ensemble uses plain majorities.
  * @throws ZooConfigError
  */
 export function readQuorumGroups(
@@ -27,7 +30,8 @@ export function readQuorumGroups(
   if (listed.length === 0 && [...weights.values()].every((weight) => weight === 1))
     return undefined;
   const participants = servers.filter(({ isObserver }) => !isObserver).map(({ id }) => id);
-  // ZooKeeper accepts an observer in a group if it has a weight. Only the weight 0 leaves the quorums unchanged.
+  // ZooKeeper accepts an observer in a group if it has a weight. We accept only weight 0, because any other weight
+  // would change the quorums.
   const counts = (id: number): boolean => participants.includes(id) || weights.get(id) !== 0;
   const groups = listed.map((entry) => parseGroup(entry).filter(counts));
   const grouped = groups.flat();

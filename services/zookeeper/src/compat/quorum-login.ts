@@ -23,7 +23,11 @@ const KEY_BYTES = 32;
 /** The limit for an identity in RFC 4279 §5.3. */
 const USER_BYTES = 128;
 
-/** Undefined without `quorum.auth.enableSasl=true`. @throws ZooConfigError */
+/**
+ * Builds the TLS options with which servers log in to each other. Returns undefined unless
+ * `quorum.auth.enableSasl=true`.
+ * @throws ZooConfigError
+ */
 export function readQuorumLogin(settings: Settings): HostTls | undefined {
   if (!settings.isTrue(ENABLE)) {
     const required = REQUIRE.find((key) => settings.isTrue(key));
@@ -54,7 +58,7 @@ export function readQuorumLogin(settings: Settings): HostTls | undefined {
   };
 }
 
-/** The login of this server at the others. */
+/** Reads the user and password with which this server logs in to the others. */
 function readLearner(settings: Settings): { readonly user: string; readonly password: string } {
   const { where, options } = readSection(settings, "learner", "QuorumLearner");
   const user = options.get("username") ?? "";
@@ -104,7 +108,10 @@ function checkLogin(where: string, user: string, password: string): void {
   checkPassword(where, user, password);
 }
 
-/** Slow, since a false server can test guesses against the handshake of a server that connects to it. */
+/**
+ * Derives the pre-shared key from a password. It is slow on purpose, because a fake server could test password guesses
+ * against the handshake of a server that connects to it.
+ */
 function deriveKey(user: string, password: string): Uint8Array {
   return scryptSync(password, SALT + user, KEY_BYTES, COST);
 }

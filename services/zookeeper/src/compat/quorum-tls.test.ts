@@ -21,7 +21,7 @@ JIyJoO6jMiZNUFWkGipCI9qko+CmAiAYDZMJB+X9Wq4sQwEQXVWq9MfetooI2NNo
 GHefPP8QRw==
 -----END CERTIFICATE-----
 `;
-/** Its password is `secret`. */
+/** The certificate's private key, encrypted with the password `secret`. */
 const KEY = `-----BEGIN ENCRYPTED PRIVATE KEY-----
 MIHjME4GCSqGSIb3DQEFDTBBMCkGCSqGSIb3DQEFDDAcBAg0jg7WQeOk+AICCAAw
 DAYIKoZIhvcNAgkFADAUBggqhkiG9w0DBwQI1D4WLyhHvQcEgZAaJ8dFziY9FJ14

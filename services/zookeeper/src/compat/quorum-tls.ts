@@ -1,6 +1,6 @@
 /**
- * `sslQuorum`: mutual TLS at the ports between servers. If hosts are checked, a server compares a certificate with the
- * host in the line `server.N`. ZooKeeper compares it with the address of the connection and its reverse DNS name.
+ * `sslQuorum`: mutual TLS between servers. With hostname verification, we compare a certificate with the host in the
+ * `server.N` line, whereas ZooKeeper compares it with the connection's address and its reverse DNS name.
  */
 
 import { X509Certificate } from "node:crypto";
@@ -14,7 +14,10 @@ import { readTlsOptions } from "./tls-options.ts";
 
 const VERIFICATION = "ssl.quorum.hostnameVerification";
 
-/** Undefined without `sslQuorum=true`. @throws ZooConfigError */
+/**
+ * Builds the TLS options for connections between servers. Returns undefined unless `sslQuorum=true`.
+ * @throws ZooConfigError
+ */
 export function readQuorumTls(settings: Settings): HostTls | undefined {
   if (!settings.isTrue("sslQuorum")) return undefined;
   const options = readTlsOptions(settings, "ssl.quorum", "sslQuorum=true", true);
@@ -28,16 +31,19 @@ export function readQuorumTls(settings: Settings): HostTls | undefined {
   return {
     ...options,
     checkServerIdentity: checksHosts ? checkHost : () => undefined,
-    // Connections share the context, since the decryption of a key blocks the event loop.
+    // All connections share one context, because decrypting the key blocks the event loop.
     secureContext: createSecureContext(options),
   };
 }
 
-/** As in ZooKeeper, the common name counts if a certificate has no subjectAltName. Its manual makes such ones. */
+/**
+ * Verifies a certificate's host name. As in ZooKeeper, the common name is used if there is no subjectAltName, because
+ * ZooKeeper's manual produces such certificates.
+ */
 function checkHost(host: string, certificate: PeerCertificate): Error | undefined {
   if (certificate.subjectaltname !== undefined) return checkServerIdentity(host, certificate);
   const parsed = new X509Certificate(certificate.raw);
   if (parsed.checkHost(host, { subject: "always" }) !== undefined) return undefined;
-  // The error lists these names.
+  // Pass the subject as `subjectaltname`, so that the error message lists it.
   return checkServerIdentity(host, { ...certificate, subjectaltname: parsed.subject });
 }
