@@ -1,7 +1,7 @@
 /**
- * Decoders for requests in commands, and an encoder for key-value pairs, in protobuf. As protobuf
- * requires, the last occurrence of a repeated field counts. Fields with a wrong wire type are
- * skipped like unknown ones.
+ * Hand-written protobuf decoders for the requests in commands, and an encoder for key-value pairs. As protobuf
+ * requires, the last value wins if a singular field occurs twice. Fields with a wrong wire type are skipped like
+ * unknown ones.
  */
 
 import { MalformedInput, type Writer } from "@quorate/kernel";
@@ -28,14 +28,14 @@ import {
   writeVarint,
 } from "./proto.ts";
 
-/** Maximum nesting of transactions: etcd's limit of operations allows no more. */
+/** Maximum nesting depth of transactions. etcd's default limit on operations allows no deeper nesting. */
 const MAX_DEPTH = 128;
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 // Tags are `field number << 3 | wire type`, with 0 for integers and 2 for bytes.
 
-/** Reads a PutRequest from `bytes[start, end)`. The value is a view. */
+/** Reads a PutRequest from `bytes[start, end)`. The value is a view of `bytes`, not a copy. */
 export function readPut(bytes: Uint8Array, start: number, end: number): PutRequest {
   return putFrom(new ProtoReader(bytes, start, end));
 }
@@ -250,7 +250,7 @@ export function pairLength(
   return valueLength === 0 ? length : length + fieldLength(valueLength);
 }
 
-/** The length of a field with so many bytes of content. */
+/** Encoded length of a field with this many bytes of content, including its one-byte tag and its length prefix. */
 export function fieldLength(length: number): number {
   return 1 + varintLength(length) + length;
 }

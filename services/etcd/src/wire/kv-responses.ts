@@ -19,20 +19,26 @@ export interface EncodedHeader {
 }
 
 const HEADER = 0x0a;
-/** Pairs are left out of a response that has reached this length. */
+/** Once a response has reached this length, further lists of pairs are left as gaps instead of being written. */
 const WRITTEN_BYTES = 1 << 20;
 
-/** Pairs that belong at a position of a response, as fields with a tag. */
+/**
+ * A list of pairs that was left out of a response. The sender inserts the pairs at offset `at`, as fields with this
+ * tag.
+ */
 interface Gap {
   at: number;
   readonly tag: number;
   readonly kvs: KeyValues;
 }
 
-/** Writes a response without its long lists of pairs, which the sender inserts. */
+/** Writes a response, but leaves gaps for its long lists of pairs. The sender fills the gaps while it sends. */
 export class ResponseWriter extends Writer {
   readonly gaps: Gap[] = [];
-  /** Length of all that belongs into the gaps. */
+  /**
+   * Total encoded length of the pairs that belong in the gaps. It is needed for the length prefixes, which precede the
+   * pairs.
+   */
   gapBytes = 0;
 }
 
@@ -52,7 +58,7 @@ export function writeResponse(
   writeOp(writer, result);
 }
 
-/** Writes field 1 of every response. */
+/** Writes the response header, which is field 1 of every response. */
 export function writeHeader(writer: Writer, { identity, revision, raftTerm }: EncodedHeader): void {
   writer.byte(HEADER);
   let length = identity.length;
@@ -134,15 +140,17 @@ function writeOp(writer: ResponseWriter, response: OpResult): void {
   }
 }
 
-/** Reserves space for the length of a message, which is filled in at the end. */
+/**
+ * Reserves one byte for a nested message's length, which {@link endMessage} fills in. Returns the start of the message.
+ */
 function beginMessage(writer: Writer): number {
   writer.byte(0);
   return writer.length;
 }
 
 /**
- * Fills in the length in place.
- * @param gapBytes - Those of the writer at the start of the message.
+ * Fills in the length of a nested message, and shifts the message if the length needs more than one byte.
+ * @param gapBytes - The writer's `gapBytes` at the start of the message.
  */
 function endMessage(writer: ResponseWriter, start: number, gapBytes: number): void {
   const length = writer.length - start + writer.gapBytes - gapBytes;

@@ -1,9 +1,8 @@
 /**
- * Messages of etcd's KV service, after `rpc.proto` and `kv.proto` of the v3 API.
+ * The messages of etcd's KV service as the server decodes them, following `rpc.proto` and `kv.proto` of the v3 API.
  *
- * Keys and range ends are binary strings, ids lower-case hexadecimal ("" for 0), other 64-bit
- * integers numbers. Every field is present; omitted ones are 0, false, empty or, for messages,
- * `undefined`.
+ * Keys and range ends are binary strings, ids are lower-case hexadecimal ("" for 0), and other 64-bit integers are
+ * numbers. Every field is present: one that was omitted is 0, false, empty or, for a message, `undefined`.
  */
 
 import { type Binary } from "./binary.ts";

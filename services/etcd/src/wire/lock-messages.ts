@@ -106,7 +106,7 @@ export const proclaimResponse: MessageCodec<ProclaimResponse> = message(
   },
 );
 
-/** Also the request of Observe. */
+/** The request of the Leader call, and also of Observe. */
 export interface LeaderRequest {
   readonly name: Uint8Array;
 }

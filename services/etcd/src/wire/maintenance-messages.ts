@@ -16,7 +16,10 @@ import {
 } from "@quorate/grpc";
 import { type HeaderMessage, headerMessage } from "./header.ts";
 
-/** `action`: 0 get, 1 activate, 2 deactivate; `alarm`: 0 none, 1 no space, 2 corrupt. */
+/**
+ * A request to list or change alarms. `action` is 0 to get, 1 to activate and 2 to deactivate. `alarm` is 0 for none, 1
+ * for NOSPACE and 2 for CORRUPT.
+ */
 export interface AlarmRequest {
   readonly action: number;
   readonly memberId: string;
@@ -49,7 +52,7 @@ export const alarmResponse: MessageCodec<AlarmResponse> = message("etcdserverpb.
   alarms: repeated(nested(2, alarmMember)),
 });
 
-/** `action`: 0 validates, 1 begins and 2 cancels. */
+/** A downgrade request. `action` is 0 to validate the target version, 1 to begin the downgrade and 2 to cancel it. */
 export interface DowngradeRequest {
   readonly action: number;
   readonly version: string;

@@ -1,6 +1,6 @@
 /**
- * Hand-written Protocol Buffers for the hot path, without an object per field or look-ups in
- * tables. Other messages use the codecs of `@quorate/grpc`; tests check that both agree.
+ * Hand-written Protocol Buffers for the hot path, which needs no object per field and no table look-ups. Other messages
+ * use the codecs of `@quorate/grpc`, and tests check that both agree.
  */
 
 import { MalformedInput, type Writer } from "@quorate/kernel";
@@ -38,7 +38,7 @@ export class ProtoReader {
     return tag;
   }
 
-  /** A signed 64-bit integer, rounded beyond 2^53. */
+  /** Reads a signed 64-bit integer. Values beyond 2^53 are rounded. */
   int64(): number {
     const first = this.bytes[this.at]!;
     if (first < 0x80 && this.at < this.end) {
@@ -49,7 +49,7 @@ export class ProtoReader {
     return (this.high | 0) * TWO_32 + this.low;
   }
 
-  /** An enumeration: a signed 32-bit integer. */
+  /** Reads an enum value, which is a signed 32-bit integer. */
   enumeration(): number {
     this.varint();
     return this.low | 0;
@@ -60,14 +60,14 @@ export class ProtoReader {
     return this.low !== 0 || this.high !== 0;
   }
 
-  /** A 64-bit id as lower-case hexadecimal, "" for 0. */
+  /** Reads a 64-bit id as lower-case hexadecimal, or "" for 0. */
   id(): string {
     this.varint();
     if (this.high !== 0) return this.high.toString(16) + this.low.toString(16).padStart(8, "0");
     return this.low === 0 ? "" : this.low.toString(16);
   }
 
-  /** Bytes, as a view. */
+  /** Reads a bytes field as a view, without copying. */
   view(): Uint8Array {
     const length = this.length();
     const { bytes, at } = this;
@@ -76,14 +76,14 @@ export class ProtoReader {
     return new Uint8Array(bytes.buffer, bytes.byteOffset + at, length);
   }
 
-  /** Bytes as a binary string. */
+  /** Reads a bytes field as a binary string. */
   binary(): Binary {
     const length = this.length();
     this.at += length;
     return binaryOf(this.bytes, this.at - length, this.at);
   }
 
-  /** A nested message. */
+  /** Returns a reader for a nested message, and moves past that message. */
   message(): ProtoReader {
     const length = this.length();
     this.at += length;
@@ -212,7 +212,7 @@ export function writeId(writer: Writer, tag: number, id: string): void {
 /** Encoded length of an id field. */
 export function idLength(id: string): number {
   if (id === "") return 0;
-  // Bits of the first digit, plus four for each further one.
+  // Count the significant bits of the first hex digit, plus four for each further digit.
   const bits = (id.length - 1) * 4 + (32 - Math.clz32(Number.parseInt(id[0]!, 16)));
   return 1 + Math.ceil(bits / 7);
 }

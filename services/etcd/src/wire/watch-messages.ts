@@ -15,7 +15,7 @@ import {
 import { type EmptyMessage, emptyMessage, type HeaderMessage, headerMessage } from "./header.ts";
 import { type KeyValueMessage, keyValueMessage } from "./kv-messages.ts";
 
-/** `type` is 0 for a put, 1 for a deletion. */
+/** One change to a watched key. `type` is 0 for a put and 1 for a deletion. */
 export interface EventMessage {
   readonly type: number;
   readonly kv: KeyValueMessage | undefined;
@@ -28,7 +28,7 @@ export const eventMessage: MessageCodec<EventMessage> = message("mvccpb.Event", 
   prevKv: nested(3, keyValueMessage),
 });
 
-/** `filters`: 0 hides puts, 1 deletions. */
+/** A request to create a watcher. In `filters`, 0 hides puts and 1 hides deletions. */
 export interface WatchCreateRequest {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
