@@ -32,7 +32,7 @@ export interface Field<T> {
 }
 
 /** The codec of a nested message, or a function that returns it, for messages that contain themselves. */
-// It is typed as a plain object, because the message's type is only needed where the field is created.
+// `object` is precise enough, because the message's type is only needed where the field is created.
 type CodecSource = object;
 
 /** The type of a field's values. */

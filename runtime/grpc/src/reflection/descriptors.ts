@@ -29,7 +29,7 @@ export interface DescribedMethod {
 }
 
 export interface Descriptors {
-  /** Encoded files by name. */
+  /** The encoded descriptor files, by file name. */
   readonly files: ReadonlyMap<string, Buffer>;
   /** The file of each service, method and message, by full name. */
   readonly symbols: ReadonlyMap<string, string>;

@@ -202,12 +202,18 @@ export class EtcdServer {
     return this.server.listen(address, tls);
   }
 
-  /** Opens a port for HTTP, without gRPC. @throws ListenError */
+  /**
+   * Opens a port for HTTP, without gRPC.
+   * @throws ListenError if the address is not available.
+   */
   listenForHttp(address: Listener, tls?: PortTls): Promise<Address> {
     return this.httpServer.listen(address, tls);
   }
 
-  /** Opens a port for metrics and health checks, without access to keys. @throws ListenError */
+  /**
+   * Opens a port for metrics and health checks, without access to keys.
+   * @throws ListenError if the address is not available.
+   */
   listenForMetrics(address: Address, tls?: PortTls): Promise<Address> {
     return this.http.listenForMetrics(address, tls);
   }

@@ -35,7 +35,7 @@ export interface BucketRows {
 /** The size and first key of a page, before it has an id in the file. */
 interface PlannedPage {
   readonly firstKey: Binary;
-  /** Number of elements. */
+  /** Number of elements on the page. */
   count: number;
   bytes: number;
 }

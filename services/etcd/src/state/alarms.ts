@@ -30,7 +30,7 @@ export const alarmChangeCodec: Codec<AlarmChange> = struct<AlarmChange>({
 });
 
 export class AlarmTable {
-  /** In the order in which they were raised. */
+  /** The active alarms, in the order in which they were raised. */
   all: readonly Alarm[] = [];
 
   has(kind: number): boolean {

@@ -29,7 +29,7 @@ const SEED = randomInt(2 ** 32) | 0;
 export class KeyTable {
   private readonly log: ChangeLog;
   private readonly parts: readonly Part[] = Array.from({ length: PARTS }, () => new Part());
-  /** Memory used in bytes. */
+  /** Memory that the table uses, in bytes. */
   footprint: number = PARTS * FIRST_KEYS * KEY_BYTES;
 
   constructor(log: ChangeLog) {

@@ -22,7 +22,7 @@ export interface Lease {
   readonly id: string;
   /** TTL in seconds. */
   readonly ttl: number;
-  /** Number of renewals. */
+  /** How often the lease has been renewed. An expiry only takes effect if it names this count. */
   readonly renewals: number;
   /** Keys attached to the lease. */
   readonly keys: Set<Binary>;

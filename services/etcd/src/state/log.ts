@@ -112,7 +112,7 @@ export class ChangeLog {
     return slot < 0 ? undefined : { segment, slot };
   }
 
-  /** As {@link find}, for a change that was not removed. */
+  /** Finds a change by its sequence number, like {@link find}, when the change is known to be in the log. */
   at(sequence: number): LogPosition {
     const place = this.find(sequence);
     invariant(place !== undefined, "a readable change is in the log");

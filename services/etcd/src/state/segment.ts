@@ -340,7 +340,7 @@ export class Segment {
     return this.startOf(this.count);
   }
 
-  /** Memory used in bytes. */
+  /** Memory that the segment uses, in bytes. */
   get footprint(): number {
     const { bytes, revisions, numbers, history, ancestry, stored, leases } = this;
     const wide =

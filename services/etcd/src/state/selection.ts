@@ -150,7 +150,7 @@ export function* select(
   return { kvs: fitting.map((place) => keyspace.keyValueAt(place, keysOnly)), more };
 }
 
-/** As {@link select}, for one pair. */
+/** Selects a single pair. It is copied if it fits into `room`, and otherwise returned as a {@link Selection}. */
 export function selectOne(
   keyspace: Keyspace,
   put: LogPosition,

@@ -83,7 +83,7 @@ export interface LeaseInfo {
   readonly id: string;
   /** TTL in seconds. */
   readonly ttl: number;
-  /** Number of renewals. */
+  /** How often the lease has been renewed. An expiry only takes effect if it names this count. */
   readonly renewals: number;
 }
 
@@ -296,7 +296,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     }
   }
 
-  // Snapshots.
+  // The following methods write and install snapshots.
 
   snapshot(): SnapshotSource {
     return new RowSnapshotSource(new KeyspaceRows(this.keyspace));
