@@ -1,11 +1,14 @@
-/** The built page as files, for programs that serve or copy them. Imports nothing of the page itself. */
+/**
+ * Tells programs that serve or copy the built web app where its files are. This module imports none of the app's
+ * browser code.
+ */
 
 export type { ClusterStatus, MemberHistory } from "./status/reports.ts";
 
-/** The directory of the page: `index.html` and the files that it loads. */
+/** The directory of the built web app: `index.html` and the files that it loads. */
 export const SITE: URL = new URL("./site/", import.meta.url);
 
-/** The subjects of the lab that the page has a picture of. */
+/** The names of the simulated protocols (the lab's subjects) that the web app can draw. */
 export const PICTURED: readonly string[] = [
   "raft",
   "paxos",

@@ -1,6 +1,6 @@
 /**
- * Several protocols with the same seed, the same operations of clients and the same faults. Faults concern roles, such as
- * the leader, since each protocol may elect another node.
+ * A contest runs several protocols side by side with the same seed, the same client operations and the same faults. A
+ * fault targets a role, such as the leader, because each protocol may elect a different node.
  */
 
 import { RunError } from "@quorate/lab";
@@ -14,12 +14,15 @@ export interface Group {
   readonly name: string;
   readonly title: string;
   readonly protocols: readonly string[];
-  /** The node that receives the operations. */
+  /** What these protocols call the node that receives client operations, such as "leader" or "coordinator". */
   readonly leader: string;
   readonly operation: string;
-  /** What is done in a new contest, if nothing would move otherwise. */
+  /** The first action of a new contest, for protocols that would otherwise sit idle. */
   readonly opening?: Action;
-  /** What is measured as an interruption, and the headlines that are one. */
+  /**
+   * The table's label for the time without service. `isInterrupted` tells from a headline's tone whether a moment
+   * counts as such time.
+   */
   readonly interruption: string;
   readonly isInterrupted: (tone: Headline["tone"]) => boolean;
 }
@@ -46,7 +49,7 @@ export const GROUPS: readonly Group[] = [
   },
 ];
 
-/** What is done to all protocols at the same time. */
+/** An action that is applied to all protocols at the same moment. */
 export type Action = "ask" | "crash" | "isolate" | "repair";
 
 const ACTIONS: { readonly [action in Action]: (session: Session) => void } = {
@@ -73,7 +76,7 @@ interface Done {
   readonly action: Action;
 }
 
-/** `logs,seed=7,until=900,do=300.ask~600.crash`. */
+/** Matches a contest as it is written in a URL, such as `logs,seed=7,until=900,do=300.ask~600.crash`. */
 const LINE = /^([a-z]+)(?:,seed=(\d{1,9}))?(?:,until=(\d{1,7}))?(?:,do=((?:\d{1,7}\.[a-z]+~?)+))?$/;
 
 export class Contest {
@@ -88,7 +91,10 @@ export class Contest {
     this.sessions = sessions;
   }
 
-  /** @throws RunError for a line that {@link line} has not written. */
+  /**
+   * Restores a contest from its form in a URL.
+   * @throws RunError if the text does not have the format of {@link line}.
+   */
   static async open(line: string): Promise<Contest> {
     const [, name, seed = "1", until = "0", actions = ""] = LINE.exec(line) ?? [];
     const group = GROUPS.find((each) => each.name === name);
@@ -103,14 +109,14 @@ export class Contest {
       const [atMs, action = ""] = token.split(".");
       if (!Object.hasOwn(ACTIONS, action)) throw new RunError(`there is no action ${action}`);
       contest.seek(Number(atMs) - 1);
-      // As just checked.
+      // The cast is safe because `action` was just found in `ACTIONS`.
       contest.perform(action as Action);
     }
     contest.seek(Number(until));
     return contest;
   }
 
-  /** The contest up to the shown moment, for addresses. */
+  /** Encodes the contest, up to the moment on screen, for use in a URL. */
   get line(): string {
     const { group, seed, nowMs } = this;
     const done = this.done.filter(({ atMs }) => atMs <= nowMs);
@@ -130,14 +136,14 @@ export class Contest {
     return Math.min(this.sessions[0]!.furthestMs, this.endMs);
   }
 
-  /** The times of the common actions. */
+  /** The times at which an action was applied to all protocols. The slider marks them. */
   get majorTimes(): readonly number[] {
     return this.done.map(({ atMs }) => atMs);
   }
 
   seek(ms: number): void {
     for (const session of this.sessions) session.seek(ms);
-    // A violation in one protocol stops all of them.
+    // If one protocol stopped early because it violated an invariant, rewind the others to the same moment.
     if (this.endMs < ms) for (const session of this.sessions) session.seek(this.endMs);
   }
 
@@ -147,7 +153,7 @@ export class Contest {
     this.seek(Math.min(...this.sessions.map(({ recording }) => recording.nextAfter(nowMs))));
   }
 
-  /** Does the same to all protocols right after the shown moment, and drops all later actions. */
+  /** Applies an action to all protocols right after the moment on screen, and discards all later actions. */
   perform(action: Action): void {
     const { nowMs } = this;
     for (const session of this.sessions) ACTIONS[action](session);

@@ -13,7 +13,10 @@ export interface Tally {
   readonly interruptedMs: number;
 }
 
-/** For each millisecond of a recording, how many before it were interrupted. It grows with the shown time. */
+/**
+ * Caches running totals for each recording: element `t` is the number of interrupted milliseconds before time `t`. The
+ * array is extended as later moments are shown.
+ */
 const interruptions: WeakMap<Recording, number[]> = new WeakMap();
 
 export function tallyOf({ recording, display, frame, nowMs }: Session, group: Group): Tally {

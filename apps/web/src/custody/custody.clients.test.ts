@@ -1,4 +1,4 @@
-/** The page of the example in a browser. Needs the page that `tools/setup.mjs` builds. */
+/** Tests the custody example in a browser. Run `tools/setup.mjs` first to build the page. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

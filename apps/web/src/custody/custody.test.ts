@@ -24,7 +24,7 @@ function handedOver() {
   hand("coffee", FARM, FARM);
   hand("tea", FARM, FARM);
   hand("coffee", FARM, PORT);
-  // The farm no longer has it.
+  // This transfer is invalid, because the farm no longer holds the coffee.
   hand("coffee", FARM, SHOP);
   hand("coffee", PORT, SHOP);
   const client = new LightClient();

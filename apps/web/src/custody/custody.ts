@@ -1,6 +1,7 @@
 /**
- * The custody of items: a list of transfers that only grows. Two Merkle trees stand for it, one with all transfers, and one with the
- * last transfer of each item. So a short proof shows the whole history of an item, and that nothing follows.
+ * Tracks who holds each item, as an append-only list of transfers. Two Merkle trees commit to the list: one over all
+ * transfers, and one over each item's last transfer. A short proof can therefore show an item's whole history, and also
+ * that no later transfer exists.
  */
 
 import { inclusionProof, isIncluded, leafHash, merkleRoot } from "@quorate/blockchain";
@@ -10,12 +11,15 @@ import { crypto, sha256 } from "./identity.ts";
 
 export interface Transfer {
   readonly item: string;
-  /** Addresses. The first holder of an item transfers it to itself. */
+  /**
+   * `from` and `to` are the addresses of the old and the new holder. An item is created by a transfer from its first
+   * holder to that same holder.
+   */
   readonly from: string;
   readonly to: string;
-  /** Place of the item's last transfer in the list, from 1; 0 for a new item. */
+  /** Position of the item's previous transfer in the list, counted from 1. It is 0 for a new item. */
   readonly previous: number;
-  /** Of `from`. */
+  /** The sender's (`from`) signature over the transfer. */
   readonly signature: string;
 }
 
@@ -42,25 +46,25 @@ export interface Roots {
 
 interface Proved<T> {
   readonly value: T;
-  /** In its tree, from 0. */
+  /** Position of the value among the leaves of its Merkle tree, counted from 0. */
   readonly index: number;
   readonly proof: readonly Uint8Array[];
 }
 
 export interface HistoryProof {
   readonly last: Proved<Last>;
-  /** The newest first. */
+  /** The item's transfers with their inclusion proofs, newest first. */
   readonly transfers: readonly Proved<Transfer>[];
 }
 
-/** What a holder signs. */
+/** Returns the hash that a holder signs to authorize a transfer. */
 export function hashOfTransfer(transfer: Omit<Transfer, "signature">): string {
   return crypto.hash(encode(transferCodec, { ...transfer, signature: "" }));
 }
 
 export class Custody {
   readonly transfers: readonly Transfer[];
-  /** Places of the last transfers, by item. */
+  /** Maps each item to the position of its last transfer in `transfers`, counted from 1. */
   readonly items: ReadonlyMap<string, number>;
 
   constructor(transfers: readonly Transfer[] = [], items: ReadonlyMap<string, number> = new Map()) {
@@ -72,7 +76,7 @@ export class Custody {
     return this.transfers[(this.items.get(item) ?? 0) - 1]?.to;
   }
 
-  /** The list with another transfer; undefined if that is not valid. */
+  /** Returns a new `Custody` with the transfer appended, or undefined if the transfer is invalid. */
   with(transfer: Transfer): Custody | undefined {
     const { item, from, previous, signature } = transfer;
     const holder = this.holderOf(item) ?? transfer.to;
@@ -89,7 +93,7 @@ export class Custody {
     return { transfers: treeOf(this.transferLeaves), items: treeOf(this.itemLeaves) };
   }
 
-  /** The history of a known item. */
+  /** Builds a proof of an item's whole history. The item must exist. */
   prove(item: string): HistoryProof {
     const { transferLeaves, itemLeaves } = this;
     const place = this.items.get(item)!;
@@ -116,7 +120,10 @@ export class Custody {
   }
 }
 
-/** Why a proof does not show the history of an item under these roots; undefined if it does. */
+/**
+ * Verifies a proof of an item's history against the Merkle roots. Returns what is wrong with the proof, or undefined if
+ * it is valid.
+ */
 export function faultOf(roots: Roots, item: string, proof: HistoryProof): string | undefined {
   const { last, transfers } = proof;
   const isLast = isIn(roots.items, lastCodec, last) && last.value.item === item;

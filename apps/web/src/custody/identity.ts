@@ -1,4 +1,4 @@
-/** Real hashes and signatures, without APIs of the host. */
+/** Real hashes and signatures (SHA-256 and Ed25519) that need no API of the browser or of Node.js. */
 
 import type { Crypto, Signer } from "@quorate/blockchain";
 import { utf8 } from "@quorate/kernel";
@@ -19,7 +19,10 @@ export const crypto: Crypto = Object.freeze({
   },
 });
 
-/** The key of an example: anyone can derive it from the name. */
+/**
+ * Returns a signer whose private key is derived from its name. Anyone can derive the same key, so it is only fit for an
+ * example.
+ */
 export function signerNamed(name: string): Signer {
   const key = sha256(utf8(name));
   return Object.freeze({

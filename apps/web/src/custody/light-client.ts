@@ -1,4 +1,7 @@
-/** A client that has no blocks, and trusts no node: it knows the first validators, and verifies headers and proofs. */
+/**
+ * A light client stores no blocks and trusts no node. It starts from the genesis validators, and verifies headers and
+ * Merkle proofs.
+ */
 
 import {
   type Block,
@@ -32,7 +35,10 @@ export class LightClient {
     return this.last.header.height;
   }
 
-  /** Verifies the blocks after the last one. Returns the rule that one of them breaks. */
+  /**
+   * Verifies the blocks that follow the last verified one. Returns the rule that a block breaks, or undefined if all
+   * are valid.
+   */
   follow(blocks: readonly Block[]): string | undefined {
     for (const { payload, ...header } of blocks) {
       const next = verifyNext(this.rules, crypto, this.last, header);
@@ -45,7 +51,10 @@ export class LightClient {
     return undefined;
   }
 
-  /** Why a proof does not show the history of an item; undefined if it does. */
+  /**
+   * Verifies a proof of an item's history against the last verified block. Returns what is wrong, or undefined if the
+   * proof is valid.
+   */
   faultOf(item: string, proof: HistoryProof): string | undefined {
     return this.roots === undefined ? "there is no block yet" : faultOf(this.roots, item, proof);
   }

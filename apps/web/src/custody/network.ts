@@ -1,4 +1,7 @@
-/** Four validators that agree on transfers by proof of stake, in virtual time. They run the production class of the engine. */
+/**
+ * Four simulated validators that agree on transfers by proof of stake, in virtual time. They run the same
+ * `ProofOfStake` class as production.
+ */
 
 import {
   type Block,
@@ -26,7 +29,7 @@ import { Custody, type Roots, type Transfer, transferCodec } from "./custody.ts"
 import { crypto, signerNamed } from "./identity.ts";
 
 const VALIDATORS = ["v1", "v2", "v3", "v4"];
-/** Each block has its new transfers, and the roots of all. */
+/** A block's payload: the transfers that the block adds, and the Merkle roots over all transfers so far. */
 interface Payload extends Roots {
   readonly added: readonly Transfer[];
 }
@@ -47,11 +50,11 @@ export const GENESIS: Block = stakeGenesis(
 );
 
 export class Network {
-  /** Of the first validator: the final blocks, the oldest first. */
+  /** The blocks that the first validator has finalized, oldest first. */
   readonly blocks: Block[] = [];
   custody: Custody = new Custody();
   private readonly waiting = new Set<Transfer>();
-  /** Blocks that a validator has executed, and the transfers after them. */
+  /** Each block that a validator has executed, with the custody state after it, by block hash. */
   private readonly executed = new Map<Hash, { readonly block: Block; readonly custody: Custody }>();
   private readonly simulation: Simulation<EngineVocabulary, ProofOfStake>;
 
@@ -98,14 +101,14 @@ export class Network {
         if (node !== VALIDATORS[0]) return;
         for (const hash of output.added) this.blocks.push(this.executed.get(hash)!.block);
         this.custody = this.after(output.head.hash);
-        // Those in the chain are no longer possible either.
+        // Drop the waiting transfers that are no longer valid. This includes those that are now in the chain.
         for (const each of this.waiting) {
           if (this.custody.with(each) === undefined) this.waiting.delete(each);
         }
         return;
       }
       default:
-        // Without faults, nodes request no old blocks.
+        // No other output needs an answer: this network has no faults, so nodes never request old blocks.
         return;
     }
   }
@@ -130,12 +133,15 @@ export class Network {
   }
 }
 
-/** The roots of all transfers that a verified header stands for. The payload need not come from the same node. */
+/**
+ * Reads the Merkle roots from a block's payload, or returns undefined if the payload does not match the verified
+ * header. The payload may therefore come from any node.
+ */
 export function rootsIn(header: Header, payload: Uint8Array): Roots | undefined {
   return crypto.hash(payload) === header.payloadHash ? readPayload(payload) : undefined;
 }
 
-/** The transfers after a valid block. */
+/** Returns the custody state after a block, or undefined if the block is invalid. */
 function afterBlock(before: Custody, { payload }: Block): Custody | undefined {
   const read = readPayload(payload);
   let custody: Custody | undefined = before;

@@ -1,4 +1,7 @@
-/** The page: companies hand items over, and a light client verifies the history of each, also if a node lies. */
+/**
+ * The page of the custody example. Companies hand items over, and a light client verifies each item's history, even if
+ * a node lies.
+ */
 
 import { type ComponentChildren, render } from "preact";
 
@@ -10,7 +13,7 @@ import { Network } from "./network.ts";
 const COMPANIES = ["Farm", "Port", "Roaster", "Shop"];
 const NAMES = new Map(COMPANIES.map((name) => [signerNamed(name).address, name]));
 
-/** What the node that gives the proof does. */
+/** The ways in which the node that supplies the proof can behave, with their labels in the menu. */
 const LIES = {
   none: "gives the right proof",
   hide: "hides the last transfer",
@@ -142,7 +145,7 @@ function nameOf(address: string): string {
   return NAMES.get(address) ?? address;
 }
 
-/** The proof, as a node gives it. */
+/** Returns the proof after a node has tampered with it as `lie` says. */
 function told(proof: HistoryProof, lie: Lie): HistoryProof {
   const { last, transfers } = proof;
   const [newest, ...others] = transfers;

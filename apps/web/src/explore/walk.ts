@@ -1,4 +1,7 @@
-/** A walk through the states of a model: the steps so far, the state that they lead to, and those that may follow. */
+/**
+ * Lets the reader step through a model checker's states by hand. A walk shows the steps taken so far, the state they
+ * lead to, and the possible next steps.
+ */
 
 import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
 import {
@@ -15,9 +18,9 @@ interface Rule {
   readonly sentence: string;
 }
 
-/** A state in words. */
+/** One state of the model, described as text for the page. */
 export interface WalkState {
-  /** The steps so far. */
+  /** Descriptions of the steps that led to this state. */
   readonly taken: readonly string[];
   readonly nodes: readonly { readonly id: NodeId; readonly text: string }[];
   /** The possible next steps. None are left after a violation. */
@@ -26,15 +29,24 @@ export interface WalkState {
   readonly broken: string | undefined;
 }
 
-/** A model without its types. States are named by the numbers of the steps that lead to them. */
+/**
+ * A model with its protocol-specific types hidden. A state is identified by the choices that lead to it, each an index
+ * into the possible next steps.
+ */
 export interface Walk {
   readonly name: string;
   readonly title: string;
   readonly summary: string;
   readonly rules: readonly Rule[];
-  /** @throws RangeError if there is no such step. */
+  /**
+   * Returns the state that the choices lead to.
+   * @throws RangeError if a choice names no possible step.
+   */
   at(choices: readonly number[]): WalkState;
-  /** The shortest way to a violation, if the model checker finds one among so many states. */
+  /**
+   * Returns the shortest sequence of choices that violates an invariant, if the model checker finds one within
+   * `maxStates` states.
+   */
   violation(maxStates: number): readonly number[] | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The models of the page, small enough to be explored by hand. */
+/** The models that the Explore page offers. They are small enough to be explored by hand. */
 
 import { commitInvariants, ThreePhaseCommit, TwoPhaseCommit } from "@quorate/commit";
 import { paxosFormat, paxosInvariants } from "@quorate/consensus/paxos";

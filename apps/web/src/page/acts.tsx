@@ -1,4 +1,4 @@
-/** The buttons for operations of clients and for faults. */
+/** The buttons that send client operations and inject faults. */
 
 import type { NodeId } from "@quorate/kernel";
 import type { Action } from "@quorate/lab";
@@ -9,7 +9,7 @@ import type { Frame } from "../play/frame.ts";
 import { repairsOf } from "../play/repairs.ts";
 import type { ActionButton, Display, Operation } from "../protocols/display.ts";
 
-/** Larger clusters have no button for each link, and no line for each node. */
+/** The largest cluster for which the page shows a button for each link and a line for each node. */
 export const FEW_NODES = 9;
 
 interface ActsProps {
@@ -115,7 +115,7 @@ export function targetOf(
   return isRunning ? display.target(frame, selected) : display.target(frame);
 }
 
-/** What can be done to the cluster now, besides the operations of clients. */
+/** Returns the buttons that act on the whole cluster, other than those for client operations. */
 export function buttonsOf(
   frame: Frame,
   display: Display,
@@ -126,7 +126,7 @@ export function buttonsOf(
   return [...(display.buttons?.(frame, selected) ?? []), repair];
 }
 
-/** What can be done to a node now. Without actions, it is impossible. */
+/** Returns the fault buttons for one node. A button has no actions if its fault is not possible now. */
 export function actsOf(frame: Frame, node: NodeId): readonly ActionButton[] {
   const { view, isPaused, isStalled } = frame.node(node);
   const isUp = view !== undefined;
@@ -150,7 +150,7 @@ export function actsOf(frame: Frame, node: NodeId): readonly ActionButton[] {
   ];
 }
 
-/** Cuts a link, or repairs it. */
+/** Returns the actions that cut the link between two nodes, or repair it if it is already cut. */
 export function linkActions(frame: Frame, a: NodeId, b: NodeId): readonly Action[] {
   return toggling(
     frame.cuts,

@@ -1,6 +1,6 @@
 /**
- * The address of a moment: a line of `quorate replay` after the `#`, such as
- * `#raft@1,nodes=5,seed=1,scenario=manual,until=2210,do=1200.crash.n1`. It never reaches a server.
+ * Parses the URL of one moment in a run. The part after the `#` is a line of `quorate replay`, such as
+ * `#raft@1,nodes=5,seed=1,scenario=manual,until=2210,do=1200.crash.n1`, and browsers never send it to a server.
  */
 
 import { decodeRun, type Run, RunError, subjectOf } from "@quorate/lab";

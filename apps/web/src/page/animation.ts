@@ -1,8 +1,11 @@
-/** Calls a function for each frame that the browser draws, with the time since the last one. */
+/** Calls a function for each frame that the browser draws, and passes it the time since the previous frame. */
 
 import { IS_EMBEDDED } from "./embedding.ts";
 
-/** The longest time between two frames that counts, since browsers pause pages in the background. */
+/**
+ * Upper limit for the time between two frames. Browsers pause background tabs, so without it a run would jump ahead
+ * when the reader returns.
+ */
 const FRAME_MS = 100;
 
 /** Whether the reader has asked for as little motion as possible. */
@@ -15,7 +18,7 @@ export class Animation {
   private lastMs = 0;
   private request = 0;
   private isRunning = false;
-  /** An embedded page waits while the page around it is scrolled elsewhere. */
+  /** Whether the page is in the viewport. An embedded page stops animating while it is scrolled out of view. */
   private isInSight = !IS_EMBEDDED;
 
   constructor(onFrame: (passedMs: number) => void) {

@@ -27,7 +27,10 @@ export class Beside {
     this.root = root;
   }
 
-  /** Shows `#side-by-side` or `#side-by-side/LINE`. A line that names no moment plays. */
+  /**
+   * Shows `#side-by-side` or `#side-by-side/LINE`. Playback starts by itself if the line has neither a time nor
+   * actions.
+   */
   async open(hash: string): Promise<void> {
     const line = hash.split("/")[1] || START;
     try {
@@ -59,7 +62,7 @@ export class Beside {
     this.draw();
   }
 
-  /** Returns whether the key has a meaning. */
+  /** Handles a key press, and returns whether the key is one of this view's shortcuts. */
   press(key: string): boolean {
     if (this.contest === undefined) return false;
     const action = actionsOf(this.contest.group).find((each) => each.key === key)?.action;
@@ -96,7 +99,10 @@ export class Beside {
   }
 }
 
-/** Selects the protocols, or another seed. The address changes, and so the page. */
+/**
+ * Lets the reader pick other protocols or another seed. Both controls only change the URL, which then opens the new
+ * contest.
+ */
 function Choice({ contest: { group, seed } }: { readonly contest: Contest }): ComponentChildren {
   return (
     <>

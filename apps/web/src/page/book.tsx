@@ -1,4 +1,4 @@
-/** The lessons: a list, and one lesson with its questions. */
+/** The Lessons view. It shows either the list of lessons, or one lesson with its questions. */
 
 import { render } from "preact";
 
@@ -12,7 +12,7 @@ import { LessonPage } from "./lesson-page.tsx";
 import { Navigation } from "./navigation.tsx";
 import { USUAL_SPEED } from "./player.ts";
 
-/** A part of a run never takes longer than this on the screen. */
+/** The longest real time for playing a run from one question to the next. Longer stretches are sped up. */
 const LONGEST_MS = 6_000;
 
 const CHAPTERS: readonly Chapter[] = await Promise.all(
@@ -23,9 +23,9 @@ const LESSONS = CHAPTERS.flatMap(({ lessons }) => lessons);
 interface Reading {
   readonly lesson: Lesson;
   readonly session: Session;
-  /** Index of the current step; the number of steps at the end. */
+  /** Index of the lesson's current step. It equals the number of steps once the lesson is finished. */
   readonly step: number;
-  /** Index of the chosen answer. */
+  /** Index of the answer that the reader chose, or undefined while the question is open. */
   readonly chosen: number | undefined;
 }
 
@@ -59,7 +59,9 @@ export class Book {
     this.animation.stop();
   }
 
-  /** The moment at which the current part of the run ends. */
+  /**
+   * The virtual time at which playback stops: at the current question until it is answered, and then at the next one.
+   */
   private get endMs(): number {
     const { lesson, step, chosen } = this.reading!;
     const next = chosen === undefined ? step : step + 1;
@@ -93,7 +95,8 @@ export class Book {
     this.reading = { lesson, session, step: step + 1, chosen: undefined };
     history.replaceState(null, "", `#lessons/${lesson.name}/${step + 2}`);
     this.draw();
-    // The button that had the focus is gone, and the next question is above its place.
+    // Move the focus to the next question, because the focused button is gone and the question appears above where the
+    // button was.
     focus(".question");
   }
 
@@ -103,7 +106,7 @@ export class Book {
     this.animation.start();
   }
 
-  /** Returns whether the key has a meaning. */
+  /** Handles a key press, and returns whether the key chose an answer. */
   press(key: string): boolean {
     const { reading } = this;
     const step = reading?.lesson.steps[reading.step];

@@ -1,4 +1,4 @@
-/** The built page in a headless Chromium. */
+/** Serves the built web app, and opens it in a headless Chromium for tests. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -30,7 +30,7 @@ const TYPES: Readonly<Record<string, string>> = {
 export class ServedPage {
   /** Compressed bytes that the page has loaded. */
   loadedBytes = 0;
-  /** Errors of the page, and requests to other hosts. */
+  /** The page's uncaught errors, and any requests that it made to other hosts. */
   readonly problems: string[] = [];
   private readonly server: http.Server;
   private browser: Browser | undefined;
@@ -45,7 +45,7 @@ export class ServedPage {
     });
   }
 
-  /** Each call opens another page of the same browser. */
+  /** Opens a new page. All pages share one browser. */
   async open(hash: string, options: BrowserContextOptions = {}): Promise<Page> {
     if (!this.server.listening) {
       await new Promise<void>((resolve) => this.server.listen(0, "127.0.0.1", resolve));
@@ -53,9 +53,9 @@ export class ServedPage {
     const { port } = this.server.address() as AddressInfo; // It listens on a port, not on a pipe.
     this.browser ??= await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
     const page = await this.browser.newPage({ viewport: { width: 1280, height: 900 }, ...options });
-    // The machine may be busy, and nothing here depends on the time.
+    // The timeout is generous because the machine may be busy, and no test depends on timing.
     page.setDefaultTimeout(120_000);
-    // A new run has a random seed: here it is always 7.
+    // The app picks a random seed for each new run. Fix `Math.random` so that the seed is always 7.
     await page.addInitScript("Math.random = () => 0.0065");
     page.on("pageerror", ({ message }) => this.problems.push(message));
     page.on("request", (request) => {
@@ -72,7 +72,7 @@ export class ServedPage {
   }
 }
 
-/** A page in a browser of its own. The test fails if the page has problems. */
+/** Opens a page in its own browser. The test fails if the page throws an error or contacts another host. */
 export function pageFor(t: TestContext, hash: string): Promise<Page> {
   const served = new ServedPage();
   t.after(async () => {
@@ -82,20 +82,22 @@ export function pageFor(t: TestContext, hash: string): Promise<Page> {
   return served.open(hash);
 }
 
-/** Follows a link within the page, and waits for an element that the view before does not have. */
+/**
+ * Navigates within the app and waits for `selector`, which must match an element that the previous view does not have.
+ */
 export async function visit(page: Page, address: string, selector: string): Promise<void> {
   await page.evaluate((hash) => (location.hash = hash), address);
   await page.waitForSelector(selector);
 }
 
 /**
- * Moves time by a key until an element is shown. A run that plays would go on while the test looks and clicks, and
- * further on a busy machine.
+ * Presses a key to advance virtual time until an element appears. Tests use this instead of Play, because a playing run
+ * would keep moving while the test looks and clicks, especially on a busy machine.
  */
 export async function advanceTo(element: Locator, key: string = "ArrowRight"): Promise<void> {
   for (let left = 300; (await element.count()) === 0; left--) {
     assert.ok(left > 0, `${element.toString()} is not shown`);
-    // The element with the focus may use the key itself.
+    // Send the key to the body, because the focused element might consume it.
     await element.page().dispatchEvent("body", "keydown", { key });
   }
 }

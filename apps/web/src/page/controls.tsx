@@ -1,10 +1,10 @@
-/** Time: play, pause, speed, and the whole run as a slider. */
+/** The playback controls: play, pause, speed, and a slider over the whole run. */
 
 import type { ComponentChildren } from "preact";
 
 import type { Player } from "./player.ts";
 
-/** Virtual milliseconds per millisecond. */
+/** The playback speeds in the menu, in virtual milliseconds per real millisecond. */
 const SPEEDS: readonly number[] = [0.01, 0.03, 0.1, 0.3, 1, 3];
 
 export function Controls({ player }: { readonly player: Player }): ComponentChildren {

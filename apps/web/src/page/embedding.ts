@@ -1,14 +1,14 @@
-/** The page in a frame of another page: `index.html?embed#raft`. */
+/** Support for embedding the lab in an iframe of another page, with a URL such as `index.html?embed#raft`. */
 
 export const IS_EMBEDDED: boolean = new URLSearchParams(location.search).has("embed");
 
-/** Makes links open the whole lab in a new tab, and follows the colours of the page around. */
+/** Makes links open the full lab in a new tab, and follows the host page's colour scheme. */
 export function embed(): void {
   const root = document.documentElement;
   root.classList.add("embedded");
   const base = { href: location.pathname, target: "_blank" };
   document.head.append(Object.assign(document.createElement("base"), base));
-  // A page of another origin is not accessible. The colours are then those of the system.
+  // A host page of another origin cannot be read. In that case the system's colour scheme applies.
   const outer = frameElement?.ownerDocument.documentElement;
   if (outer === undefined) return;
   const follow = (): void => {

@@ -1,4 +1,4 @@
-/** The states of a model checker, one step at a time. */
+/** The Explore view, in which the reader walks through a model checker's states one step at a time. */
 
 import { type ComponentChildren, render } from "preact";
 
@@ -7,7 +7,7 @@ import { WALKS } from "../explore/walks.ts";
 import { Navigation } from "./navigation.tsx";
 
 const PREFIX = "#explore";
-/** A search of so many states takes some seconds. */
+/** The most states that a search for a violation visits. Visiting this many takes a few seconds. */
 const SEARCHED = 100_000;
 
 export class Explorer {
@@ -17,7 +17,7 @@ export class Explorer {
     this.root = root;
   }
 
-  /** Shows `#explore` or `#explore/MODEL/0.2.1`, the numbers of the steps. */
+  /** Shows `#explore` or `#explore/MODEL/0.2.1`, where the numbers are the indexes of the chosen steps. */
   open(hash: string): Promise<void> {
     const [, name, steps = ""] = hash.split("/");
     const walk = WALKS.find((each) => each.name === name);

@@ -1,4 +1,6 @@
-/** The head of the page on which a cluster runs: the protocol, its size, and the address of the moment. */
+/**
+ * The header of the Play view: menus for the protocol and the cluster size, and a link for sharing the current moment.
+ */
 
 import type { Settings } from "@quorate/lab";
 import type { ComponentChildren } from "preact";
@@ -11,7 +13,7 @@ import { Navigation } from "./navigation.tsx";
 
 interface HeaderProps {
   readonly session: Session;
-  /** Starts a new run with these settings, besides those of the display. */
+  /** Starts a new run with these settings on top of the display's default settings. */
   readonly onBegin: (settings: Settings) => void;
 }
 
@@ -80,7 +82,7 @@ export function Header({ session, onBegin }: HeaderProps): ComponentChildren {
   );
 }
 
-/** The address changes, and so the page. */
+/** The protocol menu. It only changes the URL, which then opens the chosen protocol. */
 function Choice({ protocol }: { readonly protocol: string }): ComponentChildren {
   return (
     <select
@@ -100,7 +102,10 @@ function Choice({ protocol }: { readonly protocol: string }): ComponentChildren 
   );
 }
 
-/** @param line - The run up to the shown moment. */
+/**
+ * Offers a link to the moment on screen, and the command that replays it in a terminal.
+ * @param line - The run up to the shown moment.
+ */
 function Share({ line }: { readonly line: string }): ComponentChildren {
   const [isCopied, setCopied] = useState(false);
   const copy = async (): Promise<void> => {

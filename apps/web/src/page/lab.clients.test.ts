@@ -1,4 +1,4 @@
-/** The page in a browser, with real clicks and keys. Needs the page that `tools/setup.mjs` builds. */
+/** Tests the lab in a browser, with real clicks and keys. Run `tools/setup.mjs` first to build the page. */
 
 import assert from "node:assert/strict";
 import { after, afterEach, test, type TestContext } from "node:test";
@@ -7,7 +7,7 @@ import type { BrowserContextOptions, Page } from "playwright-core";
 
 import { advanceTo, ServedPage, visit } from "./browser.fixture.ts";
 
-/** The first screen has at most this size, compressed. */
+/** Limit for the compressed size of everything that the first screen loads. */
 const FIRST_SCREEN_BYTES = 100_000;
 
 const START = "#raft@1,nodes=5,seed=7,scenario=manual,until=0";
@@ -29,7 +29,7 @@ async function opened(
 /** The virtual time after the browser has drawn ten more frames. */
 function timeSoon(page: Pick<Page, "evaluate">): Promise<number> {
   return page.evaluate(async () => {
-    // A frame that is out of sight may get no frames of its own.
+    // Wait on the parent window, because an iframe that is out of view may get no animation frames.
     for (let i = 0; i < 10; i++) await new Promise((drawn) => parent.requestAnimationFrame(drawn));
     return Number.parseInt(document.querySelector("#clock")!.textContent, 10);
   });

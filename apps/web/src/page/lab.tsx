@@ -1,4 +1,4 @@
-/** The part of the page on which one cluster runs: its state, and its events. */
+/** The Play view, in which one cluster runs. This file holds the view's state and handles the reader's input. */
 
 import type { NodeId } from "@quorate/kernel";
 import { type Action, RunError, type Settings } from "@quorate/lab";
@@ -45,7 +45,7 @@ export class Lab {
     }
   }
 
-  /** Another address is shown. */
+  /** Stops playback when the reader navigates to another URL. */
   close(): void {
     this.player.stop();
   }
@@ -64,7 +64,7 @@ export class Lab {
   private load(session: Session): void {
     this.session = session;
     this.player.load(session, session.display.speed);
-    // The run before may have had more nodes.
+    // Clear the selection if that node does not exist here, because the previous run may have had more nodes.
     if (!session.recording.nodes.some((node) => node === this.selected)) this.selected = undefined;
   }
 
@@ -91,7 +91,10 @@ export class Lab {
     this.save("push");
   }
 
-  /** A stage may ask at each key press, so the browser's history gets no entry. */
+  /**
+   * Sends a client request that was made in the picture. A picture may send one for each key press, so this adds no
+   * entry to the browser's history.
+   */
   private ask(node: NodeId, words: readonly string[]): void {
     this.session!.ask(node, words);
     this.save("follow");
@@ -102,7 +105,7 @@ export class Lab {
     this.draw();
   }
 
-  /** Returns whether the key has a meaning. */
+  /** Handles a key press, and returns whether the key is one of this view's shortcuts. */
   press(key: string): boolean {
     const { session, selected } = this;
     if (session === undefined) return false;

@@ -114,7 +114,10 @@ function verdictOf(answer: number, chosen: number | undefined, right: number): s
   return answer === chosen ? "answer wrong" : "answer";
 }
 
-/** A number before the answer, then a mark that needs no colour. */
+/**
+ * Returns the symbol in front of an answer: its number until the reader has chosen, and then a tick or a cross, so that
+ * the result does not rely on colour.
+ */
 function markOf(answer: number, chosen: number | undefined, right: number): string {
   if (chosen === undefined) return `${answer + 1}`;
   if (answer === right) return "✓";

@@ -1,4 +1,4 @@
-/** Every lesson in a browser: by keys on a laptop, and by clicks on a phone. */
+/** Goes through every lesson in a browser: with the keyboard on a laptop screen, and with clicks on a phone screen. */
 
 import assert from "node:assert/strict";
 import { after, afterEach, test } from "node:test";
@@ -8,7 +8,7 @@ import type { Lesson } from "../protocols/lesson.ts";
 import { ServedPage, visit } from "./browser.fixture.ts";
 import { assertAccessible, assertFits, LAPTOP, PHONE, showOn } from "./views.fixture.ts";
 
-// Loaded before the first test, since the runner ends when it has no test left.
+// Load the lessons before declaring any test, because the test runner exits as soon as it has no test left.
 const LESSONS = await Promise.all(PROTOCOLS.map(loadLessons));
 
 const served = new ServedPage();
@@ -27,7 +27,7 @@ async function answerByKeys({ steps }: Lesson, withAxe: boolean): Promise<void> 
   }
 }
 
-/** All answers are wrong ones, which leave the most text on the screen. */
+/** Clicks a wrong answer to every question, because wrong answers put the most text on the screen. */
 async function answerByClicks({ steps }: Lesson, withAxe: boolean): Promise<void> {
   for (const [i, { right }] of steps.entries()) {
     await assertFits(page);
@@ -50,7 +50,7 @@ for (const [at, { name }] of PROTOCOLS.entries()) {
       await page.keyboard.press("Tab");
       await page.keyboard.press("Enter");
       await page.locator("h1:focus", { hasText: lesson.title }).waitFor();
-      // axe takes long, so the lessons of a protocol alternate between the two screens.
+      // The accessibility check (axe) is slow, so each lesson gets it on only one of the two screens, in alternation.
       await answerByKeys(lesson, i % 2 === 0);
       assert.equal(await page.innerText("[aria-label=Summary]:focus .asked"), lesson.conclusion);
       await assertFits(page);

@@ -1,17 +1,22 @@
-/** Keeps the browser's address at the shown moment. */
+/** Keeps the browser's URL pointing at the moment on screen. */
 
 import { IS_EMBEDDED } from "./embedding.ts";
 
-/** While time passes, the address follows at this interval. Browsers limit the number of its changes. */
+/** During playback the URL is updated only at this interval, because browsers limit how often a page may change it. */
 const FOLLOW_MS = 1_000;
 
-/** `push` adds an entry to the history. `follow` is for frequent changes, and may take effect a little later. */
+/**
+ * How to update the URL. `push` adds a history entry, and `replace` overwrites the current one. `follow` is a throttled
+ * `replace` for frequent changes, and may take effect a little later.
+ */
 export type Saving = "push" | "replace" | "follow";
 
 let latest = "";
 let timer: number | undefined;
 
-/** An embedded page shares the history of the page around it, and leaves it alone. */
+/**
+ * Writes `address` after the `#` of the URL. An embedded page skips this, because it shares the host page's history.
+ */
 export function saveAddress(address: string, how: Saving): void {
   if (IS_EMBEDDED) return;
   latest = address;
@@ -24,7 +29,7 @@ export function saveAddress(address: string, how: Saving): void {
   else history.replaceState(null, "", `#${address}`);
 }
 
-/** The reader has gone to another address. */
+/** Cancels a pending update of the URL. Call this when the reader navigates elsewhere. */
 export function cancelSaving(): void {
   clearTimeout(timer);
   timer = undefined;

@@ -1,4 +1,4 @@
-/** Starts the part of the page that the address names. */
+/** The lab's entry point and router: it opens the view that the URL names. */
 
 import { embed, IS_EMBEDDED } from "./embedding.ts";
 import { Lab } from "./lab.tsx";
@@ -7,13 +7,13 @@ import { cancelSaving } from "./location.ts";
 interface Part {
   open(hash: string): Promise<void>;
   close(): void;
-  /** Returns whether the key has a meaning. */
+  /** Handles a key press, and returns whether the key is one of the view's shortcuts. */
   press(key: string): boolean;
 }
 
 const root = document.querySelector<HTMLElement>("#lab")!;
 const lab: Part = new Lab(root);
-/** The other parts by the first word of their addresses. Each is loaded when it is shown. */
+/** The views other than Play, by the first segment of their URL. Each view's code is loaded on demand. */
 const PARTS: ReadonlyMap<string, () => Promise<Part>> = new Map<string, () => Promise<Part>>([
   ["#lessons", async () => new (await import("./book.tsx")).Book(root)],
   ["#side-by-side", async () => new (await import("./beside-page.tsx")).Beside(root)],
@@ -21,10 +21,13 @@ const PARTS: ReadonlyMap<string, () => Promise<Part>> = new Map<string, () => Pr
   ["#run", async () => new (await import("./run-page.tsx")).RunViewer(root)],
 ]);
 let shown: Part | undefined;
-/** Addresses are opened one after the other, so that the last one is shown. */
+/** URLs are opened one after the other on this promise chain, so that the most recent one ends up on screen. */
 let opened = Promise.resolve();
 
-/** Elements that handle all keys themselves, and the keys of the others. */
+/**
+ * The lab's shortcuts do not apply inside these elements, which handle all keys themselves. A slider handles only
+ * `SLIDER_KEYS`.
+ */
 const OWN_KEYS = "select, textarea, input:not([type=range]), [contenteditable]";
 const SLIDER_KEYS = /^(Arrow|Page|Home|End)/;
 
@@ -36,7 +39,7 @@ async function open(): Promise<void> {
 }
 
 function onAddress(): void {
-  // At once, or a run that is playing would replace the new address by its own.
+  // Close the current view immediately, because a run that is still playing would overwrite the new URL with its own.
   shown?.close();
   cancelSaving();
   opened = opened.then(open).catch(reportError);

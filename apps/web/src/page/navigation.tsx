@@ -1,10 +1,10 @@
-/** The name of the page, and links to its parts. */
+/** The navigation bar: the lab's name, and links to its views. */
 
 import type { ComponentChildren } from "preact";
 
 interface NavigationProps {
   readonly current: "play" | "side-by-side" | "lessons" | "explore" | "run";
-  /** The shown protocol, to which the links to playing and to the lessons lead. */
+  /** The protocol on screen. The Play and Lessons links lead to this protocol. */
   readonly protocol?: string | undefined;
 }
 

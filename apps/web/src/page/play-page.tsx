@@ -1,4 +1,4 @@
-/** The page on which a cluster runs and can be disturbed. */
+/** The layout of the Play view, where the reader watches a cluster and injects faults. */
 
 import type { NodeId } from "@quorate/kernel";
 import type { Action } from "@quorate/lab";
@@ -14,7 +14,7 @@ import { Controls } from "./controls.tsx";
 import type { Player } from "./player.ts";
 import { Events, Goals } from "./story.tsx";
 
-/** The period of the space-time diagram. */
+/** How much virtual time the space-time diagram shows. */
 const SPAN_MS = 600;
 
 interface PlayPageProps {

@@ -1,24 +1,27 @@
-/** Moves the time of a run: at a speed, by events, or to a moment. */
+/**
+ * Controls playback of a run. It advances virtual time at a chosen speed, steps from event to event, or jumps to a
+ * moment.
+ */
 
 import type { Session } from "../play/session.ts";
 import { Animation, prefersStillness } from "./animation.ts";
 
-/** One run, or several with a common time. */
+/** What a player controls: one run, or several runs that share a clock. */
 export type Timeline = Pick<
   Session,
   "nowMs" | "furthestMs" | "endMs" | "majorTimes" | "seek" | "step"
 >;
 
-/** Virtual milliseconds per millisecond, unless a display has its own speed. */
+/** The default playback speed, in virtual milliseconds per real millisecond. A protocol's display may set another. */
 export const USUAL_SPEED = 0.1;
-/** An arrow key moves time as far as playing does in this period. */
+/** One press of an arrow key moves as far as playing for this many real milliseconds would. */
 const KEY_MS = 200;
 
 export class Player {
-  /** Set by {@link load}. */
+  /** The run that is being played. {@link load} sets it. */
   timeline!: Timeline;
   isPlaying = false;
-  /** Virtual milliseconds per millisecond. */
+  /** The playback speed, in virtual milliseconds per real millisecond. */
   speed: number = USUAL_SPEED;
   private usualSpeed = USUAL_SPEED;
   private readonly onChange: () => void;
@@ -28,7 +31,10 @@ export class Player {
     this.onChange = onChange;
   }
 
-  /** Stops. The speed that the reader has chosen stays, unless the run has another usual one. */
+  /**
+   * Stops playback and switches to another run. The speed that the reader chose is kept, unless the new run has a
+   * different default speed.
+   */
   load(timeline: Timeline, usualSpeed: number = USUAL_SPEED): void {
     this.stop();
     this.timeline = timeline;
@@ -36,7 +42,7 @@ export class Player {
     this.usualSpeed = usualSpeed;
   }
 
-  /** Starts without the reader's request. */
+  /** Starts playback automatically, unless the reader prefers reduced motion. */
   autoplay(): void {
     if (!prefersStillness()) this.start();
   }
@@ -58,7 +64,7 @@ export class Player {
     this.onChange();
   }
 
-  // What the reader does.
+  // The methods from here on handle the reader's input.
 
   toggle(): void {
     const { timeline } = this;
@@ -87,7 +93,7 @@ export class Player {
     this.onChange();
   }
 
-  /** Returns whether the key has a meaning. */
+  /** Handles a key press, and returns whether the key is a playback shortcut. */
   press(key: string): boolean {
     const { nowMs } = this.timeline;
     if (key === " ") this.toggle();

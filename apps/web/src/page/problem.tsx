@@ -2,7 +2,10 @@
 
 import type { ComponentChildren } from "preact";
 
-/** @param start - The address of a new run. */
+/**
+ * Shows why the URL is invalid, with a link that starts a new run.
+ * @param start - The address of a new run.
+ */
 export function Problem({
   text,
   start,

@@ -1,4 +1,7 @@
-/** Shows a run of `quorate replay`, `simulate` or `exam` at its end, and explains it. */
+/**
+ * The "Explain a run" view. It shows the final moment of a run from `quorate replay`, `simulate` or `exam`, and
+ * explains what led to it.
+ */
 
 import { encodeRun, RunError, shrink, type TraceEvent } from "@quorate/lab";
 import { type ComponentChildren, render } from "preact";
@@ -18,7 +21,7 @@ const PREFIX = "#run/";
 
 interface Shown extends LabRoute {
   readonly explanation: Explanation;
-  /** The run, or the same one without its planted bug. */
+  /** The session on screen: either the original run, or the same run with its planted bug turned off. */
   readonly session: Session;
   readonly selected: TraceEvent | undefined;
 }
@@ -33,7 +36,7 @@ export class RunViewer {
     this.root = root;
   }
 
-  /** Shows `#run/LINE`, or a form. */
+  /** Shows the run in `#run/LINE`, or a form that asks for a line if the URL has no valid one. */
   async open(hash: string): Promise<void> {
     try {
       if (hash.length > PREFIX.length) {
@@ -68,7 +71,7 @@ export class RunViewer {
     this.player.seek(selected.atMs);
   }
 
-  /** The address changes, and so the page. */
+  /** Shrinks the failing run and puts the result in the URL, which then opens it. */
   private shrink(): void {
     const { display, run } = this.shown!;
     const { subject } = display;
@@ -127,7 +130,7 @@ export class RunViewer {
   }
 }
 
-/** A form for a line. The address changes, and so the page. */
+/** A form that asks for a line of `quorate replay`. Submitting it changes the URL, which then opens the run. */
 function Start({ problem }: { readonly problem: string }): ComponentChildren {
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault();

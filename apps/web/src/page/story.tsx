@@ -1,4 +1,4 @@
-/** What has happened, and what to try next. */
+/** The text beside a running cluster: the list of past events, and the task that the reader should try next. */
 
 import type { ComponentChildren } from "preact";
 
@@ -29,7 +29,7 @@ interface EventsProps {
   readonly onSeek: (ms: number) => void;
 }
 
-/** Number of events in the list. */
+/** The list shows at most this many of the latest events. */
 const SHOWN = 60;
 
 export function Events({ frame, onSeek }: EventsProps): ComponentChildren {

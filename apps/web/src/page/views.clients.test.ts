@@ -1,4 +1,7 @@
-/** Every protocol and every other view in a browser: light on a laptop, and dark on a phone. */
+/**
+ * Checks every protocol and every other view in a browser: in light mode on a laptop screen, and in dark mode on a
+ * phone screen.
+ */
 
 import assert from "node:assert/strict";
 import { after, afterEach, test } from "node:test";
@@ -14,7 +17,7 @@ import { assertAccessible, assertFits, LAPTOP, PHONE, showOn } from "./views.fix
 
 const EARLY_MS = 3_000;
 
-// Loaded before the first test, since the runner ends when it has no test left.
+// Load the displays before declaring any test, because the test runner exits as soon as it has no test left.
 const DISPLAYS = await Promise.all(PROTOCOLS.map(({ name }) => loadDisplay(name)));
 
 const served = new ServedPage();
@@ -30,7 +33,7 @@ async function assertOnBothScreens(part?: string): Promise<void> {
   }
 }
 
-/** A seed with a planted bug that fails early. */
+/** Finds a seed for which one of the protocol's planted bugs causes a violation early in the run. */
 function failingSeed(subject: Subject): { readonly line: string; readonly verdict: string } {
   for (let seed = 1; seed <= 20; seed++) {
     for (const { name: bug, scenarios, settings = {} } of subject.bugs) {

@@ -1,4 +1,4 @@
-/** What must hold for every view of the page. */
+/** Layout and accessibility checks that every view of the lab must pass. */
 
 import assert from "node:assert/strict";
 
@@ -10,22 +10,24 @@ export const PHONE = { width: 390, height: 844, colorScheme: "dark" } as const;
 
 export type Screen = typeof LAPTOP | typeof PHONE;
 
-/** The picture, and what acts on it. */
+/** Selects what must be visible without scrolling: the picture and the controls that act on it. */
 const FIRST =
   ".stage .picture, .acts button, .controls :is(button, input), .question :is(button, a)";
-/** A lower picture is not legible. */
+/** The picture's minimum height in pixels. A smaller picture is not legible. */
 const PICTURE_HEIGHT = 190;
 
 export async function showOn(page: Page, { colorScheme, ...size }: Screen): Promise<void> {
   await page.setViewportSize(size);
   await page.emulateMedia({ colorScheme });
-  // The picture is drawn again in the frame after its box has changed.
+  // Wait two animation frames, because the picture is redrawn one frame after its box is resized.
   await page.evaluate(() => {
     return new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)));
   });
 }
 
-/** The picture and the actions are on the first screen, and nothing is wider than it. */
+/**
+ * Asserts that the picture and its controls are visible without scrolling, and that nothing is wider than the screen.
+ */
 export async function assertFits(page: Page): Promise<void> {
   const faults = await page.evaluate(
     ([first, least]) => {
@@ -46,11 +48,14 @@ export async function assertFits(page: Page): Promise<void> {
   assert.deepEqual(faults, [], `${placeOf(page)}: ${faults.join("; ")}`);
 }
 
-/** axe finds no serious or critical violation in the page, or in a part of it. */
+/**
+ * Asserts that axe finds no serious or critical accessibility violation in the page, or in the element that `part`
+ * selects.
+ */
 export async function assertAccessible(page: Page, part: string = "html"): Promise<void> {
   if (await page.evaluate(() => !("axe" in window))) await page.evaluate(axe.source);
   const faults = await page.evaluate(async (selector) => {
-    // Its source was just evaluated in the page.
+    // The cast is safe because axe's source was evaluated in the page above.
     const loaded = (window as unknown as { readonly axe: typeof axe }).axe;
     const { violations } = await loaded.run(selector, { resultTypes: ["violations"] });
     return violations

@@ -5,7 +5,7 @@ import { display } from "../protocols/raft/display.ts";
 import { reconnecting, toggling } from "./cuts.ts";
 import { newRun, Session } from "./session.ts";
 
-/** The leader n2 is isolated, and so is n5. */
+/** Returns a session in which the leader n2 and the follower n5 are each isolated. */
 function isolated(): Session {
   const session = new Session(display, newRun(display, 7));
   session.seek(400);
@@ -16,7 +16,9 @@ function isolated(): Session {
   return session;
 }
 
-/** The nodes that the messages of n2 reach from now on. They must be those that the page shows. */
+/**
+ * Returns the nodes that n2's messages reach from now on, and checks that the page shows the same nodes as reachable.
+ */
 function reached(session: Session): readonly string[] {
   const sinceMs = session.nowMs;
   session.seek(sinceMs + 200);

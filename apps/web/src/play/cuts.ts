@@ -1,11 +1,14 @@
-/** The links that carry no messages. As in the simulator, a partition ends only when all links are repaired. */
+/**
+ * Tracks which network links are cut. As in the simulator, a partition can be ended only by repairing all links at
+ * once.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import type { Action } from "@quorate/lab";
 
 type Cut = Extract<Action, { readonly type: "sever" | "partition" }>;
 
-/** The actions that are still in force. */
+/** The `sever` and `partition` actions that are still in force. */
 export type Cuts = readonly Cut[];
 
 export function cutsAfter(cuts: Cuts, action: Action): Cuts {
@@ -35,7 +38,10 @@ export function blocks(cut: Cut, from: NodeId, to: NodeId): boolean {
   return cut.way === "both" || (cut.way === "out") === leaves;
 }
 
-/** The actions that end the isolation of a node. If only the cuts of other nodes isolate it, these end. */
+/**
+ * Returns the actions that reconnect an isolated node: heal everything, then restore the cuts that do not name the
+ * node. If no cut names it, the other nodes' cuts are what isolates it, so none is restored.
+ */
 export function reconnecting(cuts: Cuts, node: NodeId): readonly Action[] {
   const kept = cuts.filter((cut) => {
     return !(cut.type === "sever" ? [cut.from, cut.to] : cut.side).includes(node);
@@ -43,7 +49,7 @@ export function reconnecting(cuts: Cuts, node: NodeId): readonly Action[] {
   return [{ type: "heal" }, ...(kept.length < cuts.length ? kept : [])];
 }
 
-/** The actions that cut the link between two of the nodes in both directions, or repair it. */
+/** Returns the actions that cut the link between `a` and `b` in both directions, or repair it if it is already cut. */
 export function toggling(
   cuts: Cuts,
   nodes: readonly NodeId[],
@@ -60,7 +66,8 @@ export function toggling(
   if (causes.every(({ type }) => type === "sever")) {
     return link.map(({ from, to }) => ({ type: "mend", from, to }));
   }
-  // The other links of a partition are cut again one by one.
+  // The link is cut by a partition, which can only be healed as a whole. So heal it, and cut its other links again one
+  // by one.
   const single = nodes
     .flatMap((from) => nodes.map((to): Cut & { type: "sever" } => ({ type: "sever", from, to })))
     .filter(({ from, to }) => causes.some((cut) => blocks(cut, from, to)));

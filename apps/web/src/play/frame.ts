@@ -1,4 +1,7 @@
-/** One moment of a recording. */
+/**
+ * A frame is one moment of a recorded run: the nodes' states, the cut links and the messages in flight at that virtual
+ * time.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import type { Finding, Settings, Spectator } from "@quorate/lab";
@@ -14,7 +17,7 @@ import {
 } from "./recording.ts";
 import { firstAfter } from "./track.ts";
 
-/** A lost message is shown until then. */
+/** A lost message stays on screen for this long after it was sent. */
 const LOST_MS = 18;
 
 export interface FrameNode<V> extends NodeState<V> {
@@ -22,7 +25,7 @@ export interface FrameNode<V> extends NodeState<V> {
   readonly timer: ArmedTimer | undefined;
 }
 
-/** A message, and the part of its way that it has covered, from 0 to 1. */
+/** A message in flight, and the fraction of its way that it has covered, from 0 to 1. */
 export interface Travelling {
   readonly flight: Flight;
   readonly part: number;
@@ -48,7 +51,10 @@ export class Frame<V = unknown> {
     return new Frame(this.recording, ms);
   }
 
-  /** The display's own observer. It has seen the whole recording, including what follows this moment. */
+  /**
+   * The observer that the protocol's display attached to the run. It has seen the whole recording, including events
+   * after this moment.
+   */
   get chronicle(): Spectator | undefined {
     return this.recording.chronicle;
   }
@@ -61,7 +67,7 @@ export class Frame<V = unknown> {
     return this.nodes.find((node) => node.id === id)!;
   }
 
-  /** The states of a node from an earlier time up to this moment, each with its start. */
+  /** Returns a node's states from `sinceMs` up to this moment, each with the time at which it began. */
   statesOf(id: NodeId, sinceMs: number): readonly { atMs: number; value: NodeState<V> }[] {
     return this.recording.states.get(id)!.between(sinceMs, this.atMs);
   }
@@ -94,7 +100,7 @@ export class Frame<V = unknown> {
     return this.hasCuts && this.nodes.every((other) => other.id === id || isCut(other.id));
   }
 
-  /** The worst fault of a node in a word; empty if it has none. */
+  /** Names a node's worst fault in one word, or returns an empty string if the node is healthy. */
   faultOf(id: NodeId): string {
     const { view, isPaused, isStalled } = this.node(id);
     if (view === undefined) return "down";
@@ -103,7 +109,7 @@ export class Frame<V = unknown> {
     return this.isIsolated(id) ? "isolated" : "";
   }
 
-  /** The running nodes that exchange messages with `id` in both directions, and itself. */
+  /** Returns the running nodes that can exchange messages with `id` in both directions, including `id` itself. */
   reachedBy(id: NodeId): readonly FrameNode<V>[] {
     return this.running.filter((node) => this.isLinked(id, node.id));
   }
@@ -119,7 +125,7 @@ export class Frame<V = unknown> {
     );
   }
 
-  /** Messages that were sent after a time, up to this moment. */
+  /** Returns the messages that were sent after `sinceMs`, up to this moment. */
   flights(sinceMs: number): readonly Flight[] {
     const { flights, sentTimes } = this.recording;
     return flights.slice(firstAfter(sentTimes, sinceMs), firstAfter(sentTimes, this.atMs));
@@ -130,7 +136,7 @@ export class Frame<V = unknown> {
     return this.recording.happenings.filter(({ atMs }) => atMs <= this.atMs);
   }
 
-  /** All requests of clients up to this moment, with the responses up to it. */
+  /** All client requests up to this moment. A request includes its response only if that has arrived by now. */
   get operations(): readonly Operated[] {
     const seen = this.recording.operations.filter(({ atMs }) => atMs <= this.atMs);
     return seen.map(({ atMs, node, text, response }) => {
@@ -139,7 +145,7 @@ export class Frame<V = unknown> {
     });
   }
 
-  /** The violated invariant, if it is violated by now. */
+  /** The run's invariant violation, if it has happened by this moment. */
   get finding(): Finding | undefined {
     const { finding } = this.recording;
     return finding !== undefined && finding.atMs <= this.atMs ? finding : undefined;

@@ -1,4 +1,7 @@
-/** When the goals of a run were reached. */
+/**
+ * Works out when each goal was reached in a run. Goals are the tasks that the page suggests to the reader, and they
+ * count only in order.
+ */
 
 import type { Goal } from "../protocols/display.ts";
 import { Frame } from "./frame.ts";
@@ -19,10 +22,11 @@ export class GoalTimes {
     this.goals = goals;
   }
 
-  /** Number of goals that are reached at a moment of the recording. */
+  /** Returns how many goals have been reached by time `ms` of the recording. */
   reachedAt(ms: number): number {
     const { recording, goals, times } = this;
-    // A violation ends the run, and may be the goal.
+    // A violation ends the run and may itself be the goal, so check that moment even if it falls between two regular
+    // checks.
     const lastMs = ms === recording.finding?.atMs ? ms + STEP_MS - 1 : ms;
     for (; this.nextMs <= lastMs && times.length < goals.length; this.nextMs += STEP_MS) {
       const frame = new Frame(recording, Math.min(ms, this.nextMs));

@@ -1,33 +1,38 @@
-/** Describes the states and events of a protocol for a recording. */
+/** The interface through which a protocol describes its states and events, so that a run can be recorded and shown. */
 
 import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
 import type { Spectator, Subject } from "@quorate/lab";
 
-/** An event in words. */
+/** A description of one event, for the page's event list. */
 export interface Sentence {
   readonly text: string;
-  /** Important events are marked on the time axis. */
+  /** Whether the event is important enough to be marked on the time slider. */
   readonly isMajor: boolean;
 }
 
-/** What a recording needs of a protocol. */
+/** What a `Recording` needs to know about a protocol. */
 export interface Recordable<V> {
   readonly subject: Subject;
   /** The timer that the page shows around a node, with its longest duration. */
   readonly timer?: { readonly name: string; readonly maxMs: number; readonly text: string };
   /**
-   * Creates an observer for a picture that needs more of a run than the views of its nodes.
-   * @param tell - Adds an event that no note reports.
+   * Creates an extra observer of the run, for a picture that needs more than each node's view.
+   * @param tell - Adds an event to the event list. Use it for events that the protocol does not report itself.
    */
   chronicle?(tell: (sentence: Sentence) => void): Spectator;
-  /** Returns `before` if nothing that the page shows has changed. */
+  /** Extracts what the page shows of a node's state. Returns `before` if none of that has changed. */
   view(process: Process<Vocabulary>, before: V | undefined): V;
-  /** What the recording keeps in place of a message, if the messages would take too much memory. */
+  /**
+   * Returns a smaller value to record in place of a message, for protocols whose messages would take too much memory.
+   */
   keep?(message: unknown): unknown;
-  /** The first position in a log that a record changes. */
+  /**
+   * Returns the first log index that a disk record changes, so that the page can show which entries are not durable
+   * yet.
+   */
   writes?(record: unknown): number | undefined;
   request(request: unknown): { readonly text: string };
   response(response: unknown): { readonly text: string; readonly isServed: boolean };
-  /** The event that a note reports, or `undefined` if it is not worth a line. */
+  /** Describes a note (an event that the protocol reports) for the event list. Returns `undefined` to leave it out. */
   sentence(node: NodeId, note: unknown): Sentence | undefined;
 }

@@ -1,6 +1,7 @@
 /**
- * A recorded run: what the page shows at any moment up to its end. The recording is a function of the run, so time can
- * go back without simulating again, and a link to a moment only contains the run. It grows as time advances.
+ * Records a simulated run, so that the page can show any moment of it. Going back in time needs no new simulation. The
+ * simulation is deterministic, so a link to a moment only has to describe the run's inputs. The recording grows as time
+ * advances.
  */
 
 import type { NodeId, Process, RequestId, Vocabulary } from "@quorate/kernel";
@@ -20,22 +21,22 @@ import { type Cuts, cutsAfter } from "./cuts.ts";
 import { firstAfter, Track } from "./track.ts";
 import type { Sentence, Recordable } from "./recordable.ts";
 
-/** A message on its way. */
+/** One message's trip through the network. */
 export interface Flight {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly sentMs: number;
-  /** `undefined` if the message is lost. */
+  /** When the message arrives, or `undefined` if it is lost. */
   readonly arrivesMs: number | undefined;
   readonly message: unknown;
 }
 
 export interface NodeState<V> {
-  /** `undefined` while the node is down. */
+  /** What the page shows of the node's state, or `undefined` while the node is down. */
   readonly view: V | undefined;
   readonly isPaused: boolean;
   readonly isStalled: boolean;
-  /** The first position of the log that is not on the disk yet. */
+  /** The first log index that is not on disk yet, or `Infinity` if all of the log is. */
   readonly unsyncedFrom: number;
 }
 
@@ -49,7 +50,7 @@ export interface Happening extends Sentence {
   readonly node: NodeId | undefined;
 }
 
-/** A request of a client. */
+/** A client's request, with its response once that has arrived. */
 export interface Operated {
   readonly atMs: number;
   readonly node: NodeId;
@@ -59,9 +60,12 @@ export interface Operated {
     | undefined;
 }
 
-/** The longest time that is skipped in search of the next event. */
+/** How far `nextAfter` skips ahead at most when nothing happens. */
 const QUIET_MS = 2_000;
-/** The budget of steps for each node of a large cluster. An idle node that gossips takes 3,500 in ten minutes. */
+/**
+ * How many simulation steps a run may take per node, which matters in large clusters. For scale, an idle gossip node
+ * takes 3,500 steps in ten minutes.
+ */
 const STEPS_EACH = 30_000;
 
 const DOWN = { view: undefined, isPaused: false, isStalled: false, unsyncedFrom: Infinity };
@@ -70,7 +74,7 @@ export class Recording<V = unknown> implements Spectator {
   readonly nodes: readonly NodeId[];
   readonly settings: Settings;
   readonly flights: Flight[] = [];
-  /** `sentMs` of each flight. */
+  /** The `sentMs` of each entry in `flights`, as a separate array for binary search. */
   readonly sentTimes: number[] = [];
   longestFlightMs = 0;
   /** The times at which disks have completed writes. */
@@ -83,18 +87,23 @@ export class Recording<V = unknown> implements Spectator {
   /** Duration of the recording in virtual time. There are no events after a violation. */
   untilMs = 0;
   finding: Finding | undefined;
-  /** The display's own observer of this run. */
+  /** The extra observer that the protocol's display has attached to this run. */
   readonly chronicle: Spectator | undefined;
 
   private readonly display: Recordable<V>;
   private readonly play: Play;
   private simulation: { readonly now: number } = { now: 0 };
   private readonly requests: Map<RequestId, Operated> = new Map();
-  /** The time until which the messages from and to a node are held back. */
+  /** For each clogged node, the time until which its incoming and outgoing messages are held back. */
   private readonly clogs: Map<NodeId, number> = new Map();
-  /** Minor events since the last major one. */
+  /**
+   * The texts of the minor events since the last major one. A text that repeats is a retry, and is not listed again.
+   */
   private readonly retries: Set<string> = new Set();
-  /** Positions of records that are not durable, with the log position that each changes. */
+  /**
+   * Each node's disk records that are not durable yet: the record's position on disk, and the first log index that it
+   * changes.
+   */
   private readonly unsynced: Map<NodeId, { readonly position: number; readonly index: number }[]> =
     new Map();
 
@@ -113,7 +122,7 @@ export class Recording<V = unknown> implements Spectator {
     this.finding = this.play.advanceTo(0);
   }
 
-  /** Continues the simulation, unless it has reached that time. */
+  /** Simulates up to time `ms`, unless the recording already reaches that far. */
   extend(ms: number): void {
     if (Math.floor(ms) <= this.untilMs) return;
     this.untilMs = Math.floor(ms);
@@ -154,7 +163,7 @@ export class Recording<V = unknown> implements Spectator {
     return Math.min(sent, ...arriving);
   }
 
-  // Events, in the order of the simulation.
+  // The methods from here on are the `Spectator` hooks, which the simulator calls as events happen.
 
   opened(simulation: { readonly now: number }): void {
     this.simulation = simulation;
@@ -236,7 +245,7 @@ export class Recording<V = unknown> implements Spectator {
     const sentence = this.display.sentence(node, note);
     if (sentence === undefined) return;
     const { text, isMajor } = sentence;
-    // Retries are one event.
+    // List a repeated minor event, such as a retry, only once.
     if (!isMajor && this.retries.has(text)) return;
     if (isMajor) this.retries.clear();
     else this.retries.add(text);
@@ -274,7 +283,7 @@ export class Recording<V = unknown> implements Spectator {
     if (action.type === "sever" || action.type === "mend") {
       const { from, to } = action;
       const verb = action.type === "sever" ? "cut" : "repaired";
-      // Both directions of a link are one event.
+      // When both directions of a link change at the same moment, merge the two events into one.
       if (last?.atMs === this.now && last.text === `The link from ${to} to ${from} is ${verb}`) {
         this.happenings.pop();
         return this.tell(undefined, `The link between ${to} and ${from} is ${verb}`, true);

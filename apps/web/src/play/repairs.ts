@@ -1,4 +1,6 @@
-/** The actions that end all faults. */
+/**
+ * Returns the actions behind "Repair all": they heal the network, release stalled disks, and resume or restart nodes.
+ */
 
 import type { Action } from "@quorate/lab";
 

@@ -107,7 +107,7 @@ test("cuts are those of the links that messages cannot use", async () => {
   }
 });
 
-/** Plays until a condition holds, at most for a minute of virtual time. */
+/** Plays until the headline satisfies `holds`. Fails after a minute of virtual time. */
 function playUntil(game: Session, holds: (text: string) => boolean): void {
   while (!holds(game.display.headline(game.frame).text)) {
     assert.ok(game.nowMs < 60_000, game.display.headline(game.frame).text);

@@ -1,6 +1,6 @@
 /**
- * A run that is edited while it is played. An action at a moment replaces all later actions, so time can go back and
- * continue differently.
+ * A session is a run that the reader edits while it plays. Acting at some moment discards all later actions, so the
+ * reader can rewind and continue differently.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -18,10 +18,10 @@ import { Frame } from "./frame.ts";
 import { GoalTimes } from "./goals.ts";
 import { Recording } from "./recording.ts";
 
-/** The longest time that an operation skips. */
+/** The most virtual time that an operation or a button may skip while it waits for the right moment. */
 const AHEAD_MS = 2_000;
 
-/** Longer runs take too much memory, and more steps than the simulator allows. */
+/** The maximum length of a run. A longer one would take too much memory, and more steps than the simulator allows. */
 export const LONGEST_MS = 600_000;
 
 const SCENARIO = "manual";
@@ -44,14 +44,14 @@ export function newRun({ subject, settings }: Display, seed: number, more: Setti
 export class Session {
   readonly display: Display;
   run: Run;
-  /** The shown moment. */
+  /** The virtual time that is on screen. */
   nowMs: number;
   /** The latest moment that was shown since the last action. */
   furthestMs: number;
   recording: Recording;
   private goals: GoalTimes;
 
-  /** Starts at the end of the run, if it has one. */
+  /** Opens a run at its `until` time, or at time 0 if it has none. */
   constructor(display: Display, run: Run) {
     this.display = display;
     this.run = { ...run, until: undefined };
@@ -62,7 +62,7 @@ export class Session {
     this.recording.extend(this.nowMs);
   }
 
-  /** The last moment of the run: after a violated invariant, nothing happens any more. */
+  /** The last moment that can be shown. An invariant violation ends the run early. */
   get endMs(): number {
     return Math.min(LONGEST_MS, this.recording.finding?.atMs ?? LONGEST_MS);
   }
@@ -80,7 +80,7 @@ export class Session {
     return this.recording.happenings.flatMap(({ isMajor, atMs }) => (isMajor ? [atMs] : []));
   }
 
-  /** Shows another moment. */
+  /** Moves to time `ms`, and simulates further if necessary. */
   seek(ms: number): void {
     this.recording.extend(Math.min(ms, this.endMs));
     this.nowMs = Math.min(Math.max(0, ms), this.endMs);
@@ -92,7 +92,7 @@ export class Session {
     this.seek(this.recording.nextAfter(this.nowMs));
   }
 
-  /** Performs actions right after the shown moment, and drops all later ones. */
+  /** Performs actions right after the moment on screen, and discards all later actions. */
   act(...actions: readonly Action[]): void {
     const atMs = Math.floor(this.nowMs) + 1;
     const earlier = this.run.interventions.filter((each) => {
@@ -111,7 +111,7 @@ export class Session {
     this.recording.extend(atMs);
   }
 
-  /** Sends an operation of a client to a node. */
+  /** Sends a client operation to a node. */
   operate(operation: Operation, node: NodeId): void {
     this.act({ type: "ask", node, op: this.operationFor(operation, node) });
     this.skipTo((frame) => operation.stopsAt?.(frame) ?? true);
@@ -127,7 +127,7 @@ export class Session {
     while (this.nowMs < lastMs && !holds(this.frame)) this.seek(this.nowMs + 1);
   }
 
-  /** Sends a node the request that the words spell out. */
+  /** Sends a node a specific request, given as words that the protocol's workload parses. */
   ask(node: NodeId, words: readonly string[]): void {
     this.act({ type: "ask", node, op: this.nextOp, words });
   }
@@ -139,7 +139,10 @@ export class Session {
     return Math.max(0, ...numbers) + 1;
   }
 
-  /** The requests of clients are random functions of their numbers: looks for the next number with a suitable one. */
+  /**
+   * Finds the next operation number that yields the wanted kind of request. The workload derives each request
+   * pseudo-randomly from its number, so the only way to pick one is to try numbers in order.
+   */
   private operationFor(operation: Operation, node: NodeId): number {
     const { subject } = this.display;
     const workload = subject.open(this.run.settings, undefined).workload({
@@ -159,7 +162,7 @@ export class Session {
     return op;
   }
 
-  /** The run up to the shown moment, as `quorate replay` takes it. */
+  /** The run up to the moment on screen, encoded as the line that `quorate replay` takes. */
   get line(): string {
     const until = Math.floor(this.nowMs);
     return encodeRun({ ...this.run, until }, this.display.subject);

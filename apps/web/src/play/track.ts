@@ -1,10 +1,10 @@
-/** Values that change over time. */
+/** The history of a value that changes over time, with lookup by time. */
 
 export class Track<T> {
   private readonly times: number[] = [];
   private readonly values: T[] = [];
 
-  /** The value is `value` from `atMs` on. Times never decrease. */
+  /** Records that the value is `value` from `atMs` on. `atMs` must not be earlier than in the previous call. */
   set(atMs: number, value: T): void {
     if (this.times.at(-1) === atMs) {
       this.values[this.values.length - 1] = value;
@@ -24,7 +24,10 @@ export class Track<T> {
     return this.values[firstAfter(this.times, ms) - 1];
   }
 
-  /** The values between two times, each with its start, beginning with the one at `fromMs`. */
+  /**
+   * Returns the values that held between two times, each with the time at which it was set. The first is the value in
+   * force at `fromMs`.
+   */
   between(fromMs: number, toMs: number): readonly { readonly atMs: number; readonly value: T }[] {
     const spans: { readonly atMs: number; readonly value: T }[] = [];
     const first = Math.max(0, firstAfter(this.times, fromMs) - 1);

@@ -1,18 +1,20 @@
-/** The protocols of the page. Each is loaded when it is shown. */
+/** The list of protocols that the lab can show. Each protocol's code is loaded on demand. */
 
 import type { Display } from "./display.ts";
 import type { Lesson } from "./lesson.ts";
 
 export interface Protocol {
-  /** The name of its subject, which starts the line of a run. */
+  /** The protocol's name in the simulator. An encoded run starts with it, as in `raft@1,…`. */
   readonly name: string;
   readonly title: string;
-  /** The folder with its display, its lessons and their transcript. */
+  /**
+   * The folder that holds the protocol's display, its lessons and their transcript. Related protocols share one folder.
+   */
   readonly family: string;
-  /** The folders with a `style.css` that its picture needs. */
+  /** The folders whose `style.css` the protocol's picture needs. */
   readonly styles: readonly string[];
   display(): Promise<{ readonly display: Display }>;
-  /** The lessons of its family. */
+  /** Loads the lessons of all protocols in the `family` folder. */
   lessons(): Promise<{ readonly LESSONS: readonly Lesson[] }>;
 }
 
@@ -131,7 +133,7 @@ export const PROTOCOLS: readonly Protocol[] = [
   },
 ];
 
-/** Loads the display of a protocol with its styles; `undefined` if the page has none. */
+/** Loads a protocol's display and its style sheets. Returns `undefined` for an unknown protocol. */
 export async function loadDisplay(name: string): Promise<Display | undefined> {
   const protocol = PROTOCOLS.find((each) => each.name === name);
   if (protocol === undefined) return undefined;
@@ -139,16 +141,18 @@ export async function loadDisplay(name: string): Promise<Display | undefined> {
   return display;
 }
 
-/** The lessons with a run of this protocol. */
+/** Loads the lessons of the protocol's family, and keeps those that run this protocol. */
 export async function loadLessons(protocol: Protocol): Promise<readonly Lesson[]> {
   const { LESSONS } = await protocol.lessons();
   return LESSONS.filter(({ run }) => run.startsWith(`${protocol.name}@`));
 }
 
-/** A sheet stays in the page, so its rules must only match its own pictures. */
+/**
+ * Adds a folder's style sheet to the page. It is never removed, so its rules must match only that folder's pictures.
+ */
 async function loadStyle(folder: string): Promise<void> {
   const href = `${folder}.css`;
-  // Tests load displays without a page.
+  // Tests load displays in Node.js, where there is no `document`.
   if (typeof document === "undefined" || document.querySelector(`link[href="${href}"]`)) return;
   const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href });
   await new Promise((resolve) => {

@@ -12,7 +12,7 @@ import { chainPicture } from "./picture.tsx";
 import { type ChainProcess, type ChainView, shortOf, viewOf } from "./view.ts";
 import type { ChainWords, Tag } from "./words.ts";
 
-/** A new run begins with about one block. */
+/** A new run skips ahead by this much, so that it opens with about one block in the chain. */
 const OPENING_MS = 1_500;
 
 type Own = "subject" | "title" | "purpose" | "settings" | "goals" | "headline";
@@ -69,12 +69,12 @@ function sentence(
   }
 }
 
-/** The number of transactions, for a block without anything notable. */
+/** The label for an ordinary block: its number of transactions, if it has any. */
 export function plainTag({ transactions: { length } }: KnownBlock): Tag | undefined {
   return length === 0 ? undefined : { text: `${length} tx`, tone: "plain" };
 }
 
-/** The height of the longest chain of a running node. */
+/** Returns the greatest chain height among the running nodes. */
 export function heightOf({ running }: Frame<ChainView>): number {
   return Math.max(0, ...running.map(({ view }) => view!.height));
 }
@@ -85,7 +85,10 @@ function forkHeight(frame: Frame<ChainView>): number | undefined {
   return forkOf([...heads].map((head) => chainOf(frame, head)))[1];
 }
 
-/** The headline if nothing else has happened. @param rule - How the engine extends its chain. */
+/**
+ * The default headline, for when nothing special is going on.
+ * @param rule - A sentence that explains how this consensus engine extends its chain.
+ */
 export function chainHeadline(frame: Frame<ChainView>, rule: string): Headline {
   const fork = forkHeight(frame);
   if (fork !== undefined) {

@@ -1,6 +1,7 @@
 /**
- * The attack on a chain in which the heaviest branch wins (Nakamoto 2008, section 11). A coin is paid to a shop, and a
- * majority that is cut off extends a branch in which the attacker keeps it. The nodes run the correct protocol.
+ * The double-spend attack on a chain in which the heaviest branch wins (Nakamoto 2008, section 11). A coin is paid to a
+ * shop, while a partitioned majority extends a secret branch in which the attacker keeps the coin. All nodes run the
+ * correct protocol.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -15,22 +16,22 @@ import type { Tag } from "./words.ts";
 
 const SHOP = "shop";
 const ATTACKER = "attacker";
-/** The outcome is the headline until so many blocks have followed the attack. */
+/** The attack's outcome stays in the headline until this many blocks have followed the payment. */
 const TOLD_BLOCKS = 12;
 
 /** The latest attack, as the shop's node sees it. */
 interface Attack {
   readonly shop: NodeId;
   readonly attacker: NodeId;
-  /** Whether the two cannot reach each other. */
+  /** Whether the attacker's branch is still secret, because its messages do not reach the shop. */
   readonly isSecret: boolean;
   /** Whether the attacker's chain has spent the coin, and is heavier than the shop's. */
   readonly isAhead: boolean;
-  /** The blocks of the shop's chain from the payment on. */
+  /** The number of blocks in the shop's chain from the one with the payment onwards. */
   readonly confirmations: number;
-  /** Whether the attacker's chain has the payment too. */
+  /** Whether the attack has failed, because the attacker's chain now also contains the payment to the shop. */
   readonly isGivenUp: boolean;
-  /** Whether any block has the payment. */
+  /** Whether the payment to the shop was ever included in a block. */
   readonly wasPaid: boolean;
   /** Whether the shop's chain gives the coin to the attacker. */
   readonly isLost: boolean;
@@ -70,7 +71,7 @@ function weightOf({ state }: ChainView): bigint | number {
   return state.type === "authority" ? state.weight : state.height;
 }
 
-/** The button that begins the attack, and then ends it. */
+/** Returns the attack button. It starts the attack, or publishes the secret branch if an attack is under way. */
 export function attackButtons(frame: Frame<ChainView>): readonly ActionButton[] {
   if (attackOf(frame)?.isSecret === true) {
     const hint = "The attackers send their branch to the other nodes";
@@ -80,7 +81,8 @@ export function attackButtons(frame: Frame<ChainView>): readonly ActionButton[] 
   const button = { label: "Double spend", key: "s", hint };
   const { nodes, running, hasCuts, operations } = frame;
   if (hasCuts || running.length < Math.max(3, nodes.length)) return [{ ...button, actions: [] }];
-  // A signer of the last blocks may not sign the next one, so it could not confirm the payment.
+  // Put the signers of the latest blocks on the attacker's side. Under proof of authority they may not sign the next
+  // block, so on the shop's side they could not confirm the payment.
   const { state } = running[0]!.view!;
   const recent = state.type === "authority" ? state.recent : [];
   const order = [...new Set([...recent, ...nodes.map(({ id }) => id)])];
@@ -101,7 +103,7 @@ export function paymentTag(known: KnownBlock): Tag | undefined {
   return { text: `to ${payee}`, tone: payee === ATTACKER ? "bad" : "good" };
 }
 
-/** The role of a node in an attack; `undefined` if it has none. */
+/** Returns "shop" or "attacker" for a node that takes part in the attack, and `undefined` for any other node. */
 export function attackRole(
   { id }: FrameNode<ChainView>,
   frame: Frame<ChainView>,
@@ -111,7 +113,10 @@ export function attackRole(
   return attack?.isSecret === true && !frame.isCut(attack.attacker, id) ? ATTACKER : undefined;
 }
 
-/** @param weight - What makes a branch heavier, in the engine's word. */
+/**
+ * Returns the headline about the current attack, or `undefined` if there is none.
+ * @param weight - This engine's word for what makes a branch heavier, such as "work".
+ */
 export function attackHeadline(frame: Frame<ChainView>, weight: string): Headline | undefined {
   const attack = attackOf(frame);
   if (attack === undefined) return undefined;
@@ -136,7 +141,10 @@ export function attackHeadline(frame: Frame<ChainView>, weight: string): Headlin
   return { text, explanation, tone: "good" };
 }
 
-/** @param first - How the first blocks came about. */
+/**
+ * Returns the tasks that lead the reader through a double spend.
+ * @param first - The explanation of how this engine made the first blocks.
+ */
 export function attackGoals(weight: string, first: string): readonly Goal<ChainView>[] {
   return [
     {

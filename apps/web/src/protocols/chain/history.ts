@@ -1,4 +1,7 @@
-/** All blocks that any node has had in a run. The nodes themselves forget final blocks and lost branches. */
+/**
+ * Collects every block that any node has held during a run. The picture needs this record because the nodes themselves
+ * forget finalized blocks and abandoned branches.
+ */
 
 import {
   type Block,
@@ -26,15 +29,15 @@ export interface KnownBlock {
   readonly height: number;
   readonly block: Block;
   readonly transactions: readonly string[];
-  /** Its line in the tree. The first child of a block continues its line. */
+  /** The block's row in the drawn tree. A block's first child stays in its parent's row. */
   readonly row: number;
-  /** When the first node had it. */
+  /** The time at which a node first had the block. */
   readonly seenMs: number;
-  /** When it was final at a node for the first time. */
+  /** The time at which a node first considered the block final, or `Infinity` if none has. */
   finalMs: number;
-  /** The state of the engine after it; `undefined` as long as it is only proposed. */
+  /** The consensus engine's state after the block, or `undefined` while the block is only proposed. */
   state: ConsensusState | undefined;
-  /** The signatures with which it first entered a chain. */
+  /** The number of signatures that the block had when it first entered a node's chain. */
   signatures: number;
 }
 
@@ -49,9 +52,9 @@ export interface SentPayment extends Payment {
 }
 
 export class History implements Spectator {
-  /** In the order of their appearance, so a block follows its parent. */
+  /** All blocks in order of appearance, so a parent always comes before its children. */
   readonly blocks: Map<Hash, KnownBlock> = new Map();
-  /** The different votes that have left a node, by height. */
+  /** The distinct votes that nodes have sent, by block height. */
   readonly votes: Map<number, SentVote[]> = new Map();
   readonly payments: SentPayment[] = [];
   /** The last block of each row. */
@@ -130,12 +133,12 @@ export function historyOf({ chronicle }: Frame): History {
   return chronicle as History; // The display's chronicle.
 }
 
-/** The blocks that exist at a moment. */
+/** Returns the blocks that have appeared by the frame's time. */
 export function blocksOf(frame: Frame): readonly KnownBlock[] {
   return [...historyOf(frame).blocks.values()].filter(({ seenMs }) => seenMs <= frame.atMs);
 }
 
-/** The votes for a height up to a moment. */
+/** Returns the votes for a height that were sent by the frame's time. */
 export function votesOf(frame: Frame, height: number): readonly SentVote[] {
   return (historyOf(frame).votes.get(height) ?? []).filter(({ atMs }) => atMs <= frame.atMs);
 }

@@ -1,4 +1,4 @@
-/** The part of the tree that fits into the picture. */
+/** Chooses which part of the block tree fits into the picture, and gives each shown block a column and a row. */
 
 import type { Frame } from "../../play/frame.ts";
 import { blocksOf, chainOf, type KnownBlock } from "./history.ts";
@@ -10,20 +10,23 @@ export interface Placed {
   readonly column: number;
   readonly row: number;
   readonly standing: Standing;
-  /** The running nodes that have it as their head. */
+  /** The running nodes whose chain ends in this block. */
   readonly heads: readonly string[];
 }
 
 export interface Layout {
-  /** The height of each column. Heights without a fork, a head or a notable block are omitted first. */
+  /**
+   * The block height that each column shows. When space is short, heights without a fork, a chain head or a notable
+   * block are left out first.
+   */
   readonly heights: readonly number[];
   readonly rows: number;
   readonly blocks: ReadonlyMap<KnownBlock, Placed>;
-  /** Number of blocks at these heights for which there is no row. */
+  /** The number of blocks at the shown heights that were left out for lack of rows. */
   readonly omitted: number;
 }
 
-/** A notable block is shown until so many heights follow it. */
+/** A block with a notable tag stays in the picture until the chain is this many blocks higher. */
 const NOTABLE = 16;
 
 export function layoutOf(
@@ -44,7 +47,8 @@ export function layoutOf(
   const wanted = [
     top,
     ...[...heads, ...notable.toReversed()].map(({ height }) => height),
-    // The last block that all chains have, the first in which they differ, and the last final one.
+    // Next in priority are the last block that all chains share, the first height at which they differ, and the last
+    // final block.
     ...forkOf(chains),
     ...notable.map(({ height }) => height - 1),
     ...finals.slice(-1).map(({ height }) => height),
@@ -72,12 +76,15 @@ export function layoutOf(
   return { heights, rows: rows.length, blocks, omitted: shown.length - blocks.size };
 }
 
-/** The first different numbers, in ascending order. */
+/** Takes the first `count` distinct numbers, and returns them in ascending order. */
 function firstOf(numbers: readonly number[], count: number): readonly number[] {
   return [...new Set(numbers)].slice(0, count).toSorted((a, b) => a - b);
 }
 
-/** The heights before and after the first fork of these chains; none if each is a part of the longest. */
+/**
+ * Returns the heights just before and just after the first fork among the chains. The result is empty if every chain is
+ * a prefix of the longest.
+ */
 export function forkOf(chains: readonly (readonly KnownBlock[])[]): readonly number[] {
   const longest = Math.max(0, ...chains.map(({ length }) => length));
   for (let height = 1; height < longest; height++) {

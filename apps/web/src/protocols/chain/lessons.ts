@@ -2,7 +2,10 @@
 
 import type { Lesson } from "../lesson.ts";
 
-/** n1, n2 and n3 are cut off. A coin is paid to the shop at n5, and to the attacker at n1. */
+/**
+ * Returns the actions of a double spend: cut off n1, n2 and n3, then pay the same coin to the shop at n5 and to the
+ * attacker at n1.
+ */
 function attackAt(ms: number): string {
   return `${ms}.partition.both.n1.n2.n3~${ms}.ask.n5.1.1.shop~${ms}.ask.n1.2.1.attacker`;
 }

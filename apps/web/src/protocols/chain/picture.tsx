@@ -1,4 +1,4 @@
-/** The tree of blocks, its legend, and the nodes in the groups that can reach each other. */
+/** Draws a blockchain: the tree of blocks, its legend, and the nodes grouped by network partition. */
 
 import { type ComponentChildren, Fragment } from "preact";
 
@@ -14,11 +14,11 @@ interface PictureProps extends StageProps {
   readonly words: ChainWords;
 }
 
-/** The height of the legend and the nodes in pixels, as in the style sheet. */
+/** The height in pixels of the legend and the nodes below the tree. It must match the style sheet. */
 const BELOW = 72;
 
 export function chainPicture(words: ChainWords): (props: StageProps) => ComponentChildren {
-  // The frame is one of this display.
+  // The cast is safe because this picture only receives frames of a chain display.
   return (props) => <Picture {...props} frame={props.frame as Frame<ChainView>} words={words} />;
 }
 
@@ -61,7 +61,7 @@ function Node(props: PictureProps & { readonly node: FrameNode<ChainView> }): Co
   );
 }
 
-/** The nodes in groups, each with working links to its first node. */
+/** Groups the nodes by partition: each node joins the first group whose first member it has a working link to. */
 function sidesOf(frame: Frame<ChainView>): readonly (readonly FrameNode<ChainView>[])[] {
   const sides: FrameNode<ChainView>[][] = [];
   for (const node of frame.nodes) {

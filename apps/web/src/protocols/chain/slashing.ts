@@ -1,4 +1,4 @@
-/** Validators that vote for two blocks, and the blocks that punish them. */
+/** Shows slashing: validators that vote for two conflicting blocks, and the blocks that punish them for it. */
 
 import type { Address } from "@quorate/blockchain";
 import type { NodeId } from "@quorate/kernel";
@@ -10,12 +10,12 @@ import { blocksOf, type KnownBlock, type SentVote, votesOf } from "./history.ts"
 import type { ChainView } from "./view.ts";
 import type { Tag } from "./words.ts";
 
-/** A double vote or its punishment is the headline until so many blocks have followed. */
+/** A double vote or its punishment stays in the headline until this many blocks have followed. */
 const TOLD_BLOCKS = 8;
 
 const LIST = new Intl.ListFormat("en-GB");
 
-/** The validators against which a block has evidence. */
+/** Returns the validators against which the block carries evidence of double voting. */
 function offendersOf({ block: { seal } }: KnownBlock): readonly Address[] {
   return seal.type === "stake" ? seal.evidence.map(({ first }) => first.voter) : [];
 }
@@ -46,7 +46,10 @@ export function slashingTag(known: KnownBlock, frame: Frame): Tag | undefined {
   return hasDouble ? { text: "double vote", tone: "bad" } : plainTag(known);
 }
 
-/** The button that restarts a validator with software that signs twice: the selected one, or else the first. */
+/**
+ * Returns the button that restarts a validator with faulty software that signs twice. It targets the selected
+ * validator, or else the first correct one.
+ */
 export function slashingButtons(
   frame: Frame<ChainView>,
   selected?: NodeId,

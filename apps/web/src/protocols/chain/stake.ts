@@ -9,7 +9,10 @@ import { type KnownBlock, votesOf } from "./history.ts";
 import { isSlashed, slashingButtons, slashingHeadline, slashingTag } from "./slashing.ts";
 import type { ChainView } from "./view.ts";
 
-/** Longer than a block takes, also if a proposer is down. */
+/**
+ * The chain counts as halted after this long without a new block. A block takes less time than this even when a
+ * proposer is down.
+ */
 const HALT_MS = 4_000;
 const RULE = "A block is final at once when more than two thirds of the validators precommit it.";
 
@@ -65,7 +68,9 @@ export const display: Display<ChainView> = {
   headline: headlineOf,
 };
 
-/** The precommits for a block in its last round, or its prevotes as long as it has none. */
+/**
+ * Describes a block's support in its latest round: the number of precommits, or of prevotes if it has no precommit yet.
+ */
 function votesText(known: KnownBlock, frame: Frame<ChainView>): string {
   const { height, hash, finalMs, signatures } = known;
   if (height === 0) return "";
@@ -73,7 +78,8 @@ function votesText(known: KnownBlock, frame: Frame<ChainView>): string {
   const kind = votes.some((vote) => vote.kind === "precommit") ? "precommit" : "prevote";
   const rounds = votes.filter((vote) => vote.kind === kind).map(({ round }) => round);
   const sent = rounds.filter((round) => round === Math.max(...rounds)).length;
-  // A validator counts its own precommit before it has sent it.
+  // A validator counts its own precommit before sending it, so a final block can have more signatures than were seen on
+  // the network.
   const count = finalMs <= frame.atMs ? Math.max(sent, signatures) : sent;
   return `${count} ${kind}${count === 1 ? "" : "s"}`;
 }

@@ -14,7 +14,10 @@ interface TreeProps extends Pick<StageProps, "width" | "height"> {
   readonly words: ChainWords;
 }
 
-/** In pixels: a block, the least distances between two, and the line of heights. */
+/**
+ * A block's size, and the minimum distances between columns and between rows, in pixels. `AXIS` below is the height of
+ * the line of block heights.
+ */
 interface Sizes {
   readonly width: number;
   readonly height: number;
@@ -80,14 +83,17 @@ export function Tree({ frame, words, width, height }: TreeProps): ComponentChild
   );
 }
 
-/** The nearest ancestor in the picture. */
+/** Returns the block's nearest ancestor that is shown in the picture. */
 function ancestorOf({ known }: Placed, { blocks }: Layout): Placed | undefined {
   let before = known.parent;
   while (before !== undefined && !blocks.has(before)) before = before.parent;
   return before && blocks.get(before);
 }
 
-/** It changes the row between the column of the parent and the next one. */
+/**
+ * Returns the SVG path from a parent block to its child. If their rows differ, the path bends right after the parent's
+ * column.
+ */
 function edgeOf(from: Point, to: Point, { width }: Sizes, column: number): string {
   const [left, right] = [from.x + width / 2, from.x + column - width / 2];
   const bend = (left + right) / 2;

@@ -1,9 +1,9 @@
-/** What the page shows of a node of a blockchain. */
+/** The part of a blockchain node's state that the page shows. */
 
 import type { Address, ConsensusState, Engine, Hash, ObservedChain } from "@quorate/blockchain";
 import type { Ledger } from "@quorate/specs/blockchain";
 
-/** The node of the lab: an engine with a minimal execution layer. */
+/** A simulated blockchain node: a consensus engine with a minimal execution layer. */
 export type ChainProcess = Ledger<Engine & ObservedChain>;
 
 export interface ChainView {
@@ -11,20 +11,20 @@ export interface ChainView {
   readonly height: number;
   /** The height of the last final block. */
   readonly final: number;
-  /** The state of the engine after the head. */
+  /** The consensus engine's state after the head block. */
   readonly state: ConsensusState;
-  /** Those that may propose and vote on the next block. */
+  /** The validators that may propose and vote on the next block. */
   readonly validators: readonly Address[];
   readonly isFaulty: boolean;
 }
 
-/** Returns `before` if nothing has changed. */
+/** Extracts the view of a node. Returns `before` if neither the head nor the last final block has changed. */
 export function viewOf({ engine, isFaulty }: ChainProcess, before?: ChainView): ChainView {
   const { hash: head, block, state } = engine.tree.head;
   const final = engine.finalized.height;
   if (before?.head === head && before.final === final) return before;
   const validators = engine.validators.map(({ address }) => address);
-  // Each engine has such a state.
+  // The cast is safe because every engine's state is a `ConsensusState`.
   return {
     head,
     height: block.height,
@@ -35,7 +35,7 @@ export function viewOf({ engine, isFaulty }: ChainProcess, before?: ChainView): 
   };
 }
 
-/** The beginning of a hash, which tells blocks apart. */
+/** Shortens a hash to its first characters, which are enough to tell the blocks in the picture apart. */
 export function shortOf(hash: Hash): string {
   return hash.slice(0, 3);
 }

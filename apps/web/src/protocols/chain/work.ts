@@ -13,7 +13,10 @@ import {
 } from "./double-spend.ts";
 import type { ChainView } from "./view.ts";
 
-/** The unit of work: the expected attempts for a block at the first target. */
+/**
+ * The unit in which the picture shows work: the expected number of hash attempts for one block at the initial
+ * difficulty.
+ */
 const ATTEMPTS = 65_537;
 const RULE = "All miners search for the next block, and extend the chain with the most work.";
 

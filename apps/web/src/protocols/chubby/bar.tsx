@@ -1,13 +1,13 @@
-/** A period on the time line. */
+/** Draws a period of time as a labelled bar on the timeline. */
 
 import type { ComponentChildren } from "preact";
 
 /** The horizontal scale of the time line. */
 export interface Axis {
-  /** The shown moment, and the start of the time line. */
+  /** `atMs` is the moment on screen, and `fromMs` is the time at the timeline's left edge. */
   readonly atMs: number;
   readonly fromMs: number;
-  /** Pixels from the start; clamped to the time line. */
+  /** Converts a time to pixels from the left edge, clamped to the timeline's width. */
   x(ms: number): number;
 }
 
@@ -18,11 +18,11 @@ interface BarProps {
   readonly y: number;
   readonly height: number;
   readonly look: string;
-  /** The first that fits is shown. */
+  /** Alternative labels in order of preference. The first one that fits into the bar is shown. */
   readonly labels: readonly string[];
 }
 
-/** The width of a character in pixels, at most. */
+/** An upper bound for a character's width in pixels, used to estimate whether a label fits. */
 export const CHARACTER = 6.6;
 
 export function Bar({ axis, fromMs, endMs, y, height, look, labels }: BarProps): ComponentChildren {
@@ -50,7 +50,7 @@ interface FlagProps {
   readonly anchor?: "start" | "end";
 }
 
-/** A word beside a moment. */
+/** Draws a short label next to a point on the timeline. */
 export function Flag({ x, y, look, text, anchor = "start" }: FlagProps): ComponentChildren {
   if (x <= 0) return null;
   return (

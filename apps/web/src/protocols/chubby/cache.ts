@@ -1,4 +1,4 @@
-/** The files in the cache of a client (Burrows 2006, §2.7). */
+/** Works out which files a Chubby client has cached, and which of them are stale (Burrows 2006, §2.7). */
 
 import type { NodeId } from "@quorate/kernel";
 import { FILES } from "@quorate/specs/chubby";
@@ -10,11 +10,14 @@ import type { CellView } from "./view.ts";
 
 export interface Cache {
   readonly paths: readonly string[];
-  /** Those that the most advanced replica has changed since. */
+  /** The cached files that have since changed on the most up-to-date replica. */
   readonly stale: readonly string[];
 }
 
-/** A client in jeopardy does not use its cache, so it counts as empty. */
+/**
+ * Returns a client's cache at the frame's time. A client whose session is in jeopardy does not use its cache, so the
+ * cache then counts as empty.
+ */
 export function cacheOf(frame: Frame<CellView>, client: NodeId): Cache {
   const sessions = leasesOf(frame).clients.get(client)!;
   const isUsed =

@@ -42,7 +42,7 @@ const EVENTS = {
   held: ["holds the lock", true],
 } as const;
 
-// The casts state the vocabulary of the subject.
+// The casts below are safe because these hooks only receive values from the Chubby simulation.
 export const display: Display<CellView> = {
   subject: chubby,
   title: "Chubby",

@@ -1,4 +1,7 @@
-/** The way to a paused holder that a sequencer stops, and to a session that survives a fail-over. */
+/**
+ * The reader's tasks for Chubby. They show how a sequencer (a fencing token) stops a paused lock holder's write, and
+ * how a session survives a failover.
+ */
 
 import type { Frame } from "../../play/frame.ts";
 import type { Goal } from "../display.ts";

@@ -1,18 +1,21 @@
-/** The periods in which the session of a client is in jeopardy (Burrows 2006, §2.8). */
+/**
+ * Computes a client's grace periods: the times when its lease has expired and its session is in jeopardy (Burrows 2006,
+ * §2.8).
+ */
 
 import type { Sessions } from "./leases.ts";
 
 export interface Grace {
-  /** The end of the client's lease. */
+  /** The start of the grace period, which is when the client's lease expired. */
   readonly fromMs: number;
-  /** For an open period, when it will run out. */
+  /** The end of the grace period. While the period is still open, this is when it will run out. */
   readonly endMs: number;
   readonly result: "open" | "safe" | "expired";
-  /** See `Deadlines`. */
+  /** False for a client with the planted bug that makes it keep using its session after the lease has expired. */
   readonly hasJeopardy: boolean;
 }
 
-/** The grace periods that have begun by `atMs`, as they are at that time. */
+/** Returns the grace periods that have begun by `atMs`, each in the state that it has at that time. */
 export function gracePeriods({ deadlines }: Sessions, atMs: number): readonly Grace[] {
   const periods: Grace[] = [];
   const spans = deadlines.between(0, atMs);
@@ -21,7 +24,8 @@ export function gracePeriods({ deadlines }: Sessions, atMs: number): readonly Gr
     const untilMs = next?.atMs ?? atMs;
     if (times === undefined || times.leaseEndMs > untilMs) continue;
     const { session, leaseEndMs, graceEndMs, hasJeopardy } = times;
-    // A late answer continues the period.
+    // A reply can arrive so late that the lease it grants has already expired. The previous grace period then
+    // continues.
     const isContinued = leaseEndMs <= sinceMs && spans[i - 1]?.value?.session === session;
     const fromMs =
       (isContinued ? periods.pop()?.fromMs : undefined) ?? Math.max(sinceMs, leaseEndMs);
@@ -46,7 +50,10 @@ export function gracePeriods({ deadlines }: Sessions, atMs: number): readonly Gr
   return periods;
 }
 
-/** The state of a client's session by the time alone. A paused client notices it later. */
+/**
+ * Returns the state of a client's session, judged only by its deadlines. A paused client notices a change later than
+ * this says.
+ */
 export function stateAt({ deadlines }: Sessions, atMs: number): "safe" | "jeopardy" | "no session" {
   const times = deadlines.at(atMs);
   if (times === undefined || atMs >= times.graceEndMs) return "no session";

@@ -8,7 +8,7 @@ import { stateAt } from "./grace.ts";
 import { leasesOf, masterOf } from "./leases.ts";
 import type { CellView } from "./view.ts";
 
-/** A rejected write is the headline for this long. */
+/** A rejected write stays in the headline for this long. */
 const REJECTION_MS = 3_000;
 
 export function headlineOf(frame: Frame<CellView>): Headline {
@@ -55,7 +55,7 @@ export function headlineOf(frame: Frame<CellView>): Headline {
   return { text: `${holder.client} holds the lock`, explanation, tone: "good" };
 }
 
-/** The clients that regard the lock as theirs, although it is not. */
+/** Returns the clients that still believe they hold the lock, although they have lost it. */
 export function formerHolders(frame: Frame<CellView>): readonly NodeId[] {
   const { clients, holders } = leasesOf(frame);
   const current = holders.at(frame.atMs)?.generation;

@@ -1,4 +1,4 @@
-/** The KeepAlives of a client and their replies, as arrows between its leases and the master's. */
+/** Draws a client's KeepAlives and their replies as arrows between the client's leases and the master's. */
 
 import type { NodeId } from "@quorate/kernel";
 import type { CellVocabulary } from "@quorate/specs/chubby";
@@ -18,7 +18,10 @@ interface KeepAlivesProps {
   readonly bottom: number;
 }
 
-/** A reply and the next KeepAlive are a few milliseconds apart, so arrows slant by this many more pixels. */
+/**
+ * Extra slant of an arrow in pixels. A reply and the next KeepAlive are only milliseconds apart, so their arrows would
+ * otherwise overlap.
+ */
 const SLANT = 5;
 
 export function KeepAlives({
@@ -41,7 +44,8 @@ export function KeepAlives({
     const line = isCall
       ? { x1: x + 2, y1: bottom, x2: endX + 2 + SLANT, y2: hasFailed ? middle : top }
       : { x1: x - SLANT, y1: top, x2: endX - 1, y2: hasFailed ? middle : bottom };
-    // One label follows a reply and the next call. It yields to arrows and to the bar of a fault.
+    // A reply and the next call share one label to their right. The label is left out if it would overlap the next
+    // arrow or a fault's bar.
     const reply = arrows[i - 1]?.flight.to === client ? arrows[i - 1]!.name : "";
     const label = reply || name;
     const labelX = line.x2 + (hasFailed ? 3 : 0);
@@ -59,7 +63,10 @@ export function KeepAlives({
   });
 }
 
-/** The label of a message about a session: empty for a plain renewal, `undefined` for other messages. */
+/**
+ * Returns the label for a session message. It is empty for an ordinary lease renewal, and `undefined` for a message
+ * that is not drawn.
+ */
 function nameOf(flight: Flight): string | undefined {
   const message = flight.message as CellVocabulary["Message"]; // The vocabulary of the subject.
   if (message.type === "call")

@@ -21,7 +21,7 @@ test("a grace period begins at the end of the client's lease, and ends safe with
   const frame = await frameAt(`seed=1,scenario=manual,do=${faults}`, 8_000);
   const sessions = leasesOf(frame).clients.get("c1")!;
   const [, , last, next] = sessions.atClient;
-  // The lesson calls it M4: the new master assumes a full lease.
+  // This is the lease that the lesson calls M4: a new master assumes that the client has a full lease.
   const inherited = sessions.atMaster[3]!;
   assert.equal(leasesOf(frame).masters.get("n1")!.between(3_001, 8_000)[1]!.atMs, inherited.fromMs);
   assert.equal(inherited.endMs - inherited.fromMs, 2_000);

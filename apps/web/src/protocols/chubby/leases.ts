@@ -1,6 +1,6 @@
 /**
- * The leases of a run as the masters and the clients count them, with the holders of the lock and their writes. All times
- * are those of the simulation: the clocks of the nodes may be offset, and may drift.
+ * Records the leases of a run as the masters and as the clients see them, together with the lock's holders and their
+ * writes. All times are converted to simulation time, because the nodes' clocks may be offset and may drift.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -19,13 +19,15 @@ import type { Frame } from "../../play/frame.ts";
 import { Track } from "../../play/track.ts";
 
 export interface Lease {
-  /** Counts the leases of one client on one side, from 1. */
+  /**
+   * The lease's number, from 1. Each client's leases are numbered separately on the master's side and on the client's.
+   */
   readonly number: number;
   readonly fromMs: number;
   readonly endMs: number;
 }
 
-/** The session of a client after a step. */
+/** The deadlines of a client's session, as the client knows them after a simulation step. */
 interface Deadlines {
   readonly session: string;
   readonly leaseEndMs: number;
@@ -34,12 +36,12 @@ interface Deadlines {
   readonly hasJeopardy: boolean;
 }
 
-/** Both sides of the sessions of one client. */
+/** One client's sessions, as seen by the master and by the client. */
 export interface Sessions {
   readonly atMaster: Lease[];
   readonly atClient: Lease[];
   readonly deadlines: Track<Deadlines | undefined>;
-  /** When the cell has ended a session. */
+  /** The times at which the cell ended one of this client's sessions. */
   readonly endTimes: number[];
 }
 
@@ -53,17 +55,23 @@ export class Leases implements Spectator {
   /** The epoch of each replica while it is a master. */
   readonly masters: Map<NodeId, Track<number | undefined>> = new Map();
   readonly holders: Track<Holder | undefined> = new Track();
-  /** The content generation of each of `FILES`; 0 if it does not exist. */
+  /**
+   * The history of the content generation (Chubby's version number) of each file in `FILES`. It is 0 while the file
+   * does not exist.
+   */
   readonly files: Track<readonly number[]> = new Track();
   readonly writes: (WriteNote & { readonly atMs: number })[] = [];
   private simulation: { readonly now: number } = { now: 0 };
-  /** The clock of each node at the start of the run. */
+  /** What each node's clock showed at the start of the run. */
   private readonly offsets: Map<NodeId, number> = new Map();
-  /** Clients by session. */
+  /** Maps each session to the client that began it. */
   private readonly owners: Map<string, NodeId> = new Map();
-  /** The last end of a lease by a node's own clock, by node and session. */
+  /**
+   * The latest lease expiry that was seen for each node and session, by that node's clock. A different value means a
+   * new lease.
+   */
   private readonly ends: Map<string, number> = new Map();
-  /** Of the most advanced replica. */
+  /** The highest revision that any replica has reached so far. */
   private revision = 0;
   private living: readonly string[] = [];
 
@@ -115,7 +123,7 @@ export class Leases implements Spectator {
     const graceEndMs = this.timeOf(node, now, leaseEnd + session.remainingMs(leaseEnd));
     const hasJeopardy = session.state(leaseEnd) !== "valid";
     deadlines.set(atMs, { session: session.name, leaseEndMs, graceEndMs, hasJeopardy });
-    // An answer that has waited for a paused client grants a lease that is over.
+    // If the reply waited for a paused client, its lease may already have expired. Such a lease is not recorded.
     if (leaseEndMs > atMs) this.add(atClient, leaseEndMs);
   }
 
@@ -164,7 +172,10 @@ export class Leases implements Spectator {
     leases.push({ number: leases.length + 1, fromMs: this.simulation.now, endMs });
   }
 
-  /** When the clock of a node, which shows `now`, shows `then`. Its rate is constant. */
+  /**
+   * Converts a reading of a node's clock (`then`) to simulation time, given that the clock shows `now` at present. The
+   * clock's rate is constant.
+   */
   private timeOf(node: NodeId, now: number, then: number): number {
     const atMs = this.simulation.now;
     const passed = now - this.offsets.get(node)!;

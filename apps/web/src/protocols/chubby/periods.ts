@@ -1,4 +1,4 @@
-/** Values that change over time, as periods for the bars of the time line. */
+/** Turns a value's changes over time into periods, which the timeline draws as bars. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -12,14 +12,14 @@ export interface Period<T> {
   readonly endMs: number;
 }
 
-/** The periods with a value. The last one ends at `untilMs`. */
+/** Returns the periods during which the value is defined. A period that is still open ends at `untilMs`. */
 export function periodsOf<T>(changes: Changes<T>, untilMs: number): readonly Period<T>[] {
   return changes.flatMap(({ atMs: fromMs, value }, i) => {
     return value === undefined ? [] : [{ value, fromMs, endMs: changes[i + 1]?.atMs ?? untilMs }];
   });
 }
 
-/** The periods since `fromMs` in which a node takes no steps. */
+/** Returns the periods since `fromMs` during which a node was down or paused. */
 export function faultsOf(frame: Frame, node: NodeId, fromMs: number): readonly Period<string>[] {
   const states = frame.statesOf(node, fromMs).map(({ atMs, value: { view, isPaused } }) => {
     return { atMs, value: view === undefined ? "down" : isPaused ? "paused" : undefined };

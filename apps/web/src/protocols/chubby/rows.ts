@@ -1,4 +1,4 @@
-/** The vertical division of the time line. */
+/** Divides the timeline's height into rows. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -6,19 +6,21 @@ import type { Frame } from "../../play/frame.ts";
 import { leasesOf } from "./leases.ts";
 
 export interface Row {
-  /** A node, or the lock. */
+  /** The node that the row shows, or `undefined` for the lock's row. */
   readonly id: NodeId | undefined;
   readonly y: number;
   readonly height: number;
 }
 
-/** Heights, in rows of a replica. */
+/** The heights of a client's row and of a gap, as multiples of a replica's row. */
 const SESSION = 3.7;
 const GAP = 0.75;
-/** The height of a row in pixels. With the least, the picture scrolls. */
+/**
+ * The limits for the height of a replica's row in pixels. If the rows do not fit at the minimum, the picture scrolls.
+ */
 const ROW = { least: 18.5, most: 36 };
 
-/** The replicas, the clients, the lock, and the file server if there is one. */
+/** Lays out the rows from top to bottom: the replicas, the clients, the lock, and the file server if there is one. */
 export function rowsOf(
   frame: Frame,
   height: number,

@@ -1,4 +1,7 @@
-/** Figure 2 of Burrows 2006 for one client: the master's leases above, the client's below, and KeepAlives between them. */
+/**
+ * Draws one client's session as in figure 2 of Burrows 2006: the master's leases above, the client's below, and the
+ * KeepAlives between them.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
@@ -20,9 +23,12 @@ interface LaneProps {
   readonly height: number;
 }
 
-/** The part of the height for the leases of one side. Successive leases overlap, so they alternate between two rows. */
+/**
+ * The fraction of the lane's height given to the master's leases, and again to the client's. Successive leases overlap,
+ * so they alternate between two rows.
+ */
 export const SIDE = 0.35;
-/** From the bottom of the lane to the middle of the words below it. */
+/** The distance in pixels from the bottom of the lane to the middle of the labels below it. */
 const BELOW = 6;
 
 export function SessionLane({ frame, axis, client, y, height }: LaneProps): ComponentChildren {
@@ -103,7 +109,7 @@ function GracePeriod({
   );
 }
 
-/** The mark of a session's end, as long as it may be before the next session begins. */
+/** Returns the longest "session ended" label that fits before the next session's first lease. */
 function endText(leases: readonly Lease[], endMs: number, axis: Axis): string {
   const next = leases.find((lease) => lease.endMs > endMs && lease.fromMs <= axis.atMs);
   const room = axis.x(next?.fromMs ?? Infinity) - axis.x(endMs);
@@ -118,7 +124,7 @@ interface StaggeredProps extends Pick<LaneProps, "axis" | "y" | "height"> {
 function Staggered({ axis, leases, letter, y, height }: StaggeredProps): ComponentChildren {
   const shown = leases.filter(({ fromMs, endMs }) => fromMs <= axis.atMs && endMs > axis.fromMs);
   return shown.map(({ number, fromMs, endMs }) => {
-    // The next lease in the same row covers this one.
+    // The lease after next is drawn in the same row, so this bar must end where that one begins.
     const nextMs = leases[number + 1]?.fromMs ?? Infinity;
     const name = `${letter}${number}`;
     return (

@@ -1,4 +1,7 @@
-/** The cell, the leases of each client, the lock and the file server on one time line, which ends with the longest lease. */
+/**
+ * The Chubby picture: one timeline with the cell's replicas, each client's leases, the lock and the file server. It
+ * extends far enough into the future to show where the leases expire.
+ */
 
 import type { ComponentChildren } from "preact";
 
@@ -13,9 +16,12 @@ import { type Row, rowsOf } from "./rows.ts";
 import { SessionLane, SIDE } from "./session-lane.tsx";
 import { Writes } from "./writes.tsx";
 
-/** The height of the labels of seconds. */
+/** The height in pixels of the time axis with its labels. */
 const AXIS = 16;
-/** Longer than a lease. */
+/**
+ * How far the timeline extends past the current moment. This is a little longer than a lease, so that each lease's
+ * expiry is visible.
+ */
 const FUTURE_MS = 2_200;
 
 export function TimeLine({

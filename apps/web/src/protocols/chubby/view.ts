@@ -1,16 +1,22 @@
-/** What a node of a cell has of the lock and the files. */
+/** What one node in the Chubby simulation knows about the lock and the files. */
 
 import { type CellNode, ClientNode, FILES, ServerNode } from "@quorate/specs/chubby";
 
 export interface CellView {
   readonly role: "master" | "replica" | "client" | "file server";
-  /** The lock generation that a client regards as its own, or that of the last write on the file server. */
+  /**
+   * For a client, the generation (sequencer) of the lock that it believes it holds. For the file server, the generation
+   * of the last write.
+   */
   readonly generation?: number | undefined;
-  /** The content generation of each of `FILES` in the cache of a client: 0 for a cached absence. */
+  /**
+   * For a client, the cached content generation of each file in `FILES`. It is 0 if the client has cached that the file
+   * does not exist.
+   */
   readonly files?: readonly (number | undefined)[];
 }
 
-/** Returns `before` if nothing has changed. */
+/** Extracts the view of a node. Returns `before` if nothing in it has changed. */
 export function viewOf(process: CellNode, before: CellView | undefined): CellView {
   const view = read(process);
   const isSame =

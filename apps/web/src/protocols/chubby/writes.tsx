@@ -1,4 +1,7 @@
-/** The writes that the file server has received, each with its sequencer. Those of a former holder have an arrow. */
+/**
+ * Draws the writes that the file server has received, each with its sequencer. A write from a former lock holder also
+ * gets an arrow from its sender.
+ */
 
 import type { ComponentChildren } from "preact";
 
@@ -10,7 +13,7 @@ import type { Row } from "./rows.ts";
 interface WritesProps {
   readonly frame: Frame;
   readonly axis: Axis;
-  /** The file server has the last one. */
+  /** The timeline's rows. The last row is the file server's. */
   readonly rows: readonly Row[];
 }
 

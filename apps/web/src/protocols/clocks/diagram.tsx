@@ -1,6 +1,6 @@
 /**
- * The space-time diagram (Lamport 1978) with the vector of each event. One event is marked, at first the latest, and
- * each other one shows whether it is in its past, in its future, or concurrent.
+ * The space-time diagram (Lamport 1978), with each event's vector clock. One event is selected ("marked"), by default
+ * the latest. Every other event shows whether it happened before the selected one, after it, or concurrently.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -19,7 +19,8 @@ export function Diagram({ frame }: { readonly frame: Frame }): ComponentChildren
   const [chosen, choose] = useState<number>();
   const scroller = useRef<HTMLDivElement>(null);
   const [[width, height], setSize] = useState([0, 0]);
-  // The diagram gets the room that its key and the table leave, which changes with the siblings.
+  // Measure after every render. The diagram gets the space that the legend and the table leave, and the table's height
+  // changes with the number of siblings.
   useLayoutEffect(() => {
     const { clientWidth, clientHeight } = scroller.current!;
     if (clientWidth !== width || clientHeight !== height) setSize([clientWidth, clientHeight]);
@@ -35,7 +36,7 @@ export function Diagram({ frame }: { readonly frame: Frame }): ComponentChildren
   const onKeyDown = (event: KeyboardEvent): void => {
     const step = STEPS[event.key];
     if (step === undefined || marked === undefined) return;
-    // Otherwise the page would move time.
+    // Claim the arrow key, or the page would also use it to move through time.
     event.preventDefault();
     const { index } = events[events.indexOf(marked) + step] ?? marked;
     scroller.current!.querySelector<HTMLElement>(`[data-event="${index}"]`)!.focus();
@@ -110,7 +111,9 @@ function Mark({ frame, placed: { point, relation, x, y }, onChoose }: MarkProps)
 const CIRCLE = "M-5.5 0a5.5 5.5 0 1 0 11 0a5.5 5.5 0 1 0-11 0";
 const DIAMOND = "M0-8l8 8l-8 8l-8-8z";
 
-/** Each relation has its own shape. Triangles point away from the marked event. */
+/**
+ * The SVG shape for each relation to the selected event. The triangles for past and future point away from that event.
+ */
 const SIGNS: { readonly [R in Relation]: string } = {
   marked: DIAMOND,
   past: "M6-6.5v13l-12-6.5z",

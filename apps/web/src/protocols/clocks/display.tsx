@@ -1,4 +1,7 @@
-/** Vector clocks: a space-time diagram, and one key that the servers store by timestamps and as siblings. */
+/**
+ * The display for vector clocks: a space-time diagram, and one key that each server stores in two ways, with
+ * last-write-wins timestamps and as siblings.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import {
@@ -137,7 +140,7 @@ function hasSiblings({ siblings }: Copy): boolean {
   return siblings.values.length > 1;
 }
 
-/** Two servers of which each has a write that the other lacks. */
+/** Finds two servers with concurrent writes: each has a write that the other lacks. */
 function concurrentIn({ running }: Frame<Copy>): readonly NodeId[] | undefined {
   for (const a of running) {
     const { context } = a.view!.siblings;

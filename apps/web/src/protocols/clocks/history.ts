@@ -1,4 +1,4 @@
-/** The events of a run, for the space-time diagram. Those of a server remain while it is down. */
+/** Collects the events of a run for the space-time diagram, so that a server's events stay visible while it is down. */
 
 import type { NodeId } from "@quorate/kernel";
 import type { Spectator } from "@quorate/lab";
@@ -7,22 +7,25 @@ import { type Event, type EventId, isSame } from "@quorate/specs/vector-clocks";
 import type { Frame } from "../../play/frame.ts";
 import { firstAfter } from "../../play/track.ts";
 
-/** An event, or else a crash. Its times may be later than the shown moment. */
+/**
+ * A point in the diagram: an event, or a crash if `event` is undefined. The times in its fields may lie after the
+ * moment on screen.
+ */
 export interface Point {
-  /** Its place in the history. */
+  /** The point's index among all points of the run. */
   readonly index: number;
   readonly node: NodeId;
   readonly event: Event | undefined;
-  /** Of a receipt: the sending of its message. */
+  /** For a receive event, the event that sent the message. */
   readonly cause: Point | undefined;
-  /** Of a sending: when the message leaves, and how long it travels. A lost one has no duration. */
+  /** For a send event, when the message leaves and how long it travels. A lost message has no duration. */
   flight?: { readonly sentMs: number; readonly durationMs: number | undefined };
   receivedMs?: number;
-  /** When a crash has lost the event, which was not durable yet. */
+  /** The time of the crash that erased this event, if one happened before the event was durable. */
   undoneMs?: number;
 }
 
-/** The diagram has so many points at most. */
+/** The diagram shows at most this many of the latest points. */
 const SHOWN = 60;
 
 export class History implements Spectator {
@@ -30,7 +33,7 @@ export class History implements Spectator {
   private readonly times: number[] = [];
   private simulation: { readonly now: number } = { now: 0 };
 
-  /** The last points up to a moment, the oldest first. */
+  /** Returns the latest points up to the frame's time, oldest first. */
   static of({ chronicle, atMs }: Frame): readonly Point[] {
     const { points, times } = chronicle as History; // The display has created it.
     const end = firstAfter(times, atMs);
@@ -49,11 +52,14 @@ export class History implements Spectator {
   }
 
   sent(_from: NodeId, _to: NodeId, event: unknown, _: boolean, delays: readonly number[]): void {
-    // A message is the event that sent it.
+    // The cast is safe because these servers use the send event itself as the message.
     this.pointOf(event as Event).flight = { sentMs: this.simulation.now, durationMs: delays[0] };
   }
 
-  /** Each event is one record. Messages that wait for the disk are lost. */
+  /**
+   * Records a crash. Each event is one disk record, so the node's last `lost` events are erased. Messages that were
+   * still waiting for the disk are lost too.
+   */
   stopped(node: NodeId, _kept: number, lost: number): void {
     const { now } = this.simulation;
     const events = this.points.filter((point) => point.node === node && point.event !== undefined);

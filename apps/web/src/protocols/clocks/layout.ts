@@ -1,4 +1,4 @@
-/** The places of events in the space-time diagram, and their relations to the marked event. */
+/** Positions the events in the space-time diagram, and works out how each relates to the selected ("marked") event. */
 
 import type { NodeId } from "@quorate/kernel";
 import type { Event } from "@quorate/specs/vector-clocks";
@@ -6,21 +6,27 @@ import type { Event } from "@quorate/specs/vector-clocks";
 import type { Frame } from "../../play/frame.ts";
 import type { Point } from "./history.ts";
 
-/** `equal`: another event with the same vector, which only a bug creates. `undone`: lost in a crash. */
+/**
+ * How a point relates to the selected event. `equal` is a different event with the same vector, which only a bug can
+ * cause. `undone` is an event that a crash erased.
+ */
 export type Relation = "marked" | "past" | "future" | "concurrent" | "equal" | "undone" | "crash";
 
 export interface Placed {
   readonly point: Point;
   readonly relation: Relation;
-  /** In pixels. */
+  /** The point's position in the diagram, in pixels. */
   readonly x: number;
   readonly y: number;
 }
 
-/** The least horizontal distances, in pixels: between any two events, and between the ends of a message. */
+/**
+ * The minimum horizontal distance between two events, in pixels. `MESSAGE` is the minimum between the two ends of a
+ * message.
+ */
 const GAP = 22;
 export const MESSAGE = 46;
-/** The width of a character of a vector. */
+/** The width in pixels of one character in a vector's label. */
 const CHARACTER = 7.3;
 
 const RELATIONS = {
@@ -30,7 +36,10 @@ const RELATIONS = {
   equal: "equal",
 } as const;
 
-/** Events keep their order in time, but not their distances: each needs room for its vector. */
+/**
+ * Positions the points from left to right. They keep their order in time, but are spaced by the room that their labels
+ * need rather than by elapsed time.
+ */
 export function place(
   frame: Frame,
   points: readonly Point[],
@@ -61,25 +70,30 @@ function labelLength(frame: Frame, event: Event): number {
   return Math.max(vectorText(frame, event).length, written.length);
 }
 
-/** Whether the arrow to a place would pass through an event, and so seem to end there. */
+/** Whether an arrow from `from` to (x, y) would pass through another event, and so seem to end there. */
 function isOnArrow(event: Placed, from: Placed, x: number, y: number): boolean {
   const part = (event.y - from.y) / (y - from.y);
   return part > 0 && part < 1 && Math.abs(from.x + (x - from.x) * part - event.x) < GAP * 0.7;
 }
 
-/** Whether a point is an event that has a past and a future. */
+/**
+ * Whether a point is an event that still exists at the frame's time, rather than a crash or an event that a crash
+ * erased.
+ */
 export function isEvent({ atMs }: Frame, { event, undoneMs = Infinity }: Point): boolean {
   return event !== undefined && undoneMs > atMs;
 }
 
-/** Only the vectors decide, and not the arrows of the diagram. */
+/**
+ * Relates a point to the selected event by comparing their vector clocks. The diagram's arrows play no part in this.
+ */
 function relationOf(frame: Frame, point: Point, marked: Point | undefined): Relation {
   if (point.event === undefined) return "crash";
   if (!isEvent(frame, point)) return "undone";
   return point === marked ? "marked" : RELATIONS[point.event.stamp.compare(marked!.event!.stamp)];
 }
 
-/** `[2,0,1]`: the counter of each server, in the order of their names. */
+/** Formats an event's vector clock, such as `[2,0,1]`, with the servers in the order of their names. */
 export function vectorText({ nodes }: Frame, { stamp }: Event): string {
   return `[${nodes.map(({ id }) => stamp.get(id)).join(",")}]`;
 }

@@ -1,4 +1,7 @@
-/** What lies behind the events: a line for each server, an arrow for each message, and the cones of past and future. */
+/**
+ * Draws the background of the space-time diagram: a line for each server, an arrow for each message, and the cones of
+ * past and future.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
@@ -11,14 +14,17 @@ interface LinesProps {
   readonly frame: Frame;
   readonly placed: readonly Placed[];
   readonly yOf: (node: NodeId) => number;
-  /** In pixels: the whole diagram, and the height of a server's row. */
+  /** The diagram's width, and the height of one server's row, in pixels. */
   readonly width: number;
   readonly row: number;
 }
 
-/** An arrow ends so far from the centre of its event. */
+/** An arrow stops this many pixels short of its event's centre. */
 const RADIUS = 10;
-/** The part of its way that a message is drawn while it waits for the disk, and when it is lost. */
+/**
+ * The fraction of an arrow that is drawn while its message waits for the sender's disk. `LOST` is the fraction for a
+ * lost message.
+ */
 const WAITING = 0.45;
 const LOST = 0.55;
 
@@ -38,7 +44,10 @@ export function Lines(props: LinesProps): ComponentChildren {
   );
 }
 
-/** The region with all events of the past, or of the future (Mattern 1989). Its tip is the marked event. */
+/**
+ * Shades the region with all events in the selected event's past, or in its future (Mattern 1989). The selected event
+ * is the cone's tip.
+ */
 function Cone(props: LinesProps & { readonly relation: "past" | "future" }): ComponentChildren {
   const { frame, placed, width, row, relation } = props;
   const [edge, margin] = relation === "past" ? [0, RADIUS + 4] : [width, -RADIUS - 4];
@@ -53,7 +62,10 @@ function Cone(props: LinesProps & { readonly relation: "past" | "future" }): Com
   return <polygon class={`cone ${relation}`} points={points.join(" ")} />;
 }
 
-/** The message that an event has received, or the one that it has sent and that has not arrived. */
+/**
+ * Draws a point's message. A receive event gets the complete arrow, and a send event gets a partial one while its
+ * message has not arrived.
+ */
 function Message({ frame, placed, yOf, at }: LinesProps & { readonly at: Placed }) {
   const { event, cause, flight, receivedMs = Infinity } = at.point;
   if (cause !== undefined) {
@@ -67,7 +79,7 @@ function Message({ frame, placed, yOf, at }: LinesProps & { readonly at: Placed 
   }
   const { sentMs, durationMs } = flight;
   const part = (frame.atMs - sentMs) / Math.max(1, durationMs ?? 0);
-  // A paused server receives its messages when it continues.
+  // An overdue message is not lost if its receiver is paused, because it is delivered when the receiver resumes.
   const isLost = durationMs === undefined || (part > 1 && !frame.node(event.to).isPaused);
   if (!isLost)
     return <Arrow from={at} to={to} part={Math.min(1, WAITING + (1 - WAITING) * part)} />;

@@ -1,4 +1,7 @@
-/** What each server keeps by timestamps and as siblings, side by side, with its buttons to write and to send. */
+/**
+ * A table that compares what each server keeps with last-write-wins timestamps and with siblings. Each row has buttons
+ * to write and to send.
+ */
 
 import { type Copy, isSame, VALUES, type Write } from "@quorate/specs/vector-clocks";
 import type { ComponentChildren } from "preact";
@@ -113,12 +116,15 @@ function Values({ copy, isPaused }: { copy: Copy; isPaused: boolean }): Componen
   );
 }
 
-/** The writes that timestamps have dropped, although no other write has replaced them. */
+/** Returns the writes that last-write-wins has dropped although no causally later write replaced them. */
 export function lostOf({ latest, siblings }: Copy): readonly Write[] {
   return siblings.values.filter((write) => !isSame(write, latest!));
 }
 
-/** Whether the greatest timestamp is that of a write which a later one has replaced. */
+/**
+ * Whether clock skew has picked the wrong winner: the greatest timestamp belongs to a write that a causally later one
+ * has replaced.
+ */
 export function isSkewed(copy: Copy): boolean {
   return copy.latest !== undefined && lostOf(copy).length === copy.siblings.values.length;
 }

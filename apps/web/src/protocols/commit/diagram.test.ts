@@ -7,7 +7,7 @@ import { Layout } from "./layout.ts";
 import { shownTransaction } from "./transactions.ts";
 
 const MANUAL = "nodes=4,seed=1,scenario=manual";
-/** With this seed, all votes on the next transactions are yes. */
+/** A run whose seed makes all participants vote yes on the first transactions. */
 const COMMITTED = "nodes=4,seed=2,scenario=manual,do=10.ask.n1.13";
 
 async function sessionAt(line: string, atMs: number): Promise<Session> {
@@ -21,7 +21,7 @@ function layoutOf({ frame }: Session): Layout {
   return new Layout(frame, shownTransaction(frame)!, 13);
 }
 
-/** The states and the sent messages on a lifeline, from the top. */
+/** Lists a node's states and sent messages in the order of its lifeline, from top to bottom. */
 function lifeline(session: Session, node: string): string {
   const { boxes, arrows } = layoutOf(session);
   const states = boxes.filter((box) => box.node === node);

@@ -13,15 +13,15 @@ import { type CommitView, type Doubt, viewOf } from "./view.ts";
 
 type CommitFrame = Frame<CommitView>;
 
-/** What differs between the protocols. */
+/** The parts of the display that differ between two-phase and three-phase commit. */
 export interface CommitProtocol extends Pick<
   Display<CommitView>,
   "subject" | "title" | "purpose" | "settings" | "variants" | "goals"
 > {
   readonly phases: Phases;
-  /** Whether a participant in doubt cannot get the outcome until a fault ends. */
+  /** Whether a participant that is in doubt is blocked: it cannot learn the outcome until some fault is repaired. */
   isBlocked(frame: CommitFrame, node: NodeId, doubt: Doubt): boolean;
-  /** Why it cannot. */
+  /** The explanation that the headline shows when a participant is blocked. */
   readonly blocking: string;
 }
 
@@ -59,7 +59,7 @@ const UP_TO_THE_VOTES: Operation = {
 
 export function commitDisplay(protocol: CommitProtocol): Display<CommitView> {
   const { subject, title, purpose, settings, variants = [], goals, phases } = protocol;
-  // The casts state the vocabulary of the subject.
+  // The casts below are safe because these hooks only receive values from the commit simulation.
   return {
     subject,
     title,
@@ -103,7 +103,8 @@ function headlineOf(frame: CommitFrame, protocol: CommitProtocol): Headline {
   const blocked = frame.running.filter(({ id, view }) => {
     return view!.doubts.some((doubt) => protocol.isBlocked(frame, id, doubt));
   });
-  // A violation may concern another transaction.
+  // After a violation, do not report blocked nodes, because they may be blocked on a different transaction than the
+  // violation's.
   if (blocked.length > 0 && frame.finding === undefined) {
     const text = `${are(blocked.map(({ id }) => id))} blocked`;
     return { text, explanation: protocol.blocking, tone: "bad" };
@@ -169,7 +170,7 @@ export function reachesCoordinator(frame: CommitFrame, node: NodeId, { tx }: Dou
   return frame.reachedBy(node).some(({ id }) => id === parseTxId(tx)!.coordinator);
 }
 
-/** The first goal of both protocols. */
+/** The reader's first task in both protocols: commit a transaction. */
 export function commitGoal(lesson: string): Goal<CommitView> {
   return {
     title: "Commit",

@@ -1,7 +1,8 @@
 /**
- * The vertical positions in the sequence diagram of a transaction. A position follows from causality, not from time, since
- * a timeout lasts a hundred times longer than a write: an event lies below the earlier ones of its node, and an arrival
- * below its send. Faults and timeouts are rules across all lifelines, with their times.
+ * Computes the vertical positions in a transaction's sequence diagram. Positions follow causality instead of time,
+ * because a timeout lasts a hundred times longer than a write. An event lies below its node's earlier events, and a
+ * message arrives below where it was sent. Faults and timeouts are horizontal rules across all lifelines, labelled with
+ * their times.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -24,12 +25,15 @@ export interface Arrow {
   readonly name: MessageName;
   readonly y: number;
   endY: number;
-  /** The part of its way that the message has covered, from 0 to 1. */
+  /** The fraction of its way that the message has covered, from 0 to 1. */
   readonly part: number;
   readonly isLost: boolean;
-  /** Of the arrows that leave a node together, only the first is named. */
+  /**
+   * Whether the arrow gets a label. When a node sends the same message to several nodes at once, only the first arrow
+   * does.
+   */
   readonly isNamed: boolean;
-  /** Retries share an arrow. */
+  /** How often the message was sent. Retries share one arrow. */
   count: number;
 }
 
@@ -46,18 +50,20 @@ export interface Rule {
   readonly isFault: boolean;
 }
 
-/** A stretch of a lifeline, which ends where the next one begins. */
+/** A segment of a lifeline that is drawn in one style. It ends where the next segment begins. */
 export interface Stretch {
   readonly y: number;
   readonly look: "up" | "doubt" | "down";
 }
 
-/** Heights in pixels. */
+/** The heights in pixels of a state's box, a message's label and a horizontal rule. */
 const BOX = 18;
 const LABEL = 15;
 
 const RULE = 22;
-/** An event after a longer silence was caused by a timeout. */
+/**
+ * An event that follows a silence longer than this is taken to be caused by a timeout, and gets a rule with its time.
+ */
 const SILENCE_MS = 120;
 
 const IN_DOUBT: ReadonlySet<StateName> = new Set(["prepared", "pre-committed", "pre-aborted"]);
@@ -70,15 +76,21 @@ export class Layout {
   private readonly frame: Frame;
   private readonly transaction: Transaction;
   private readonly slope: number;
-  /** Where the next event of each node may begin. */
+  /** For each node, the y coordinate at which its next event may begin. */
   private readonly cursors: Map<NodeId, number> = new Map();
   private readonly drawn: Map<Sent, Arrow> = new Map();
-  /** The arrows since the last state or fault, by sender, receiver and name. */
+  /**
+   * The arrows drawn since the last state change or fault, by sender, receiver and message name. A retry reuses one of
+   * them.
+   */
   private readonly recent: Map<string, Arrow> = new Map();
   private lastSent: Sent | undefined;
   private lastMs: number;
 
-  /** @param slope - How far an arrow descends, at least. */
+  /**
+   * Lays out a transaction as far as it has got at the frame's time.
+   * @param slope - The minimum number of pixels that an arrow descends.
+   */
   constructor(frame: Frame, transaction: Transaction, slope: number) {
     this.slope = slope;
     this.frame = frame;
@@ -96,7 +108,7 @@ export class Layout {
     return Math.max(...this.cursors.values(), ...this.arrows.map(({ endY }) => endY));
   }
 
-  /** The entries so far, and the faults among them. */
+  /** Returns the transaction's entries up to the frame's time, merged in order with the faults since it began. */
   private events(): readonly (Entry | Fault)[] {
     const { frame, transaction } = this;
     const entries = transaction.entries.filter(({ atMs }) => atMs <= frame.atMs);
@@ -137,7 +149,10 @@ export class Layout {
     this.lastSent = sent;
   }
 
-  /** A message is lost by the network, or by a receiver that is down. */
+  /**
+   * Works out how far a message has got, and whether it is lost. It is lost if the network drops it, or if its receiver
+   * is down.
+   */
   private wayOf({ to, atMs, dueMs, isReceived }: Sent): Pick<Arrow, "part" | "isLost"> {
     const { frame } = this;
     if (dueMs === undefined) return { part: 1, isLost: true };
@@ -155,7 +170,10 @@ export class Layout {
     this.recent.clear();
   }
 
-  /** A fault after the last entry only matters while a participant is in doubt. */
+  /**
+   * Draws a fault as a rule. A fault after the transaction's last entry is drawn only while some participant is still
+   * in doubt.
+   */
   private fault({ text, atMs }: Fault): void {
     const isOver = atMs > this.transaction.entries.at(-1)!.atMs;
     if (isOver && !this.frame.nodes.some(({ id }) => this.isInDoubt(id))) return;
@@ -170,7 +188,7 @@ export class Layout {
   }
 
   private rule(text: string, isFault: boolean, atMs: number): number {
-    // A message that is still on its way ends below the rule.
+    // Extend the arrows of messages that are still in flight, so that they end below the new rule.
     const crossing = [...this.drawn].flatMap(([{ dueMs = 0 }, arrow]) =>
       dueMs >= atMs ? [arrow] : [],
     );

@@ -1,4 +1,7 @@
-/** The names of messages and states in the papers (Skeen 1981; Mohan, Lindsay & Obermarck 1986). */
+/**
+ * Translates our message and state types to the names that the papers use (Skeen 1981; Mohan, Lindsay & Obermarck
+ * 1986).
+ */
 
 import type { CommitVocabulary } from "@quorate/commit";
 import type { SiteRecord } from "@quorate/specs/two-phase";
@@ -32,7 +35,7 @@ export type StateName =
   | "aborted"
   | "end";
 
-/** What a message or a state belongs to. Each has a colour. */
+/** The protocol phase that a message or a state belongs to. Each phase has its own colour in the diagram. */
 export type Phase = "voting" | "pre" | "commit" | "abort" | "asking";
 
 export const PHASES: { readonly [name in MessageName | StateName]: Phase } = {
@@ -59,11 +62,11 @@ export function messageName(message: CommitVocabulary["Message"]): MessageName {
   if (message.type === "vote") return NAMES[message.vote];
   if (message.type === "decide") return NAMES[message.outcome];
   if (message.type === "state") return NAMES[message.state];
-  // The other types belong to Paxos Commit.
+  // The cast is safe because the types that `NAMES` lacks occur only in Paxos Commit.
   return NAMES[message.type as keyof typeof NAMES];
 }
 
-/** The state that a record stores; `undefined` if it concerns no transaction. */
+/** Returns the transaction state that a disk record stores, or `undefined` if the record is not about a transaction. */
 export function stateOf(record: CommitVocabulary["Record"] | SiteRecord): StateName | undefined {
   switch (record.type) {
     case "collecting":

@@ -27,7 +27,8 @@ test("the reader blocks two-phase commit, and splits three-phase commit", async 
   await shows("n2: committed");
   await shows("n4: aborted");
 
-  // A new run keeps the variant, which is the default of a line.
+  // Changing the number of nodes keeps the chosen variant. The URL does not mention it, because quorums are the
+  // default.
   await page.selectOption("#variant", "Quorums");
   await page.selectOption("#nodes", "5");
   await page.waitForURL(/#three-phase@1,nodes=5,seed=/);

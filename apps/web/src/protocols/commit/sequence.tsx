@@ -9,18 +9,21 @@ import { type Arrow, type Box, Layout } from "./layout.ts";
 import { type Phase, PHASES } from "./names.ts";
 import { shownTransaction, type Transaction } from "./transactions.ts";
 
-/** The phases of a protocol for its legend. */
+/** A protocol's phases, each with its text in the legend. */
 export type Phases = readonly (readonly [Phase, string])[];
 
-/** Narrower columns have no room for the names of states, so the diagram shrinks a little, and then scrolls. */
+/**
+ * The minimum width in pixels of a node's column, which the state names need. If the columns do not fit, the diagram
+ * zooms out a little, and then scrolls.
+ */
 const COLUMN = 78;
 const LEAST_ZOOM = 0.86;
 const SCROLLBAR = 12;
-/** The lifelines continue below the last event. */
+/** How many pixels the lifelines continue below the last event. */
 const TAIL = 14;
-/** The height of the heads, the tail and the legend. */
+/** The combined height in pixels of the node labels, the lifelines' tail and the legend. */
 const FIXED = 85;
-/** In a narrower column, the longest name is abbreviated. */
+/** In columns narrower than this many pixels, "pre-committed" is abbreviated. */
 const WIDE = 115;
 
 export function Sequence(props: StageProps & { readonly phases: Phases }): ComponentChildren {
@@ -68,7 +71,7 @@ export function Sequence(props: StageProps & { readonly phases: Phases }): Compo
   );
 }
 
-/** The steepest arrows with which the diagram fits. */
+/** Lays out the diagram with the steepest arrows that still let it fit into `height`. */
 function fitted(frame: StageProps["frame"], transaction: Transaction, height: number): Layout {
   for (const slope of [44, 24]) {
     const layout = new Layout(frame, transaction, slope);
@@ -77,7 +80,10 @@ function fitted(frame: StageProps["frame"], transaction: Transaction, height: nu
   return new Layout(frame, transaction, 13);
 }
 
-/** Scrolls to the latest event when the diagram has grown, and leaves the reader's position otherwise. */
+/**
+ * Scrolls to the latest event when the diagram's size has changed. Otherwise it leaves the reader's scroll position
+ * alone.
+ */
 function follow(sheet: HTMLElement | null, height: number): void {
   const size = `${height} in ${sheet?.clientHeight}`;
   if (sheet === null || sheet.dataset["size"] === size) return;
@@ -212,7 +218,7 @@ interface LegendProps {
   readonly boxes: readonly Box[];
 }
 
-/** The kinds of writes that are rare or brief are only listed while the diagram has them. */
+/** The legend. It always lists forced writes, and the other kinds of write only while the diagram contains them. */
 function Legend({ phases, boxes }: LegendProps): ComponentChildren {
   const others = (["unforced", "unsynced", "lost"] as const).filter((kind) =>
     boxes.some(({ write }) => write === kind),

@@ -1,4 +1,7 @@
-/** Three-phase commit. A new run has Skeen's original termination protocol, so that the reader can split it. */
+/**
+ * The display for three-phase commit. A new run uses Skeen's original termination protocol, so that the reader can make
+ * the nodes decide differently.
+ */
 
 import { quorumMove } from "@quorate/commit";
 import { threePhase } from "@quorate/specs/three-phase";

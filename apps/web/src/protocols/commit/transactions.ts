@@ -1,4 +1,4 @@
-/** The messages, states and writes of each transaction of a run, in the order of the simulation. */
+/** Collects each transaction's messages, states and disk writes during a run, in the order in which they happen. */
 
 import { type CommitVocabulary, parseTxId, type TxId } from "@quorate/commit";
 import type { NodeId } from "@quorate/kernel";
@@ -12,7 +12,7 @@ type Message = CommitVocabulary["Message"];
 
 interface Event {
   readonly atMs: number;
-  /** Events of the same millisecond are ordered, too. */
+  /** A sequence number that also orders events within the same millisecond. */
   readonly order: number;
 }
 
@@ -21,18 +21,18 @@ export interface Sent extends Event {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly name: MessageName;
-  /** When it reaches the receiver; `undefined` if the network loses it. */
+  /** When the message reaches the receiver, or `undefined` if the network loses it. */
   readonly dueMs: number | undefined;
-  /** False for a receiver that is down. */
+  /** Whether the receiver has processed the message. It stays false if the receiver is down. */
   isReceived: boolean;
 }
 
 export interface Write {
   readonly position: number;
   readonly tx: TxId | undefined;
-  /** When the disk has synced the record, or a crash has lost it. */
+  /** When the disk synced the record or a crash lost it. It is `Infinity` until then. */
   endMs: number;
-  /** `forced`: a message has waited for the sync. */
+  /** How the write ended. `forced` means that a message had to wait for its sync. */
   result: "forced" | "unforced" | "lost";
 }
 
@@ -60,14 +60,14 @@ export interface Transaction {
 
 export class Transactions implements Spectator {
   readonly faults: Fault[] = [];
-  /** In the order of their first events. */
+  /** All transactions, in the order of their first events. */
   readonly all: Transaction[] = [];
   readonly byId: Map<TxId, Transaction> = new Map();
   private simulation: { readonly now: number } = { now: 0 };
   private order = 0;
   private readonly inFlight: WeakMap<Message, Sent> = new WeakMap();
   private readonly unsynced: Map<NodeId, Write[]> = new Map();
-  /** The writes that became durable in this step. */
+  /** The writes that became durable in the current simulation step. */
   private synced: readonly Write[] = [];
 
   opened(simulation: { readonly now: number }): void {
@@ -97,7 +97,7 @@ export class Transactions implements Spectator {
       this.enter(from, message.tx, "collecting");
     }
     this.force(message.tx);
-    // A coordinator that is also a participant has one lifeline.
+    // A coordinator that is also a participant has only one lifeline, so its messages to itself are not drawn.
     if (from === to) return;
     const stamp = this.stamp();
     const dueMs = delays.length === 0 ? undefined : stamp.atMs + Math.min(...delays);
@@ -149,7 +149,10 @@ export class Transactions implements Spectator {
     this.fault(action.type === "calm" ? "faults end" : actionText(action));
   }
 
-  /** A node reports a state in several ways, as a note, an output and a record: they are one entry. */
+  /**
+   * Records that a node has entered a state. A node may report the same state in a note, an output and a disk record,
+   * and these are merged into one entry.
+   */
   private enter(node: NodeId, tx: TxId, state: StateName, write?: Write): void {
     const { entries } = this.of(tx);
     const same = entries.findLast((each): each is Entered => {
@@ -165,7 +168,10 @@ export class Transactions implements Spectator {
     entries.push({ type: "entered", ...this.stamp(), node, state, write });
   }
 
-  /** A message that leaves when a sync completes has waited for it (kernel K4). */
+  /**
+   * Marks the transaction's just-synced writes as forced. A message that leaves in the step in which a sync completes
+   * has been waiting for that sync (kernel K4).
+   */
   private force(tx: TxId): void {
     for (const write of this.synced) if (write.tx === tx) write.result = "forced";
   }
@@ -193,7 +199,7 @@ export function transactionsOf({ chronicle }: Frame): Transactions {
   return chronicle as Transactions; // The display has created it.
 }
 
-/** The transaction that a violation names, or else the latest one. */
+/** Picks the transaction to draw: the one that the run's violation mentions, or else the latest one. */
 export function shownTransaction(frame: Frame): Transaction | undefined {
   const { all, byId } = transactionsOf(frame);
   const words = frame.at(Infinity).finding?.text.split(/[ ,]/) ?? [];
@@ -202,7 +208,7 @@ export function shownTransaction(frame: Frame): Transaction | undefined {
   return named.find(hasBegun) ?? all.findLast(hasBegun);
 }
 
-/** The nodes that have entered a state up to a moment. */
+/** Returns the nodes that have entered a state by `atMs`, except those whose record of it was lost in a crash. */
 export function nodesIn(
   { entries }: Transaction,
   state: StateName,

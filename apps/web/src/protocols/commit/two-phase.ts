@@ -8,7 +8,10 @@ import type { Display } from "../display.ts";
 import { commitDisplay, commitGoal, reachesCoordinator } from "./display.tsx";
 import { type CommitView, type Doubt, reachedStates } from "./view.ts";
 
-/** With cooperative termination, another participant may have the outcome. */
+/**
+ * Whether a participant in doubt has no way to learn the outcome. It needs the coordinator or, with cooperative
+ * termination, another participant that knows the outcome.
+ */
 function isBlocked(frame: Frame<CommitView>, node: NodeId, doubt: Doubt): boolean {
   if (reachesCoordinator(frame, node, doubt)) return false;
   return frame.settings["cooperative"] === 0 || reachedStates(frame, node, doubt) !== undefined;

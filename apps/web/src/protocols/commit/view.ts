@@ -1,4 +1,4 @@
-/** The transactions that have not ended at a node. */
+/** What the page shows of a node in a commit protocol: its unfinished transactions. */
 
 import {
   type Branch,
@@ -11,7 +11,7 @@ import type { NodeId } from "@quorate/kernel";
 
 import type { Frame } from "../../play/frame.ts";
 
-/** A participant has voted yes, and has no outcome. */
+/** A transaction about which a participant is in doubt: it has voted yes, but does not know the outcome. */
 export interface Doubt extends Pick<Branch, "participants"> {
   readonly tx: TxId;
   readonly state: PendingState;
@@ -21,11 +21,11 @@ export interface CommitView {
   /** The undecided transactions that the node coordinates. */
   readonly undecided: readonly TxId[];
   readonly doubts: readonly Doubt[];
-  /** All of this in words. */
+  /** A summary of `undecided` and `doubts` as text. */
   readonly text: string;
 }
 
-/** Returns `before` if nothing has changed. */
+/** Extracts the view of a node. Returns `before` if nothing in it has changed. */
 export function viewOf(
   { polls, branches }: CommitNode,
   before: CommitView | undefined,
@@ -43,7 +43,10 @@ export function viewOf(
   return before?.text === text ? before : { undecided, doubts, text };
 }
 
-/** The states of the participants that `node` reaches; `undefined` if one of them is not in doubt, and so can tell the outcome. */
+/**
+ * Returns the states of the participants that `node` can reach. Returns `undefined` if one of them is not in doubt,
+ * because that one can tell the outcome.
+ */
 export function reachedStates(
   frame: Frame<CommitView>,
   node: NodeId,

@@ -17,7 +17,7 @@ import { isEditedApart, Replicas, type Versioned } from "./replicas.tsx";
 interface CartView extends Versioned {
   readonly cart: readonly string[];
   readonly visits: number;
-  /** Replicas with equal texts have the same changes. */
+  /** The replica's version vector as a string. Replicas with equal strings have applied the same changes. */
   readonly version: string;
 }
 
@@ -93,11 +93,11 @@ function requestText(request: Request): string {
   return request.type === "edit" ? commandText(request.command) : request.type;
 }
 
-/** Returns `before` if nothing has changed. */
+/** Extracts the view of a replica. Returns `before` if its version vector has not changed. */
 function viewOf(replica: ShopReplica, before: CartView | undefined): CartView {
   const version = JSON.stringify(replica.version);
   if (before?.version === version) return before;
-  // An actor is the name of its node, then `~` and its incarnation.
+  // An actor id has the form `node~incarnation`. Add up the counters of each node's incarnations.
   const vector = new Map<NodeId, number>();
   for (const actor of replica.version.actors) {
     const node = actor.split("~")[0]!;

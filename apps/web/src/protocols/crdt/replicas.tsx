@@ -1,4 +1,4 @@
-/** Replicas as cards, one below the other, and beside them their links with the messages on them. */
+/** Draws CRDT replicas as a column of cards. Beside them are their links, with the messages in flight. */
 
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
@@ -9,16 +9,16 @@ import { NodeButton } from "../../stage/node-button.tsx";
 import { Cross, MessageShape } from "../../stage/shapes.tsx";
 import type { StageProps } from "../display.ts";
 
-/** The part of a view that all replicas have. */
+/** The part of a replica's view that all CRDT displays share. */
 export interface Versioned {
-  /** For each author, the number of its changes that the replica has. */
+  /** For each node, how many of its changes this replica has applied. */
   readonly vector: ReadonlyMap<NodeId, number>;
 }
 
 interface ReplicasProps<V> extends StageProps {
-  /** What the data type calls its vector. */
+  /** The vector's label, such as "version vector" or "state vector". */
   readonly vectorName: string;
-  /** The value of a replica, also while it is down. */
+  /** Renders a replica's value. It is also called while the replica is down. */
   readonly value: (node: FrameNode<V>) => ComponentChildren;
   readonly metadata?: (view: V) => ComponentChildren;
 }
@@ -70,7 +70,7 @@ function Card<V extends Versioned>(props: CardProps<V>): ComponentChildren {
   );
 }
 
-/** A counter is underlined while another replica has a greater one. */
+/** Shows a replica's vector. A counter is underlined while another replica's is higher. */
 function Vector(props: { frame: Frame<Versioned>; name: string; view: Versioned }) {
   const { frame, name, view } = props;
   const counters = frame.nodes.map(({ id }) => {
@@ -81,7 +81,7 @@ function Vector(props: { frame: Frame<Versioned>; name: string; view: Versioned 
   return [name, ...counters];
 }
 
-/** An arc for each link. Coordinates are per cent of the box, whose height depends on the cards. */
+/** Draws an arc for each link. Coordinates are percentages of the box, because its height depends on the cards. */
 function Links({ frame, display, onLink }: StageProps): ComponentChildren {
   const ids = frame.nodes.map(({ id }) => id);
   const yOf = (id: NodeId): number => ((ids.indexOf(id) + 0.5) * 100) / ids.length;
@@ -129,7 +129,7 @@ function Links({ frame, display, onLink }: StageProps): ComponentChildren {
   );
 }
 
-/** Whether two replicas that cannot reach each other have accepted edits since a time. */
+/** Whether two replicas that cannot reach each other have both accepted edits since `sinceMs`. */
 export function isEditedApart(frame: Frame, sinceMs: number): boolean {
   const served = frame.operations.filter(({ atMs, response }) => {
     return atMs > sinceMs && response?.isServed === true;

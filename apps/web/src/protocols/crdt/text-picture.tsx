@@ -1,4 +1,6 @@
-/** Replicas of a text to type into, each with its items and its state vector. */
+/**
+ * The picture of the text CRDT. Each replica has an input field to type into, and shows its items and its state vector.
+ */
 
 import { type Item, wordsOf } from "@quorate/specs/crdt-text";
 import type { ComponentChildren } from "preact";
@@ -12,9 +14,9 @@ import { changeOf, idBefore, moved } from "./typing.ts";
 export interface TextView extends Versioned {
   readonly updates: number;
   readonly text: string;
-  /** In the order of the text. */
+  /** The CRDT's items (runs of characters, including deleted ones), in text order. */
   readonly items: readonly Item[];
-  /** Number of tombstones that are left out. */
+  /** The number of tombstones that are left out of `items`. */
   readonly omitted: number;
 }
 
@@ -35,11 +37,14 @@ interface FieldProps {
   readonly onAsk: StageProps["onAsk"];
 }
 
-/** Each change of the field is a request to the replica, and the field always shows the replica's text. */
+/**
+ * A replica's input field. Each change becomes an edit request to the replica, and the field always shows the replica's
+ * text.
+ */
 function Field({ node: { id, view, isPaused }, onAsk }: FieldProps): ComponentChildren {
   const ref = useRef<HTMLInputElement>(null);
   const text = view?.text ?? "";
-  // The attribute `value` would move the caret to the end at each remote update.
+  // Set the text by hand, because the `value` attribute would move the caret to the end on each remote update.
   useLayoutEffect(() => {
     const field = ref.current!;
     const { value, selectionStart, selectionEnd } = field;
@@ -86,7 +91,7 @@ function Items({ items, omitted }: TextView): ComponentChildren {
   );
 }
 
-/** `n1:0–4`: the author, and the clocks of the first and the last character. */
+/** Formats an item's id, such as `n1:0–4`: its author, and the clocks of its first and last character. */
 export function idText({ client, clock, text }: Item): string {
   return `n${client}:${clock}${text.length > 1 ? `–${clock + text.length - 1}` : ""}`;
 }

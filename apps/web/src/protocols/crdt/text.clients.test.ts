@@ -10,7 +10,7 @@ test("a reader types during a partition, sees the merge, and finds it again by t
   const [first, second] = [page.getByLabel("Text of n1"), page.getByLabel("Text of n2")];
   const texts = () => Promise.all([first.inputValue(), second.inputValue()]);
   await page.getByRole("button", { name: "Isolate n2" }).click();
-  // Elsewhere these keys play, step, repair, and select and crash a node.
+  // Outside a text field, these keys are the shortcuts to play, step, repair, select a node and crash it.
   await first.pressSequentially("1c h.,~é😀 ");
   await second.pressSequentially("2 tee");
   await second.press("Backspace");
@@ -22,7 +22,7 @@ test("a reader types during a partition, sees the merge, and finds it again by t
   await page.getByRole("button", { name: "Reconnect n2" }).click();
   await second.focus();
   await advanceTo(page.locator("h1", { hasText: "All replicas have the same text" }));
-  // The caret has stayed between its characters.
+  // The merge must not have moved the caret, so "!" lands between the same two characters.
   await page.keyboard.press("!");
   await advanceTo(page.locator(".replica:first-child .items", { hasText: "!" }));
   const merged = "1c h.,~é😀 2 te!a";
