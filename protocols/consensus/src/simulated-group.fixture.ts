@@ -19,7 +19,7 @@ type Member = ComparingReplica<VirtualLogVocabulary, number>;
 
 interface GroupOptions {
   readonly nodes?: readonly NodeId[];
-  /** Other seeds than 0 have slow disks, lost messages and frequent checkpoints. */
+  /** Any seed other than 0 adds slow disks and lost messages, and odd seeds add frequent checkpoints. */
   readonly seed?: number;
   /** The speed of each link. Default: no limit. */
   readonly bytesPerMs?: number;

@@ -1,4 +1,4 @@
-/** Replicas on links of 10 Mbit/s: no election, and no data on a link twice. */
+/** Tests replicas on 10 Mbit/s links: large transfers must cause no election, and no data may cross a link twice. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -19,7 +19,7 @@ const NODES = ["a", "b", "c"];
 const MB = 1_000_000;
 const SEEDS = Math.min(Number(process.env["QUORATE_SEEDS"] ?? 4), 1000);
 
-/** A planted bug. */
+/** A replica with a planted bug: none of its messages may overtake queued data. */
 class WithoutUrgency extends Replica<VirtualLogVocabulary, number> {
   override urgent(): ReplicaMessage<VirtualLogVocabulary> | undefined {
     return undefined;
@@ -30,11 +30,11 @@ class Cluster {
   readonly simulation: Simulation<ReplicaVocabulary<VirtualLogVocabulary, number>, Member>;
   readonly leader: NodeId;
   readonly followers: readonly NodeId[];
-  /** Since the first leader was found: changes of role, and snapshots. */
+  /** The role changes and snapshots that have occurred since the first leader was elected. */
   readonly events: string[] = [];
   private pending = 0;
 
-  /** Odd seeds have 150 ms each way. */
+  /** Creates a cluster. With odd seeds, links have a latency of 150 ms each way. */
   constructor(
     engine: EngineName,
     seed: number,
@@ -70,7 +70,9 @@ class Cluster {
     }
   }
 
-  /** Runs until all running nodes have applied all writes, and then until copies would have been sent. */
+  /**
+   * Runs until all running nodes have applied all writes, and then long enough for any needless retransmission to show.
+   */
   finish(): void {
     const { simulation } = this;
     const deadline = simulation.now + 60_000;
@@ -82,7 +84,7 @@ class Cluster {
     simulation.runFor(2000);
   }
 
-  /** The fullest link has carried these bytes, and little else. */
+  /** Asserts that no link has carried much more than `bytes`. */
   assertCarried(bytes: number): void {
     const all = NODES.flatMap((from) => NODES.map((to) => this.simulation.bytesSent(from, to)));
     assert.ok(Math.max(...all) < bytes + 50_000, `links have carried ${all.join(", ")} bytes`);
@@ -152,7 +154,8 @@ each("a new leader is elected although large writes are uncommitted", (engine, s
   simulation.runFor(10);
   simulation.crash(leader);
   cluster.finish();
-  // The promise of Multi-Paxos, the batches for the new leader, and its proposals.
+  // The data crosses a link three times: in the Multi-Paxos promise, in the batches for the new leader, and in its
+  // proposals.
   cluster.assertCarried(9 * MB);
 });
 

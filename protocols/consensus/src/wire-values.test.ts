@@ -103,7 +103,7 @@ export function examine<T>(title: string, codec: Codec<T>, values: fc.Arbitrary<
   });
 }
 
-/** The first byte of each encoded value is its tag. Values may have additional fields. */
+/** Returns the tag of each value, which is the first byte of its encoding. The values may have additional fields. */
 export function tagsOf(codec: Codec<never>, values: readonly object[]): readonly unknown[] {
   return values.map((value) => encode(codec as Codec<unknown>, value)[0]);
 }

@@ -1,21 +1,24 @@
-/** Frames for one write to the log, in a buffer that is reused. */
+/** Collects the frames for one write to the write-ahead log, in a buffer that is reused. */
 
 import { frameBytes, INVENTORY, MARK, RECORD, writeFrame } from "./frame.ts";
 
 const FIRST_BYTES = 64 * 1024;
 
-/** A batch of the log: a mark, optionally an inventory of earlier records, then the new records. */
+/**
+ * One write to the log. It holds a mark (a frame that says that all earlier records are durable), optionally an
+ * inventory (a copy of earlier records' placeholders), and then the new records.
+ */
 export class Batch {
   bytes: Uint8Array = Buffer.allocUnsafeSlow(FIRST_BYTES);
   private view: DataView = viewOf(this.bytes);
   /** Number of bytes used. */
   size = 0;
-  /** Number of records, and the bytes of their frames. */
+  /** Number of records in the batch. `recordBytes` is the size of their frames. */
   records = 0;
   recordBytes = 0;
-  /** The sequence number of the mark: that of the first record. */
+  /** Sequence number of the batch's first record, which its mark also carries. */
   first = 0;
-  /** The sequence number of the last record; without records, the one before the mark. */
+  /** Sequence number of the batch's last record, or `first - 1` if it has none. */
   last = 0;
 
   /** Begins the batch with a mark, which states that all records before `sequence` were durable when it was written. */
@@ -25,7 +28,7 @@ export class Batch {
     this.size = writeFrame(this.bytes, this.view, 0, seed, MARK, 0, sequence);
   }
 
-  /** Adds an inventory of earlier records. Only directly after `begin`. */
+  /** Adds an inventory, a second copy of earlier records' placeholders. Call this only directly after `begin`. */
   addInventory(seed: number, inventory: Uint8Array): void {
     this.reserve(this.size + frameBytes(inventory.length));
     const { bytes, view, size, first } = this;

@@ -1,7 +1,6 @@
 /**
- * The files of checkpoints: a header, the records as frames numbered from 0, and a trailer with
- * their count and the checksum of all their checksums. The checksum of each frame uses the seed of
- * the log.
+ * The format of a checkpoint file: a header, the records as frames numbered from 0, and a trailer. The trailer holds
+ * the number of records and a checksum over all their checksums. Each frame's checksum uses the log's seed.
  */
 
 import { crc32c } from "@quorate/kernel";
@@ -24,7 +23,7 @@ import { type CheckpointFile, decodeHeader, encodeHeader, HEADER_BYTES } from ".
 /** Called with each recovered record. The bytes are valid during the call only. */
 export type Visitor = (group: number, record: Uint8Array) => void;
 
-/** Encodes the records of a checkpoint into slices. */
+/** Encodes a checkpoint's records into slices, the chunks that are written to its file one at a time. */
 export class CheckpointEncoder {
   private readonly seed: number;
   private readonly group: number;

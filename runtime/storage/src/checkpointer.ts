@@ -24,10 +24,15 @@ import { type Retention } from "./retention.ts";
 import { FLUSH_BYTES } from "./segment-writer.ts";
 import { type StartTimer, type WalStatistics } from "./wal-options.ts";
 
-/** A slice ends after this many ms; the time is checked once per some records. */
+/**
+ * Maximum time in ms for encoding one slice of a checkpoint. The clock is read once every `RECORDS_PER_LOOK` records.
+ */
 const SLICE_MS = 3;
 const RECORDS_PER_LOOK = 32;
-/** A checkpoint pauses only while it has grown this many times as much as the log, which it must shorten in time. */
+/**
+ * A checkpoint pauses between slices only while it has written this many times as many bytes as the log has meanwhile.
+ * Otherwise it would finish too late to keep the log short.
+ */
 const MIN_LEAD = 4;
 
 /** The log's functions and settings that checkpoints need. */
@@ -50,14 +55,17 @@ export interface CheckpointSettings {
   readonly statistics: WalStatistics;
   /** Called with the error if a checkpoint fails. */
   onFailure(error: unknown): void;
-  /** Called if a checkpoint is abandoned, since it does not fit on the disk. */
+  /** Called if a checkpoint is abandoned because it does not fit on the disk. */
   onTooLarge(): void;
 }
 
 /** A record of a checkpoint, or a promise that resolves when the next one can be read. */
 export type CheckpointItem = Uint8Array | Promise<void>;
 
-/** `completed` is called when the checkpoint is valid, so that no recovery returns the records that it replaces. */
+/**
+ * The records to write as a checkpoint. `completed` is called once the checkpoint is valid, after which no recovery
+ * returns the records that it replaces.
+ */
 export type CheckpointRecords = (Iterable<CheckpointItem> | Iterator<CheckpointItem>) & {
   completed?(): void;
 };
@@ -68,7 +76,7 @@ interface Job {
   readonly records: Iterator<CheckpointItem>;
   readonly onComplete: () => void;
   isAbandoned: boolean;
-  /** Resolves when `records` can go on. */
+  /** The promise that `records` yielded when it had no record ready. It resolves when reading can continue. */
   more: Promise<void> | undefined;
 }
 
@@ -79,7 +87,10 @@ export class Checkpointer {
   private readonly waiting: Map<number, Job> = new Map<number, Job>();
   private running: Promise<void> | undefined;
   private current: Job | undefined;
-  /** Step 3 of the latest checkpoint, and steps 4 and 5. */
+  /**
+   * Resolves when the latest checkpoint has been renamed (step 3). `collecting` does so when the replaced files are
+   * deleted (steps 4 and 5).
+   */
   private naming: Promise<void> | undefined;
   private collecting: Promise<void> | undefined;
   /** Number of calls of {@link keepFiles} that have not ended. */
@@ -115,7 +126,10 @@ export class Checkpointer {
     if (this.current?.group === group) this.current.isAbandoned = true;
   }
 
-  /** Deletes no file while `read` runs, which finds each checkpoint that can no longer be abandoned. */
+  /**
+   * Runs `read` without deleting any file meanwhile. It first waits for a rename in progress, so that `read` sees every
+   * checkpoint that can no longer be abandoned.
+   */
   async keepFiles(read: () => Promise<void>): Promise<void> {
     this.readers++;
     try {
@@ -160,7 +174,7 @@ export class Checkpointer {
     }
   }
 
-  /** Steps 1 to 3. Resolves to false if the checkpoint was abandoned. */
+  /** Writes, syncs and renames a checkpoint file (steps 1 to 3). Resolves to false if the checkpoint was abandoned. */
   private async write(job: Job): Promise<boolean> {
     const { files, directory, retention, statistics } = this.settings;
     const begun = performance.now();
@@ -171,7 +185,7 @@ export class Checkpointer {
       complete = await this.writeSlices(job, file);
       if (complete) await file.sync();
     } catch (error) {
-      // The log may still have room. It stays complete without this checkpoint.
+      // A full disk only abandons the checkpoint. The log may still have room, and stays complete without it.
       if (!(error instanceof StorageError) || error.code !== "diskFull") throw error;
       this.settings.onTooLarge();
       complete = false;
@@ -218,7 +232,10 @@ export class Checkpointer {
     return true;
   }
 
-  /** A request takes several turns of the event loop. Without pauses it would wait for a slice in each. */
+  /**
+   * Pauses between slices. A request takes several turns of the event loop, and without pauses it would wait for a
+   * slice in each of them.
+   */
   private pause(): Promise<void> {
     const { slicePauseMs, startTimer } = this.settings;
     if (slicePauseMs === 0 || this.stopped) return nextTurn();
@@ -250,16 +267,16 @@ export class Checkpointer {
       }
       return true;
     } catch (cause) {
-      // The group has reacted to its error.
+      // If the group has abandoned the checkpoint, it has already handled this error.
       if (job.isAbandoned) return false;
       throw new StorageError({ code: "checkpointRecords", group: job.group, cause });
     }
   }
 
-  /** Steps 4 and 5. */
+  /** Appends a manifest, and deletes the files that checkpoints have replaced (steps 4 and 5). */
   private async collect(): Promise<void> {
     const { files, directory, retention, statistics } = this.settings;
-    // Files that are kept now are deleted after the next checkpoint.
+    // Skip the deletion while a reader needs the files. They are deleted after the next checkpoint instead.
     if (this.stopped || this.readers > 0) return;
     const count = retention.deletable;
     const manifest = this.settings.appendManifest();

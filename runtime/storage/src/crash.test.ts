@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { SimulatedDisk } from "./simulated-disk.ts";
 import { crashAt, seededRandom, Model, open, play, type Step } from "./wal-harness.fixture.ts";
 
-/** Of each kind of history: `QUORATE_SEEDS`, or enough for all crashes that have found faults. */
+/** Number of random histories of each kind. The default is enough for all crashes that have found bugs so far. */
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 20);
 
 const group = fc.integer({ min: 0, max: 3 });

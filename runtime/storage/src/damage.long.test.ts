@@ -50,10 +50,16 @@ function snapshot(disk: SimulatedDisk): string {
   );
 }
 
-/** Every second byte or so is damaged, with few seeds (`QUORATE_SEEDS`) a fifth of these. */
+/**
+ * Maximum distance in bytes between the positions that are damaged. With few seeds (`QUORATE_SEEDS`), only a fifth as
+ * many are tried.
+ */
 const STRIDE = Number(process.env["QUORATE_SEEDS"] ?? 20) < 20 ? 15 : 3;
 
-/** The disk after a restart with one flipped bit, at positions in every file at most `stride` bytes apart. */
+/**
+ * Yields restarted copies of the disk, each with one flipped bit. The positions cover every file, at most `stride`
+ * bytes apart.
+ */
 function* flips(
   disk: SimulatedDisk,
   random: () => number,

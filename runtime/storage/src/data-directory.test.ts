@@ -19,7 +19,7 @@ function temporary(context: TestContext): string {
   return join(root, "some", "data");
 }
 
-/** Processes with these ids, of which those in `living` are alive; `pid` is the current one. */
+/** Returns a fake process table in which `pid` is the current process, and only the processes in `living` are alive. */
 function processes(pid: number, living: ReadonlySet<string>): Processes {
   const nameOf = (identity: ProcessIdentity): string => `${identity.pid}@${identity.started}`;
   return {

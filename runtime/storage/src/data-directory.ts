@@ -23,22 +23,22 @@ import { Wal } from "./wal.ts";
 import { type WalOptions } from "./wal-options.ts";
 
 export interface DataDirectoryOptions extends Owner {
-  /** Created with its parents if it does not exist. */
+  /** The directory's path. It is created, with its parents, if it does not exist. */
   readonly path: string;
-  /** Default: the local disk. */
+  /** The file system to use. Default: the local disk. */
   readonly disk?: Disk;
-  /** Default: the processes of this machine. */
+  /** Tells whether a lock's holder is still running. Default: the processes of this machine. */
   readonly processes?: Processes;
 }
 
 /** The content of identity.json. */
 export interface Identity extends Owner {
   readonly formatVersion: number;
-  /** Random, created with the directory, so a replaced directory has another. */
+  /** A random id that is created with the directory, so that a replaced directory has a different one. */
   readonly directoryId: string;
   /** Time of creation, ISO 8601. */
   readonly created: string;
-  /** Whether the directory has had a log. Then a missing log is an error. */
+  /** Whether the directory has ever had a log. If so, a missing log is an error. */
   readonly hasLog: boolean;
   /** How many times the log was opened. */
   readonly starts: number;
@@ -185,7 +185,7 @@ async function namesIn(files: Files, path: string): Promise<readonly string[]> {
   return files.list(path).catch(() => []);
 }
 
-/** The subdirectories with data of nodes. */
+/** Returns the subdirectories of `path` that hold a node's data. */
 async function nodesIn(files: Files, path: string): Promise<readonly string[]> {
   const directories = (await namesIn(files, path)).map((name) => join(path, name));
   const contents = await Promise.all(directories.map((each) => namesIn(files, each)));
@@ -223,7 +223,9 @@ async function checkFormat(files: Files, directory: string): Promise<void> {
   }
 }
 
-/** Reads the owner of the directory, or stores a new one. */
+/**
+ * Returns the directory's identity after checking that it belongs to this node. A new directory gets a new identity.
+ */
 async function claim(
   files: Files,
   { path, clusterId, nodeId }: DataDirectoryOptions,

@@ -1,8 +1,9 @@
 /**
- * The few operations of a file system that storage needs, so that tests can replace it by a disk
- * with torn writes, a limited size and power failures. The log writes every batch with callbacks;
- * the cold paths (opening, rolling, checkpoints) use `Files`, which returns promises with the
- * operation and the path in its errors.
+ * The few file system operations that storage needs. Tests replace them with a simulated disk that has torn writes, a
+ * limited size and power failures.
+ *
+ * The log writes its batches through the callback interface. The cold paths (opening, starting a new segment,
+ * checkpoints) use `Files`, which returns promises and puts the operation and the path into its errors.
  */
 
 import { basename } from "node:path";
@@ -30,7 +31,7 @@ export interface DiskFile {
   read(into: Uint8Array, length: number, position: number, done: Got<number>): void;
   /** Writes the first `length` bytes of `from` completely at `position`. They are durable only after `sync`. */
   write(from: Uint8Array, length: number, position: number, done: Done): void;
-  /** As `write`, but the bytes are durable when it calls back. The file must be open as `log`. */
+  /** Like `write`, but the bytes are durable when it calls back. The file must have been opened in `log` mode. */
   writeDurably(from: Uint8Array, length: number, position: number, done: Done): void;
   /** Makes the file's content and size durable. */
   sync(done: Done): void;
@@ -133,7 +134,7 @@ export class Files {
 
 /** An open file with promises for cold paths; `raw` is for the hot path. */
 export class OpenFile {
-  /** Used in errors; must be updated when the file is renamed. */
+  /** The file's path, for error messages. Whoever renames the file must update it. */
   path: string;
   readonly raw: DiskFile;
 

@@ -1,7 +1,7 @@
 /**
- * Faults of data directories, as one closed union. Each has the data that a program needs to react,
- * and a one-line message for operators with the fault and the remedy. Bugs are not included: they
- * are `InvariantViolation`s of the kernel.
+ * Everything that can go wrong with a data directory, as one closed union. Each fault carries the data that a program
+ * needs to react, and has a one-line message that tells operators the problem and the remedy. Bugs are not included,
+ * because they are the kernel's `InvariantViolation`s.
  */
 
 import { unreachable } from "@quorate/kernel";
@@ -22,7 +22,7 @@ export type StorageFault =
       readonly found: Owner;
     }
   | { readonly code: "corruptIdentity"; readonly path: string; readonly reason: string }
-  /** `nodes`: directories nearby that have data. */
+  /** The path holds no node's data. `nodes` lists nearby directories that do. */
   | { readonly code: "noNode"; readonly path: string; readonly nodes: readonly string[] }
   | { readonly code: "notADataDirectory"; readonly path: string; readonly found: string }
   /** The path is the parent of the directories `nodes`, which have data. */
@@ -58,7 +58,7 @@ export type StorageFault =
       readonly cause: unknown;
     };
 
-/** The only error class of this package; `fault` is the member of the union. */
+/** This package's only error class. `fault` says what went wrong. */
 export class StorageError extends Error {
   override readonly name = "StorageError";
   /** The fault with its data. */
@@ -75,7 +75,7 @@ export class StorageError extends Error {
   }
 }
 
-/** Converts a system error: a full disk has a code of its own. */
+/** Wraps a system error in a `StorageError`. A full disk gets the code `diskFull`, and everything else gets `io`. */
 export function diskError(operation: string, path: string, cause: unknown): StorageError {
   if (cause instanceof StorageError) return cause;
   const code = errnoOf(cause);

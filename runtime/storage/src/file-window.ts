@@ -1,23 +1,26 @@
 /**
- * A part of a file in memory, which moves forward with its reader. All parts have the same buffer, since the first use of
- * new memory takes longer than reading a cached file into it.
+ * A sliding window over a file, which moves forward with its reader. It reuses one buffer, because touching fresh
+ * memory for the first time takes longer than reading a cached file into it.
  */
 
 import { type OpenFile } from "./disk.ts";
 import { errnoOf, StorageError } from "./errors.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
-/** Number of bytes that are skipped where the disk cannot read. */
+/** After a read error, the file is retried in blocks of this size, so that only the unreadable blocks are lost. */
 export const BLOCK_BYTES = 4096;
 
-/** Called with the number of bytes after each read. The reader goes on when it resolves, which limits the rate of a scrub. */
+/**
+ * Called after each read with the number of bytes read. The reader waits for the returned promise, which lets a
+ * background scrub limit its rate.
+ */
 export type Pace = (bytes: number) => Promise<void>;
 
 /** Reads a file from start to end in large parts. */
 export class FileWindow {
   readonly file: OpenFile;
   readonly size: number;
-  /** The loaded bytes, valid until the next part is loaded, and their offset in the file. */
+  /** The loaded bytes, which are valid until the next load. `start` is their offset in the file. */
   bytes: Uint8Array = new Uint8Array(0);
   view: DataView = new DataView(this.bytes.buffer);
   start = 0;
@@ -47,7 +50,10 @@ export class FileWindow {
     if (this.pace !== undefined) await this.pace(wanted);
   }
 
-  /** Returns the part of `into` that was filled. Bytes that the disk cannot read become zeros, so their checksums are wrong. */
+  /**
+   * Reads the file at `offset`, and returns the part of `into` that was filled. Bytes that the disk cannot read become
+   * zeros, so that their checksums fail.
+   */
   private async read(offset: number, into: Uint8Array): Promise<Uint8Array> {
     try {
       return await this.file.readInto(into, offset);

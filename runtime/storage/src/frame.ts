@@ -26,22 +26,27 @@ import { crc32c } from "@quorate/kernel";
 export const FRAME_HEADER_BYTES = 28;
 /** Frames begin at multiples of this, so that a search can skip most bytes. */
 export const FRAME_ALIGNMENT = 8;
-/** Maximum length of a payload, also for unverified length fields. */
+/** Maximum length of a record's payload. A frame that claims a greater length is treated as damaged. */
 export const MAX_RECORD_BYTES: number = 64 * 1024 * 1024;
-/** Maximum length of a placeholder. */
+/** Maximum length of a placeholder, the short stand-in that recovery returns if a record's payload is damaged. */
 export const MAX_PLACEHOLDER_BYTES = 0xffff;
 /** The group of the log's own records (manifests). */
 export const CONTROL_GROUP = 0xffff_ffff;
 
-/** A record of a group, with its sequence number. */
+/** The kind of frame that holds one of a group's records. */
 export const RECORD = 1;
-/** Begins a batch: all records before its sequence number were durable when it was written. */
+/**
+ * The kind of frame that begins a batch. It states that all records before its sequence number were durable when it was
+ * written.
+ */
 export const MARK = 2;
-/** Ends a segment. It states that the next segment exists and begins with this sequence number. */
+/**
+ * The kind of frame that ends a segment. It states that the next segment exists and begins with this sequence number.
+ */
 export const SEAL = 3;
-/** Ends a checkpoint. Its sequence number is the number of records. */
+/** The kind of frame that ends a checkpoint. Its sequence number is the number of records. */
 export const TRAILER = 4;
-/** Repeats the placeholders of some earlier records. Its sequence number is that of the next record. */
+/** The kind of frame that repeats some earlier records' placeholders. It carries the next record's sequence number. */
 export const INVENTORY = 5;
 
 /** Size on disk of a record with `length` bytes and a placeholder of `placeholder` bytes. */
@@ -104,11 +109,11 @@ export function readUint53(view: DataView, at: number): number {
 
 /** A complete frame with valid checksums. */
 export const INTACT = 0;
-/** More bytes are needed; `size` is the number from the start of the frame. */
+/** The frame is not fully loaded yet. The cursor's `size` says how many bytes are needed from the frame's start. */
 export const PARTIAL = 1;
 /** Not a frame: a wrong checksum, an impossible length, zeros, or the end of the file. */
 export const BAD = 2;
-/** The header is valid but the payload is not, so the record is identified. */
+/** The header is valid but the payload is not, so it is still known which record this was. */
 export const DAMAGED_PAYLOAD = 3;
 
 /** Decodes frames into its own fields, so that reading a log creates no object per record. */
@@ -116,7 +121,7 @@ export class FrameCursor {
   kind = 0;
   group = 0;
   sequence = 0;
-  /** Offset of the placeholder in the bytes; it ends at the start of the payload. */
+  /** Offset of the placeholder in the buffer. The placeholder ends where the payload starts. */
   placeholderStart = 0;
   /** Start and end of the payload in the bytes. */
   payloadStart = 0;

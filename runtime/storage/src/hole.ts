@@ -1,4 +1,4 @@
-/** A damaged part of the log: the lost records, and the position at which the log continues. */
+/** Examines a damaged stretch of the log: finds where the log continues, and identifies the records that were lost. */
 
 import { type Files } from "./disk.ts";
 import { FileWindow } from "./file-window.ts";
@@ -12,16 +12,15 @@ export interface Next {
   readonly offset: number;
   readonly size: number;
   readonly sequence: number;
-  /** Whether its payload is valid, too. */
+  /** Whether the frame's payload is intact as well as its header. */
   readonly whole: boolean;
-  /** The identity of a record with a damaged payload. */
+  /** The record's group and placeholder, if this frame is a record whose payload is damaged. */
   readonly identity: Identity | undefined;
 }
 
 /**
- * Finds the first frame from `offset` on that can follow record `next - 1`.
- *
- * @param durable - All records below this one were durable.
+ * Finds the first frame from `offset` on whose sequence number can follow record `next - 1`.
+ * @param durable - All records below this sequence number are known to have been durable.
  */
 export async function findNext(
   window: FileWindow,
@@ -47,8 +46,8 @@ export async function findNext(
 }
 
 /**
- * Finds the records in `[from, to)` in later inventories.
- *
+ * Looks up the groups and placeholders of the lost records `[from, to)` in the inventories that were written after
+ * them.
  * @param paths - The segment with the damage at `offset`, and the segments after it.
  */
 export async function identify(

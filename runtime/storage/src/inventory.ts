@@ -1,10 +1,12 @@
 /**
- * A second copy of the placeholders of the log's records. A frame's header identifies its record
- * even if the payload is damaged. But a disk loses whole sectors, and the header of a small record
- * is in the same sector as the payload. So the log repeats the placeholders in later frames, which
- * are written with the next batch at least a page after the records (after the redundant headers of
- * TigerBeetle's log, and the identifiers that "Protocol-Aware Recovery", FAST 2018, §3.4.1, stores
- * separately from entries).
+ * Keeps a second copy of the log records' placeholders, the short stand-ins that recovery returns for damaged records.
+ *
+ * A frame's header identifies its record even if the payload is damaged. But a disk loses whole sectors, and a small
+ * record's header is in the same sector as its payload. So the log repeats the placeholders in a later *inventory*
+ * frame, at least a page after the records.
+ *
+ * This follows the redundant headers of TigerBeetle's log, and the identifiers that "Protocol-Aware Recovery" (FAST
+ * 2018, §3.4.1) stores apart from entries.
  */
 
 import { copySmall, readUint53, writeUint53 } from "./frame.ts";
@@ -27,7 +29,7 @@ export interface Identity {
  * u32 group, u16 length, placeholder.
  */
 class Page {
-  /** Size of its records in the log, in bytes. */
+  /** Bytes that this page's records take up in the log. */
   logBytes = 0;
   /** Sequence number of the last record; 0 if there is none. */
   last = 0;
@@ -70,9 +72,12 @@ class Page {
   }
 }
 
-/** Collects placeholders until they can be written again. */
+/** Collects placeholders until the log has grown far enough past their records to write them again. */
 export class Inventory {
-  /** The next inventory: at least a page of records has followed. */
+  /**
+   * The placeholders to write now, because at least a page of records has followed theirs. Placeholders move from
+   * `filling` to `ready` to here.
+   */
   private due: Page = new Page();
   private ready: Page = new Page();
   private filling: Page = new Page();
@@ -81,7 +86,7 @@ export class Inventory {
     this.filling.add(group, sequence, placeholder, logBytes);
   }
 
-  /** The inventory for the next batch, if there is one; valid until the next call. */
+  /** Returns the inventory for the next batch, if one is due. The bytes are valid until the next call. */
   take(): Uint8Array | undefined {
     if (this.filling.logBytes < PAGE_BYTES) return undefined;
     const spare = this.due;
@@ -92,7 +97,9 @@ export class Inventory {
     return this.due.last === 0 ? undefined : this.due.encode();
   }
 
-  /** Recovery has read an inventory up to this record, so earlier records need not be repeated. */
+  /**
+   * Called when recovery has read an inventory that ends at record `last`. Earlier records then need not be repeated.
+   */
   onRecovered(last: number): void {
     if (this.ready.last > last) return;
     this.ready.clear();
@@ -100,7 +107,9 @@ export class Inventory {
   }
 }
 
-/** Reads an inventory: adds the records in `[from, to)`. Returns the sequence number of its last record. */
+/**
+ * Reads an inventory, and adds its records in `[from, to)` to `known`. Returns the sequence number of its last record.
+ */
 export function readInventory(
   payload: Uint8Array,
   from: number,

@@ -1,8 +1,14 @@
 /**
- * A replicated state machine on any ordered log: batching, forwarding to the leader, exactly-once execution, reads at
- * three levels, checkpoints and snapshots. Rules replica-S1–replica-S13 of PROTOCOL.md.
+ * A replicated state machine on top of any ordered log (Raft, Multi-Paxos or Zab). The log only orders entries. The
+ * replica adds batching, forwarding to the leader, exactly-once execution, reads, checkpoints and snapshot transfer.
+ * Its rules are replica-S1 to replica-S27 of PROTOCOL.md.
  *
- * The log is embedded as a process of its own (kernel K8). Each other class in this folder has one task.
+ * A command joins a batch in the `Outbox` (`enqueue`), and the batch goes to the leader (`sendBatches`), which proposes
+ * it as one log entry (`propose`). Once the log has committed the entry (`output`), every replica executes it
+ * (`apply`), and the node that received the command answers it.
+ *
+ * The log is embedded as a process of its own (kernel K8). This class mostly routes events between the log and the
+ * other classes in this folder. See docs/internals/tours/replica.md for a tour.
  */
 
 import {
@@ -56,7 +62,10 @@ import { urgentForm } from "./urgent.ts";
 
 type Ctx<L extends LogVocabulary, R> = Context<ReplicaVocabulary<L, R>>;
 
-/** The id of all `propose` requests to the log, since only a rejection matters. */
+/**
+ * The request id shared by all proposals to the log. One id is enough, because the replica only cares whether any
+ * proposal was rejected.
+ */
 const PROPOSAL: RequestId = 0;
 
 /** @example new Replica(new Raft(raftDefaults({ voters: ["a"] })), new JsonStateMachine({}, () => 1)); */
@@ -74,12 +83,17 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   protected readonly compaction: Compaction;
   private readonly sender: SnapshotSender = new SnapshotSender();
   readonly receiver: SnapshotReceiver<StateSink<R>>;
-  /** Position of the `boot` record. No batch is sent before it is durable, or two starts could share an epoch. */
+  /**
+   * Disk position of the `boot` record that holds this start's epoch. No batch is sent before it is durable, because
+   * two starts could otherwise use the same epoch.
+   */
   private bootPosition: Position = 0;
   private isBooted = false;
   /** The id of the last request to the log. */
   private requests: RequestId = PROPOSAL;
-  /** A recovered or received state, which takes effect with the log's `snapshot` record. */
+  /**
+   * A state that was recovered from disk or received as a snapshot. It takes effect with the log's `snapshot` record.
+   */
   protected pending:
     | { readonly origin: TransferId | undefined; readonly state: StateSink<R> }
     | undefined;
@@ -101,12 +115,12 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return this.execution.applied;
   }
 
-  /** The last entry of the log, once it is applied. */
+  /** The seal entry that ends the log, once it is applied. */
   get seal(): Seal | undefined {
     return this.execution.seal;
   }
 
-  /** Number of this replica's start. */
+  /** This replica's epoch: how many times it has started. */
   get epoch(): number {
     return this.outbox.epoch;
   }
@@ -120,7 +134,10 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return this.reads.hasCaughtUp;
   }
 
-  /** Whether this follower takes no entries, since too many wait for its disk or for a state (replica-S23). */
+  /**
+   * Whether this follower refuses new entries, because too many committed ones are waiting and it cannot apply them now
+   * (replica-S23).
+   */
   protected get isCongested(): boolean {
     const { execution, config, log } = this;
     if (execution.queuedBytes <= 2 * config.queuedBytes || log.role === "leader") return false;
@@ -182,7 +199,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       case "forwarded": {
         const { epoch, round, sequence } = message;
         if (this.proposed.hasAll(from, epoch, sequence, this.execution.lastOf(from, epoch))) return;
-        // Eagerly: the answer only causes batches to be sent again.
+        // Answer without waiting for the disk, because the answer only causes batches to be sent again.
         return ctx.sendEagerly(from, { type: "batchLost", epoch, round });
       }
       case "batchLost":
@@ -198,7 +215,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         return;
       }
       case "readAt":
-        // The index for a read of an earlier epoch may be too low (scenario duplicate-read-context).
+        // Ignore an answer to a read from before the restart, because its index may be too low (transcript
+        // duplicate-read-context).
         if (message.epoch === this.epoch) this.reads.onReadAt(message.round, message.index);
         return;
       case "leaderRequest": {
@@ -304,7 +322,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     if (isLocal && reads.hasCaughtUp && !execution.isUnfinished) {
       return ctx.replyEagerly(id, { type: "readable", index: this.applied });
     }
-    // The reads that wait for a lost quorum must not crowd out the backup of a last survivor.
+    // Stale reads are exempt from the limit below. Otherwise reads that wait for a lost quorum could block the backup
+    // of the last surviving member.
     if (level === "stale") return reads.addAt(id, reads.hasCaughtUp ? 0 : execution.lastCommitted);
     if (reads.size >= this.config.waitingReads) return this.reject(ctx, id, "overloaded");
     reads.add(id, level);
@@ -330,7 +349,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
       if (batch === undefined) return;
       const { sequence, data } = batch;
       if (leader === ctx.self) this.propose(ctx, { client: ctx.self, epoch, sequence }, data);
-      // Eagerly, because a batch does not depend on this node's disk.
+      // Forward without waiting for the disk, because a batch does not depend on anything that this node has written.
       else ctx.sendEagerly(leader, { type: "forward", batch: data });
     }
   }
@@ -340,13 +359,14 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     batch: Pick<Batch, "client" | "epoch" | "sequence">,
     data: Uint8Array,
   ): void {
-    // A leader cannot refuse entries as a follower does, so it drops batches. Their nodes send them again (replica-S23).
+    // Apply backpressure. A leader cannot refuse entries as a follower does, so it drops batches, and their nodes
+    // resend them (replica-S23).
     if (this.machine.isBusy && this.execution.queuedBytes > this.config.queuedBytes) return;
     const executed = this.execution.lastOf(batch.client, batch.epoch);
     if (this.proposed.admits(batch, executed)) this.ask(ctx, PROPOSAL, { type: "propose", data });
   }
 
-  /** Begins one round for all reads of this turn (replica-S4). */
+  /** Requests one read index for all reads that arrived in this turn of the event loop (replica-S4). */
   private startReads(ctx: Ctx<L, R>): void {
     const { leader, epoch } = this;
     if (leader === undefined || !this.reads.wantsRound(leader === ctx.self)) return;
@@ -362,7 +382,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     }
   }
 
-  /** Asks this node's log, which answers with a rejection if another node leads. */
+  /** Passes a leader-only request to this node's log, which rejects it if this node does not lead. */
   private serve(ctx: Ctx<L, R>, request: LeaderRequest, requester: Requester): void {
     if (requester.type === "peer" && this.leaderRequests.isFull) return;
     const id = ++this.requests;
@@ -370,7 +390,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     this.ask(ctx, id, request);
   }
 
-  // The log.
+  // The interface to the embedded log.
 
   private logContext(ctx: Ctx<L, R>): Context<L> {
     return new Embedded<ReplicaVocabulary<L, R>, L>(ctx, this);
@@ -493,7 +513,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   protected endTransfer(ctx: Ctx<L, R>, from: NodeId, { epoch, stream }: PieceMessage): void {
-    // The log may not have needed the state.
+    // If the state is still pending, the log did not need the snapshot, so release it.
     this.pending?.state.discard();
     this.pending = undefined;
     ctx.send(from, { type: "transferEnded", epoch, stream, index: this.log.commitIndex });
@@ -501,7 +521,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   protected onInstalled(ctx: Ctx<L, R>, meta: SnapshotMeta): void {
     this.install(meta);
-    // Its pieces are on disk twice until the next checkpoint.
+    // Checkpoint early, because the installed snapshot is on disk twice until the next checkpoint.
     this.compaction.abandon();
     this.compaction.checkpoints.hasten();
     settleRestored(ctx, this.outbox, this.execution);

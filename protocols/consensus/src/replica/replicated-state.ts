@@ -1,6 +1,7 @@
 /**
- * The replicated state besides the state machine: sessions, the cluster's clock and settings, and
- * the end of the log. In a snapshot it is the piece between the values and the state machine.
+ * The part of the replicated state that lives outside the state machine: sessions, the cluster's clock and settings,
+ * and the seal that ends the log. In a snapshot, it is the single piece between the large values and the state
+ * machine's pieces.
  */
 
 import {
@@ -36,7 +37,7 @@ export class ReplicatedState<Result> {
   readonly nodes: Sessions<Outcome<Result>> = new Sessions(Infinity);
   /** Sessions opened by clients. */
   readonly clients: Sessions<Outcome<Result>>;
-  /** The latest time of any batch. */
+  /** The log's time: the latest timestamp of any applied batch. */
   timeMs = 0;
   seal: Seal | undefined;
   settings: ClusterSettings = FIRST_SETTINGS;
@@ -49,7 +50,10 @@ export class ReplicatedState<Result> {
     this.clients = new Sessions(sessions);
   }
 
-  /** @param nodes - Written instead of {@link nodes}. */
+  /**
+   * Encodes this state as one snapshot piece.
+   * @param nodes - Node sessions to write in place of {@link nodes}.
+   */
   write(
     outcome: Codec<Outcome<Result>>,
     nodes: Sessions<Outcome<Result>> = this.nodes,
@@ -82,7 +86,10 @@ export class ReplicatedState<Result> {
 export class StateSource implements SnapshotSource {
   /** Bytes read so far. */
   length = 0;
-  /** Of a checkpoint: the values of its state with the generation that it has begun, and those of earlier states. */
+  /**
+   * Set only for a checkpoint: what `completed` may clean up. It holds the state's large values, the release generation
+   * that this checkpoint began, and the values of replaced states.
+   */
   private kept: { values: Values; generation: number; replaced: readonly Values[] } | undefined;
   private values: ValueSource | undefined;
   private head: Uint8Array | undefined;
@@ -94,7 +101,7 @@ export class StateSource implements SnapshotSource {
     this.machine = machine;
   }
 
-  /** Makes this the state of a checkpoint. */
+  /** Marks this snapshot as a checkpoint, so that `completed` can free the values that it no longer needs. */
   forCheckpoint(values: Values, replaced: readonly Values[]): void {
     this.kept = { values, generation: this.values!.generation, replaced };
   }
@@ -104,12 +111,18 @@ export class StateSource implements SnapshotSource {
     return this.head !== undefined || this.machine?.isReady !== false;
   }
 
-  /** Whether all pieces can be read, and the values that they refer to are durable. If not, that will be so later. */
+  /**
+   * Whether all pieces can be read, and the large values that they refer to are durable. If not, the caller should ask
+   * again later.
+   */
   sync(): boolean {
     return (this.values?.sync() ?? true) && this.machine?.isReady !== false;
   }
 
-  /** The checkpoint with this state is complete, so no restart needs what was released or replaced before it. */
+  /**
+   * Called when the checkpoint is complete. Frees the values that were released or replaced before it, because no
+   * restart needs them any more.
+   */
   completed(): void {
     const { kept } = this;
     this.kept = undefined;
@@ -127,7 +140,8 @@ export class StateSource implements SnapshotSource {
   close(): void {
     this.values?.close();
     this.machine?.close();
-    // The last checkpoint keeps this object for its length, which must not keep the old state in memory.
+    // Drop the references. This object is kept until the next checkpoint for its `length`, and must not keep the old
+    // state in memory.
     this.values = undefined;
     this.machine = undefined;
     this.head = undefined;
@@ -160,15 +174,18 @@ export class StateSink<Result> {
     return this.machine.values;
   }
 
-  /** Whether the pieces so far were those of the sender. The node's own log has others in place of values. */
+  /**
+   * Whether an interrupted transfer can continue from this state. It cannot if the recovered pieces refer to a value
+   * file, because they then differ from the bytes that the sender sent.
+   */
   get isResumable(): boolean {
     return this.valueSink?.isOfFile !== true;
   }
 
   /**
-   * Returns what the node's log needs of this piece: in place of values, where they are stored.
-   *
-   * @param isOwn - Whether the piece is from that log.
+   * Adds a piece to the state, and returns what the node should persist for it. For a piece with large values, that is
+   * where they are stored instead of their bytes.
+   * @param isOwn - Whether the piece was recovered from this node's own disk.
    * @throws MalformedInput for bytes that no snapshot contains.
    */
   write(piece: Uint8Array, isOwn: boolean = false): Uint8Array {

@@ -1,6 +1,6 @@
 /**
- * The latest reports of the other members of a group, and what follows from them: the settings that the log should have,
- * and whether the state of this replica is that of the majority.
+ * Keeps the other members' latest reports, and draws two conclusions from them: which settings the cluster should have,
+ * and whether this replica's state matches the majority's.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -16,7 +16,10 @@ const MAX_AGE = 4;
 export type Verdict =
   /** No voter is known to differ, or only a minority does. */
   | { readonly type: "agreed" }
-  /** `outvoted`: `others` are a majority of the voters with one digest. `disputed`: no digest has a majority. */
+  /**
+   * With `outvoted`, `others` are a majority of the voters that share a different digest. With `disputed`, `others`
+   * differ from this replica, but no digest has a majority.
+   */
   | {
       readonly type: "outvoted" | "disputed";
       readonly index: Index;
@@ -42,7 +45,7 @@ export class Reports {
     return this.received.get(member)?.report.isStalled === true;
   }
 
-  /** An interval has passed. */
+  /** Called once per report interval. Drops the reports that have become too old. */
   age(): void {
     for (const [member, each] of this.received) {
       if (++each.age > MAX_AGE) this.received.delete(member);
@@ -56,14 +59,18 @@ export class Reports {
   }
 
   /**
-   * The version rises when all members support a later one (replica-S14). Each quota is the highest that a majority of the
-   * voters allows, so that one member can neither change it by a slip nor prevent a change by failing (replica-S18).
+   * Computes the settings that the cluster should have. The version rises when all members support a later one
+   * (replica-S14).
+   *
+   * Each quota is the highest that a majority of the voters allows (replica-S18). So one member can neither change it
+   * through a misconfiguration nor block a change by being down.
    */
   settings(own: Own, configuration: Configuration, current: ClusterSettings): ClusterSettings {
     const supported = members(configuration).map((each) => this.of(each, own)?.supported ?? 0);
     const agreed = (name: keyof Quotas): number => {
       const quotas = configuration.voters.map((each) => this.of(each, own)?.[name]);
-      // Voters without a report may ask for any quota.
+      // A voter without a report might want any quota. So compute both extremes, and change the quota only as far as
+      // they require.
       const least = medianOf(quotas.map((quota) => quota ?? 0));
       const most = medianOf(quotas.map((quota) => quota ?? Number.MAX_SAFE_INTEGER));
       return Math.min(Math.max(current[name] || own[1][name], least), most);
@@ -98,7 +105,7 @@ export class Reports {
   }
 }
 
-/** The highest value that more than half of the list reaches. */
+/** Returns the highest number that more than half of `values` are equal to or above. */
 function medianOf(values: readonly number[]): number {
   return values.toSorted((a, b) => b - a)[values.length >> 1] ?? 0;
 }

@@ -20,7 +20,9 @@ import {
 
 import type { Batch } from "./batch.ts";
 
-/** Maximum size of the results in a snapshot: all sessions are one record. */
+/**
+ * Maximum total size of the results that a snapshot keeps. The limit is needed because all sessions go into one record.
+ */
 const MAX_RESULT_BYTES = 16 << 20;
 
 export type Admission<Result> =
@@ -30,7 +32,7 @@ export type Admission<Result> =
   | { readonly type: "outlived" };
 
 interface Session<Result> {
-  /** Number of the client's start. A new epoch ends the previous one. */
+  /** The client's epoch: how many times it has started. A new epoch ends the previous one. */
   epoch: number;
   /** The last batch executed. */
   last: number;
@@ -40,7 +42,7 @@ interface Session<Result> {
 }
 
 export class Sessions<Result> {
-  /** By name, the least recently used first. */
+  /** The sessions by name, with the least recently used first. */
   private sessions: Map<string, Session<Result>> = new Map();
   private readonly capacity: number;
 
@@ -70,7 +72,7 @@ export class Sessions<Result> {
     }
   }
 
-  /** Decides whether to execute a batch, the same on every replica. */
+  /** Decides whether to execute a batch. Every replica reaches the same decision. */
   admit(name: string, epoch: number, sequence: number): Admission<Result> {
     const session = this.sessions.get(name);
     if (session === undefined || session.epoch !== epoch) return { type: "outlived" };
@@ -79,7 +81,10 @@ export class Sessions<Result> {
     return { type: "repeated", results: session.results.get(sequence) };
   }
 
-  /** As {@link admit}, for a node. Only the first batch of an epoch opens its session (replica-S2); later ones wait for it. */
+  /**
+   * Like {@link admit}, for a node's batch. The first batch of an epoch opens the node's session (replica-S2), and
+   * later batches are `early` until it has.
+   */
   admitBatch({ client, epoch, sequence }: Batch): Admission<Result>["type"] {
     const isNew = epoch > this.epochOf(client);
     if (isNew && sequence > 1) return "early";
@@ -87,7 +92,7 @@ export class Sessions<Result> {
     return this.admit(client, epoch, sequence).type;
   }
 
-  /** A copy that admits the same batches. */
+  /** Returns a copy of the sessions without their results. It admits the same batches as the original. */
   withoutResults(): Sessions<never> {
     const copy = new Sessions<never>(this.capacity);
     for (const [name, session] of this.sessions) {
@@ -96,7 +101,7 @@ export class Sessions<Result> {
     return copy;
   }
 
-  /** The epoch of a session, or -1. */
+  /** Returns a session's epoch, or -1 if the session does not exist. */
   epochOf(name: string): number {
     return this.sessions.get(name)?.epoch ?? -1;
   }
@@ -133,7 +138,7 @@ export class Sessions<Result> {
         const start = writer.length;
         results.write(writer, values);
         if (writer.length <= MAX_RESULT_BYTES) continue;
-        // A repeated command without its result has an unknown outcome.
+        // Over the size limit, leave out the results. A retry of such a command then gets an unknown outcome.
         writer.length = start;
         results.write(writer, []);
       }

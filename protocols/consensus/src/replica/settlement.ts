@@ -10,7 +10,10 @@ import type { Outbox } from "./outbox.ts";
 
 type Ctx<R> = Pick<Context<ReplicaVocabulary<LogVocabulary, R>>, "self" | "replyEagerly">;
 
-/** Answers the requests of this node. Eagerly, because their entries are durable on a quorum. */
+/**
+ * Returns a callback that answers this node's requests as their commands are executed. The answers do not wait for the
+ * disk, because their entries are durable on a quorum.
+ */
 export function answerer<R>(ctx: Ctx<R>, outbox: Outbox): OnOutcome<R> {
   return (batch, offset, outcome) => {
     const id = outbox.takeRequest(ctx.self, batch, offset);
@@ -18,7 +21,7 @@ export function answerer<R>(ctx: Ctx<R>, outbox: Outbox): OnOutcome<R> {
   };
 }
 
-/** The batch of a committed entry, of any node, was executed or skipped. */
+/** Updates the outbox after a committed batch was executed or skipped. Batches of other nodes are ignored. */
 export function settleExecuted<R>(ctx: Ctx<R>, outbox: Outbox, executed: Executed<R>): void {
   const { batch, admission } = executed;
   if (batch.client !== ctx.self || batch.epoch !== outbox.epoch) return;
@@ -28,7 +31,10 @@ export function settleExecuted<R>(ctx: Ctx<R>, outbox: Outbox, executed: Execute
   else if (admission === "early") outbox.reportGap();
 }
 
-/** A snapshot was installed. If it covers entries with batches of this node, it contains their outcomes. */
+/**
+ * Answers this node's requests whose batches an installed snapshot covers. The snapshot's sessions contain their
+ * outcomes.
+ */
 export function settleRestored<R>(ctx: Ctx<R>, outbox: Outbox, execution: Execution<R>): void {
   for (const { sequence } of outbox.unsettled()) {
     const outcomes = execution.outcomesOf(ctx.self, outbox.epoch, sequence);
@@ -44,7 +50,7 @@ function answer<R>(
   outcomes: readonly Outcome<R>[],
 ): void {
   for (const [i, id] of outbox.settle(sequence)?.waiting.entries() ?? []) {
-    // Eagerly, because the entry is durable on a quorum.
+    // Answer without waiting for the disk, because the entry is durable on a quorum.
     if (id !== undefined) ctx.replyEagerly(id, outcomes[i] ?? { type: "sessionLost" });
   }
 }

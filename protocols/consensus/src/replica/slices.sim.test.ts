@@ -1,4 +1,4 @@
-/** A command that takes three seconds of processor time. */
+/** Tests how replicas handle a command that takes three seconds of processor time. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,10 @@ import type { Preview, SnapshotSink } from "./state-machine.ts";
 const NODES = ["a", "b", "c"];
 const SLICE_MS = 10;
 
-/** The first byte of a command is its work, in units of two slices. */
+/**
+ * A state machine that runs each command in one go. A command's first byte gives its amount of work, in units of two
+ * slices.
+ */
 class Unsliced extends Blobs {
   workMs = 0;
   isUnfinished = false;
@@ -44,7 +47,7 @@ class Unsliced extends Blobs {
   }
 }
 
-/** Its preview knows the result of a command with a second byte. */
+/** A state machine that runs commands in slices. Its preview knows the result of any command that has a second byte. */
 class Sliced extends Unsliced {
   applyInSlices(command: Uint8Array): number | Slices<number> {
     return Slices.begin(this.work(command));
@@ -125,7 +128,7 @@ class Trio {
   /** All responses to commands, in the order of their arrival. */
   readonly results: (number | string)[] = [];
   readonly restored: string[] = [];
-  /** The most work of a state machine in one step. */
+  /** The longest time that any state machine has worked within one step. */
   longestMs = 0;
 
   constructor(engine: EngineName) {

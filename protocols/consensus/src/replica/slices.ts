@@ -5,7 +5,10 @@
  * A generator is not plain data (kernel K2), so a model checker cannot copy a replica in the middle of such a command.
  */
 
-/** Pauses after a few milliseconds of work at most. It must not throw, and must be deterministic apart from its pauses. */
+/**
+ * A long command as a generator. It must yield at least every few milliseconds, must not throw, and must be
+ * deterministic apart from where it yields.
+ */
 export type Work<Result> = Generator<undefined, Result>;
 
 export class Slices<Result> {
@@ -29,7 +32,10 @@ export class Slices<Result> {
     this.work = work;
   }
 
-  /** The bundle of `quorate recover` has a copy of this class, and the state machines that it loads have another. */
+  /**
+   * Makes `instanceof` work across copies of this class. The `quorate recover` bundle has one copy, and the state
+   * machines that it loads have another.
+   */
   static [Symbol.hasInstance](value: unknown): boolean {
     return (
       (value as Partial<Slices<unknown>> | undefined)?.[Symbol.toStringTag] === "quorate.Slices"

@@ -1,4 +1,7 @@
-/** Snapshots that followers send on behalf of this leader, which has a higher load (rule replica-S7). */
+/**
+ * Tracks the snapshots that followers send on this leader's behalf. The leader delegates them because it has the
+ * highest load (replica-S7).
+ */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -6,14 +9,14 @@ import type { Index } from "../log/entry.ts";
 import type { LogOutput, LogRequest } from "../log/ordered-log.ts";
 import type { PartContext, ReplicaPeerMessage } from "./messages.ts";
 
-/** After this many turns of the retry timer without a message from the sender, the leader sends the snapshot itself. */
+/** If the sender is silent for this many ticks of the retry timer, the leader sends the snapshot itself. */
 const MAX_QUIET_TURNS = 4;
 
 interface Delegated {
   readonly sender: NodeId;
-  /** The log after this entry is still needed. */
+  /** The snapshot's last index. The leader keeps the entries after it for the receiver. */
   index: Index;
-  /** Turns of the retry timer since the sender's last message. */
+  /** Ticks of the retry timer since the sender's last message. */
   quietTurns: number;
 }
 
@@ -21,12 +24,12 @@ export class SnapshotDelegation {
   /** Delegated transfers by receiver. */
   private readonly delegated: Map<NodeId, Delegated> = new Map();
 
-  /** The log after this entry is still needed by the receivers of snapshots. */
+  /** The lowest index of any delegated snapshot. Its receiver still needs the entries after that index. */
   get oldestIndex(): Index {
     return Math.min(...[...this.delegated.values()].map(({ index }) => index));
   }
 
-  /** Asks another node to send a snapshot. Returns false if this node has to. */
+  /** Asks a follower to send a snapshot. Returns false if this node has to send it itself. */
   delegate(
     ctx: PartContext,
     { to, atLeast, sources }: Extract<LogOutput, { type: "snapshotWanted" }>,
@@ -40,7 +43,9 @@ export class SnapshotDelegation {
     return true;
   }
 
-  /** Returns the request that reports the result to the log. */
+  /**
+   * Handles a sender's status message. If the transfer has ended, returns the request that tells the log its outcome.
+   */
   onStatus(
     from: NodeId,
     { to, state, index }: Extract<ReplicaPeerMessage, { type: "snapshotStatus" }>,
@@ -57,20 +62,22 @@ export class SnapshotDelegation {
     return { type: "snapshotSent", to, index };
   }
 
-  /** The retry timer fired. Returns the requests that report results to the log. */
+  /**
+   * Called on each tick of the retry timer. Returns a failure report for the log for each sender that has gone silent.
+   */
   repeat(): readonly LogRequest[] {
     return [...this.delegated]
       .filter(([, delegated]) => ++delegated.quietTurns > MAX_QUIET_TURNS)
       .map(([to, delegated]) => failed(to, delegated));
   }
 
-  /** This node no longer leads. The transfers continue. */
+  /** Forgets all delegated transfers, because this node no longer leads. The followers continue to send them. */
   clear(): void {
     this.delegated.clear();
   }
 }
 
-/** The receiver may never return, so the log is no longer kept for it. */
+/** Returns the failure report for the log, and stops keeping entries for the receiver, which may never return. */
 function failed(to: NodeId, delegated: Delegated): LogRequest {
   delegated.index = Infinity;
   return { type: "snapshotFailed", to };

@@ -34,8 +34,8 @@ export interface RowSource {
   readonly format: number;
   writeHeader(writer: Writer): void;
   /**
-   * Writes the body of the next row and returns its kind: {@link PADDING} to continue in another step, since a
-   * search for rows has taken long enough, and `undefined` after the last row.
+   * Writes the next row's body and returns its kind, or `undefined` after the last row. If the search for a row takes
+   * too long, returns {@link PADDING} to continue in a later step.
    */
   writeRow(writer: Writer): number | undefined;
   /** Writes totals that the reader can verify. */
@@ -58,7 +58,7 @@ export interface RowSink {
 /** Cuts the rows of a snapshot into pieces. */
 export class RowSnapshotSource implements SnapshotSource {
   private readonly rows: RowSource;
-  /** Written bytes, of which those up to `taken` were returned. */
+  /** Buffer of encoded items. The bytes before `taken` were already returned as pieces. */
   private readonly writer: Writer = new Writer();
   private taken = 0;
   /** Checksum of all items written, without the trailer. */
@@ -106,7 +106,7 @@ export class RowSnapshotSource implements SnapshotSource {
       this.finishItem(start, kind);
     } while (kind !== PADDING && kind !== END && writer.length < PIECE_BYTES);
     this.isEnded = kind === END;
-    // One call for all rows, since each call has a fixed cost.
+    // Checksum all new rows in one call, because each call has a fixed cost.
     this.checksum = crc32c(
       writer.bytes,
       first,
@@ -183,7 +183,10 @@ export class RowSnapshotSink<Rows extends RowSink> implements SnapshotSink {
     if (!this.isEnded || this.input.length > 0) throw new MalformedInput("the snapshot ends early");
   }
 
-  /** @param reader - Reads the body. The bytes are overwritten later. */
+  /**
+   * Decodes one item.
+   * @param reader - Reads the item's body. Its buffer is reused, so the bytes must not be kept.
+   */
   private readItem(kind: number, reader: Reader): void {
     if (this.isEnded) throw new MalformedInput("the snapshot has extra data after its end");
     if ((kind === HEADER) === this.isBegun) {

@@ -1,10 +1,12 @@
 /**
- * The receiver of a snapshot transfer (rules replica-S6 and replica-S9): requests the pieces within a window of bytes,
- * stores them in order, and requests missing ones again. Pieces are on disk before more are requested,
- * so a restarted receiver continues where it stopped. Values go to their file instead of the log (replica-S21).
+ * The receiving side of a snapshot transfer (Raft's `InstallSnapshot`; replica-S6, replica-S9). The receiver requests
+ * pieces within a window of bytes, stores them in order, and requests missing ones again. Pieces are on disk before
+ * more are requested, so a restarted receiver continues where it stopped. Large values go to their own file instead of
+ * the write-ahead log (replica-S21).
  *
- * A timeout does not show whether pieces are lost or wait on a slow link, where copies of them would cause the next
- * timeout. So the receiver requests a mark at intervals, and only the pieces that a mark has overtaken count as lost.
+ * A timeout cannot tell lost pieces from pieces that are queued on a slow link, and resending would slow that link
+ * further. So the receiver regularly requests a *mark*, an empty piece that queues behind the real ones. Only pieces
+ * that are still missing when the mark arrives count as lost.
  */
 
 import { MalformedInput, type NodeId } from "@quorate/kernel";
@@ -20,13 +22,16 @@ import {
   type TransferId,
 } from "./messages.ts";
 
-/** After this many turns of the retry timer without a piece, another sender may replace the current one. */
+/** After this many ticks of the retry timer without a piece, another sender may replace the current one. */
 const STALLED_TURNS = 4;
-/** After this many turns, the transfer is dropped. */
+/** After this many ticks of the retry timer without a piece, the transfer is dropped. */
 const MAX_QUIET_TURNS = 20;
-/** Interval between requests for a mark. They also show the sender that the transfer continues. */
+/**
+ * Interval between requests for a mark, the empty piece that reveals losses. The requests also show the sender that the
+ * transfer is alive.
+ */
 const MARK_MS = 100;
-/** Progress is noted after each this many bytes. */
+/** The receiver reports its progress each time this many more bytes have arrived. */
 const NOTE_BYTES = 128 << 20;
 
 /** Builds a state from the pieces of a snapshot. */
@@ -35,7 +40,10 @@ export interface StateBuilder {
   readonly length: number;
   readonly checksum: number;
   readonly values?: Values | undefined;
-  /** Returns what is persisted for the piece. @throws MalformedInput for bytes that no snapshot contains. */
+  /**
+   * Adds a piece to the state, and returns the bytes to persist for it.
+   * @throws MalformedInput for bytes that no snapshot contains.
+   */
   write(piece: Uint8Array): Uint8Array;
   /** @throws MalformedInput if pieces are missing. */
   finish(): void;
@@ -50,9 +58,9 @@ interface Incoming<State> {
   readonly early: Map<number, Piece>;
   /** Pieces before this offset were requested. */
   requested: number;
-  /** The oldest unanswered request for a mark, and the value of `requested` then. */
+  /** The oldest unanswered request for a mark, with the value that `requested` had when it was sent. */
   mark: { readonly sentAt: number; readonly requested: number } | undefined;
-  /** Turns of the retry timer since the last piece or mark. */
+  /** Ticks of the retry timer since the last piece or mark. */
   quietTurns: number;
 }
 
@@ -70,7 +78,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
     this.windowBytes = windowBytes;
   }
 
-  /** A part of a snapshot is on disk. */
+  /** Whether a transfer is in progress, so that part of a snapshot is on disk. */
   get isReceiving(): boolean {
     return this.incoming !== undefined;
   }
@@ -96,7 +104,8 @@ export class SnapshotReceiver<State extends StateBuilder> {
   }
 
   /**
-   * @param committed - The commit index of this replica.
+   * Handles one piece of a snapshot.
+   * @param committed - This replica's commit index.
    * @param states - Creates the empty state that a new snapshot is written to.
    * @returns The snapshot, once it is complete.
    */
@@ -111,7 +120,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
     const id = { node: from, epoch, stream };
     const isCurrent = this.incoming !== undefined && isSame(this.incoming.id, id);
     if (index <= committed || (offset > 0 && !isCurrent)) {
-      // The log has caught up, or the start of this snapshot was not received.
+      // End the transfer: either the log has caught up with the snapshot, or this node has missed its beginning.
       if (isCurrent) this.drop(ctx);
       ctx.send(from, { type: "transferEnded", epoch, stream, index: committed });
       return undefined;
@@ -153,7 +162,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
         return undefined;
       }
       if (end.checksum !== state.checksum) throw new MalformedInput("its checksum is wrong");
-      // The next mark leads here again.
+      // Wait until the large values are durable. This check runs again when the next mark arrives.
       if (state.values?.sync() === false) return undefined;
       state.finish();
       this.end(ctx);
@@ -166,7 +175,10 @@ export class SnapshotReceiver<State extends StateBuilder> {
     }
   }
 
-  /** Requests the missing pieces again that were requested before the mark. */
+  /**
+   * Handles a mark. Pieces that were requested before it and are still missing must be lost, so they are requested
+   * again.
+   */
   private onMark(ctx: PartContext, incoming: Incoming<State>, requestSentAt: number): void {
     const { mark, state, early } = incoming;
     if (mark === undefined || requestSentAt < mark.sentAt) return;
@@ -209,7 +221,10 @@ export class SnapshotReceiver<State extends StateBuilder> {
     }
   }
 
-  /** `send` waits for the disk, since the sender drops the stored pieces. */
+  /**
+   * Requests a range of pieces. The request waits for the disk, because the sender drops the pieces that it reports as
+   * stored.
+   */
   private request(ctx: PartContext, incoming: Incoming<State>, from: number, to: number): void {
     const { node, epoch, stream } = incoming.id;
     const sentAt = Math.floor(ctx.now);
@@ -217,7 +232,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
     ctx.send(node, { type: "pieceRequest", epoch, stream, stored, from, to, sentAt });
   }
 
-  /** The timer `pieces` fired: requests a mark. */
+  /** Called when the `pieces` timer fires. Requests a mark, which reveals lost pieces. */
   onTimeout(ctx: PartContext): void {
     const { incoming } = this;
     if (incoming === undefined) return;
@@ -226,7 +241,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
     ctx.setTimer("pieces", MARK_MS);
   }
 
-  /** The retry timer fired. */
+  /** Called on each tick of the retry timer. Drops the transfer if the sender has been silent for too long. */
   repeat(ctx: PartContext): void {
     if (this.incoming !== undefined && ++this.incoming.quietTurns > MAX_QUIET_TURNS) {
       this.drop(ctx);

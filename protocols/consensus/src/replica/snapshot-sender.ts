@@ -1,7 +1,7 @@
 /**
- * The sender of snapshot transfers to replicas that lag behind the log (Raft §7, rules replica-S6 and replica-S7). The
- * receiver requests missing pieces, so the sender keeps only the open snapshot and the pieces that the receiver has not
- * stored.
+ * The sending side of snapshot transfers, for replicas that need compacted entries (Raft's `InstallSnapshot`, §7;
+ * replica-S6, replica-S7). The receiver drives the transfer by requesting pieces. The sender keeps only the open
+ * snapshot, and the pieces that the receiver has not stored yet.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -21,7 +21,7 @@ import { SnapshotDelegation } from "./snapshot-delegation.ts";
 
 type Message<T extends ReplicaPeerMessage["type"]> = Extract<ReplicaPeerMessage, { type: T }>;
 
-/** A transfer fails after this many turns of the retry timer without a message from the receiver. */
+/** A transfer fails after this many ticks of the retry timer without a message from the receiver. */
 const MAX_QUIET_TURNS = 20;
 
 export class SnapshotSender {
@@ -29,7 +29,7 @@ export class SnapshotSender {
   private readonly transfers: Map<NodeId, Outgoing> = new Map();
   private streams = 0;
 
-  /** The log after this entry is still needed by the receivers of snapshots. */
+  /** The lowest index of any snapshot in transfer. Its receiver still needs the entries after that index. */
   get oldestIndex(): Index {
     const own = [...this.transfers.values()].map(({ index, isOpen }) =>
       isOpen ? index : Infinity,
@@ -37,14 +37,14 @@ export class SnapshotSender {
     return Math.min(...own, this.delegation.oldestIndex);
   }
 
-  /** Whether this leader must open a snapshot itself: no node is sending one. */
+  /** Tries to delegate a wanted snapshot to a follower. Returns true if this leader must start the transfer itself. */
   mustSend(ctx: PartContext, wanted: Extract<LogOutput, { type: "snapshotWanted" }>): boolean {
     return !this.transfers.has(wanted.to) && !this.delegation.delegate(ctx, wanted);
   }
 
   /**
-   * Begins to send a snapshot.
-   * @param epoch - Number of this node's start.
+   * Starts sending a snapshot.
+   * @param epoch - How many times this node has started.
    * @param requestedBy - The leader, if another node asked for this transfer.
    */
   begin(
@@ -61,7 +61,10 @@ export class SnapshotSender {
     if (transfer.first !== undefined) this.send(ctx, to, transfer, transfer.first);
   }
 
-  /** Follows the running state, from which some transfers send values. Returns the requests that report results to the log. */
+  /**
+   * Advances the transfers that are still sending large values from the running state, and opens their snapshots once
+   * they have caught up. Returns failure reports for the log.
+   */
   follow<L extends LogVocabulary, R>(ctx: PartContext, original: Original<L, R>): LogRequest[] {
     const { applied, machine, stop } = original.execution;
     const failed: LogRequest[] = [];
@@ -81,7 +84,7 @@ export class SnapshotSender {
     return failed;
   }
 
-  /** The leader requests that this follower sends a snapshot. Returns whether to open one. */
+  /** Handles the leader's request that this follower send a snapshot. Returns whether to start a new transfer. */
   accepts(
     ctx: PartContext,
     leader: NodeId,
@@ -90,7 +93,7 @@ export class SnapshotSender {
   ): boolean {
     const transfer = this.transfers.get(to);
     if (transfer !== undefined) {
-      // An earlier leader requested it. Its status is reported to the new one from now on.
+      // The transfer is already running for an earlier leader. Report its status to the new leader from now on.
       transfer.requestedBy = leader;
       this.report(ctx, to, transfer, "sending");
     } else if (applied < atLeast) {
@@ -99,7 +102,9 @@ export class SnapshotSender {
     return transfer === undefined && applied >= atLeast;
   }
 
-  /** Returns the request that reports the result to the log. */
+  /**
+   * Handles a message about a transfer. If the transfer has ended, returns the request that tells the log its outcome.
+   */
   onMessage(
     ctx: PartContext,
     from: NodeId,
@@ -129,7 +134,10 @@ export class SnapshotSender {
     if (request.from === request.to && sentAt > 0) this.send(ctx, from, transfer, MARK, sentAt);
   }
 
-  /** The receiver's log is committed up to `index`. */
+  /**
+   * Ends a transfer at the receiver's request. It has succeeded if the receiver's commit index, `index`, has reached
+   * the snapshot.
+   */
   private onTransferEnded(
     ctx: PartContext,
     from: NodeId,
@@ -143,7 +151,10 @@ export class SnapshotSender {
     return { type: "snapshotSent", to: from, index };
   }
 
-  /** The retry timer fired. Returns the requests that report results to the log. */
+  /**
+   * Called on each tick of the retry timer. Probes silent receivers, and returns failure reports for the log for those
+   * that stay silent.
+   */
   repeat(ctx: PartContext): readonly LogRequest[] {
     const failed: LogRequest[] = [];
     for (const [to, transfer] of this.transfers) {
@@ -153,7 +164,8 @@ export class SnapshotSender {
       }
       this.report(ctx, to, transfer, "sending");
       if (transfer.quietTurns <= 1) continue;
-      // A mark at offset 0 lets the receiver begin the transfer. It answers any other with `transferEnded` if it has none.
+      // Probe the receiver with an empty piece (a mark). At offset 0 it lets the receiver begin the transfer. At any
+      // other offset, a receiver that does not know the transfer answers `transferEnded`.
       this.send(
         ctx,
         to,
@@ -184,7 +196,7 @@ export class SnapshotSender {
     piece: Piece,
     requestSentAt: number = 0,
   ): void {
-    // Eagerly, because a snapshot holds only committed entries.
+    // Send without waiting for the disk, because a snapshot holds only committed entries.
     ctx.sendEagerly(to, { type: "piece", epoch, stream, index, requestSentAt, ...piece });
   }
 

@@ -184,7 +184,8 @@ test("replica-S9: missing pieces are requested again, also the last one", () => 
 });
 
 /**
- * Transfers 50 pieces over a link that takes `pieceMs` for each. Returns how many it has carried.
+ * Transfers 50 pieces over a link that takes `pieceMs` for each. Returns how many pieces the link has carried,
+ * including duplicates.
  * @param outageMs - In the middle of the transfer, all messages are lost for this time.
  */
 function overSlowLink(pieceMs: number, outageMs: number = 0): number {

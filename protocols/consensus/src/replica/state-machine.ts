@@ -24,7 +24,10 @@ export interface Applied {
   readonly term?: number;
 }
 
-/** How the members and their operator refer to a large value. References cannot serve for that, because they differ between members. */
+/**
+ * The name of a large value, as members and operators use it. A `ValueRef` cannot serve as a name, because references
+ * differ between members.
+ */
 export interface ValueName {
   /** Identifies the value on every member. It must never stand for other content, so it includes a revision or a checksum. */
   readonly id: string;
@@ -37,9 +40,10 @@ export interface StateMachine<Result> {
   readonly results: Codec<Result>;
 
   /**
-   * The large values of the current state. Each state has its own, and {@link install} takes those of the sink. A snapshot
-   * contains every reference that was not released when it was opened, and is written and read without reading a value:
-   * the replica adds them for followers and backups.
+   * The current state's large values. Each state has its own `Values`, and {@link install} adopts the sink's.
+   *
+   * The machine's snapshot contains only references: all that were not released when it was opened. The machine reads
+   * no value to write or load a snapshot, because the replica adds the values for followers and backups.
    */
   readonly values?: Values;
 
@@ -56,8 +60,8 @@ export interface StateMachine<Result> {
   copyValue?(id: string): Uint8Array | undefined;
 
   /**
-   * Takes another member's copy of a lost value, if that needs more than the default, `values.replace(ref, bytes)`. It does nothing
-   * if `id` is not the name of that value any more.
+   * Restores a lost value from another member's copy. Implement this only if the default, `values.replace(ref, bytes)`,
+   * is not enough. It must do nothing if `id` is no longer that value's name.
    */
   restoreValue?(ref: ValueRef, id: string, bytes: Uint8Array): void;
 
@@ -71,14 +75,17 @@ export interface StateMachine<Result> {
   checkCommand?(command: Uint8Array): void;
 
   /**
-   * Approximate size of the state in bytes, without its {@link values}; it may differ between replicas. While it grows, the next checkpoint is
-   * delayed by as many bytes of log, until the log is four times the last one. Read once per turn while the log is long.
+   * Approximate size of the state in bytes, without its {@link values}. It may differ between replicas.
+   *
+   * Each byte of growth delays the next checkpoint by one byte of log, until the log is four times as large as the last
+   * checkpoint. While the log is long, the replica reads this once per turn of the event loop.
    */
   readonly sizeBytes?: number;
 
   /**
-   * For a machine that reads its snapshot much faster than its log: the work of all commands so far, as bytes of a snapshot
-   * that take as long to read. A checkpoint is due when this has grown by {@link sizeBytes}, so that restarts stay short.
+   * The total work of all commands so far, expressed as the bytes of snapshot that take equally long to load. A
+   * checkpoint is due when this has grown by {@link sizeBytes}, so that restarts stay short. Useful for a machine that
+   * loads a snapshot much faster than it replays its log.
    */
   readonly replayBytes?: number;
 
@@ -108,13 +115,18 @@ export interface StateMachine<Result> {
   apply(command: Uint8Array, at: Applied): Result;
 
   /**
-   * Replaces {@link apply} for a replica, if a command can take long. Until its slices are done, the replica applies no other
-   * command, serves no read and opens no snapshot. Code that reads the machine without a read must not show a part of it.
-   * After {@link install}, the remaining slices are never run.
+   * If a command can take long, the replica calls this instead of {@link apply}, and runs the command in slices. Until
+   * they are done, it applies no other command, serves no read and opens no snapshot.
+   *
+   * Code that accesses the machine without a read request must not expose the half-applied command. After {@link
+   * install}, the remaining slices are never run.
    */
   applyInSlices?(command: Uint8Array, at: Applied): Result | Slices<Result>;
 
-  /** Lets commands that must not wait for slices, such as renewals of leases, be answered when they are committed. */
+  /**
+   * Creates a preview, which lets a command be answered as soon as it is committed, even behind a long command that
+   * runs in slices. Lease renewals need this.
+   */
   preview?(): Preview<Result>;
 
   /** Opens a consistent snapshot of the current state, without later commands. Several may be open at a time. */
@@ -133,17 +145,20 @@ export interface StateMachine<Result> {
   digest(): number;
 }
 
-/** Receives an unfinished command, and then the commands that will be applied after it. It must not change the state. */
+/**
+ * Predicts results during a long command. It receives that unfinished command, and then each command that will be
+ * applied after it. It must not change the state.
+ */
 export interface Preview<Result> {
   /** The result that this command will have, if that is certain already. */
   next(command: Uint8Array): Result | undefined;
 }
 
-/** Reads a snapshot in pieces of 1 byte to 1 MiB. Plain data. */
+/** Reads a snapshot in pieces of 1 byte to 1 MiB. Like the state machine, it must be plain data. */
 export interface SnapshotSource {
   /**
-   * False while the snapshot is still being prepared outside the replica, which keeps looking and does not call
-   * {@link next} until then (replica-S27). Once it is true, it stays true. Default: true.
+   * False while the snapshot is still being prepared outside the replica. The replica polls this, and does not call
+   * {@link next} until it is true (replica-S27). Once true, it stays true. Default: true.
    */
   readonly isReady?: boolean;
   /** The next piece, or `undefined` after the last one. */

@@ -8,7 +8,7 @@ function checksumOf(...pieces: readonly Uint8Array[]): number {
 }
 
 test("each flipped bit of an earlier piece changes the checksum of a transfer", () => {
-  // Two stripes and a rest, at an odd offset of their buffer.
+  // The piece has two 16-byte stripes and a remainder, and starts at an odd offset of its buffer.
   const piece = Uint8Array.from({ length: 40 }, (_, at) => at).subarray(1);
   const last = new Uint8Array(16);
   const intact = checksumOf(piece, last);

@@ -14,7 +14,8 @@ export function urgentForm<L extends LogVocabulary>(
       return message === outer.message ? outer : { type: "log", message };
     }
     case "piece": {
-      // The copy shows only that the transfer continues.
+      // The urgent copy of a mark may overtake pieces, so it must not reveal losses. With `requestSentAt` 0 it only
+      // shows that the transfer is alive.
       const isRequestedMark = isMark(outer) && outer.requestSentAt > 0;
       return isRequestedMark ? { ...outer, requestSentAt: 0 } : undefined;
     }

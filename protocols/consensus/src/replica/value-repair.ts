@@ -23,9 +23,9 @@ const PART_BYTES = 1 << 20;
 const FETCHES = 32;
 /** The number of values that are named at once. Naming may search the whole state, so it pays to do it in batches. */
 const NAMED = 2048;
-/** Turns of the retry timer after which a member that does not answer is passed over. */
+/** Ticks of the retry timer after which a member that does not answer is skipped. */
 const ANSWER_TURNS = 3;
-/** Turns of the retry timer between attempts to fetch the values that no member had. */
+/** Ticks of the retry timer between attempts to fetch the values that no member had. */
 const RETRY_TURNS = 6;
 /** Labels are cut to this length, because a key may be far too long for a log line or a status report. */
 const LABEL_LENGTH = 300;
@@ -34,13 +34,13 @@ const NOTHING: Uint8Array = new Uint8Array(0);
 
 /** The attempt to fetch one value. */
 interface Fetch {
-  /** The name of the value among the members. */
+  /** The name by which all members know the value. */
   readonly id: string;
   /** The members that may still have a copy. The first one is being asked. */
   readonly members: NodeId[];
-  /** The parts that this member has sent so far. */
+  /** The value's bytes that the member being asked has sent so far. */
   parts: Writer;
-  /** Turns of the retry timer since the last request. */
+  /** Ticks of the retry timer since the last request. */
   quietTurns: number;
 }
 
@@ -50,19 +50,19 @@ export class ValueRepair {
   /** The number of values that were found damaged since the start, and how many of them were repaired. */
   found = 0;
   repaired = 0;
-  /** The values of the state that the other fields refer to. */
+  /** The large values of the state under repair. The references in the other fields belong to it. */
   private values: Values | undefined;
-  /** The ids of lost values that wait for their turn. */
+  /** Lost values that are named and waiting to be fetched, with their ids. */
   private readonly named: Map<ValueRef, string> = new Map();
   private readonly fetches: Map<ValueRef, Fetch> = new Map();
-  /** The highest entry that a member had applied when it answered that it has no copy of the value that a command waits for. */
+  /** Among the members that had no copy of the value that a command waits for, the highest applied index. */
   private appliedElsewhere = 0;
   private turns = 0;
 
   /**
-   * Begins to fetch the values that were found damaged, and wakes the readers whose wait is over.
+   * Starts fetching the values that were found damaged, and wakes the readers whose wait is over.
    * @param members - Returns the other members, with those that are most likely to answer first.
-   * @param wanted - Values that commands wait for. Like those of readers, they do not wait for their turn.
+   * @param wanted - Values that commands wait for. They skip the queue, as do values that readers wait for.
    */
   onIdle<R>(
     ctx: PartContext,
@@ -86,7 +86,8 @@ export class ValueRepair {
       if (fetches.size >= FETCHES) break;
       this.begin(ctx, machine, ref, members);
     }
-    // Members that have applied the command no longer have what it reads, so only their state can help.
+    // If another member has already applied the waiting command and no longer has the value, only a snapshot of its
+    // state can help.
     const isHopeless = awaited !== undefined && lost.all.has(awaited) && !lost.isAwaited(awaited);
     if (isHopeless && this.appliedElsewhere >= execution.applied) {
       values.damage ||= `${lost.all.get(awaited)!.label || "a value"} is damaged`;
@@ -98,7 +99,7 @@ export class ValueRepair {
   onRequest<R>(ctx: PartContext, execution: Parts<R>, from: NodeId, request: ValueRequest): void {
     const { id, ref, offset } = request;
     const isUsable = execution.stop === undefined;
-    // A state that was discarded because of damage may have the last good copy of another value.
+    // Answer from a state that was discarded for damage, too. It may have the last good copy of another value.
     const isRight = isUsable || (execution.machine.values?.damage ?? "") !== "";
     const value = isRight ? copyOf(execution.machine, id) : undefined;
     const part = value && {
@@ -107,7 +108,7 @@ export class ValueRepair {
       data: value.slice(offset, offset + PART_BYTES),
     };
     const applied = isUsable ? execution.applied - Number(execution.isUnfinished) : 0;
-    // Eagerly, because the value belongs to a committed state.
+    // Answer without waiting for the disk, because the value belongs to a committed state.
     ctx.sendEagerly(from, { type: "valuePart", id, ref, offset, applied, part });
   }
 
@@ -129,7 +130,9 @@ export class ValueRepair {
     this.restore(ctx, execution.machine, ref, id, value, from);
   }
 
-  /** The retry timer fired. */
+  /**
+   * Called on each tick of the retry timer. Skips silent members, and now and then retries the values that nobody had.
+   */
   repeat(ctx: PartContext): void {
     for (const [ref, fetch] of this.fetches) {
       if (++fetch.quietTurns >= ANSWER_TURNS) this.askNext(ctx, ref, fetch);
@@ -142,7 +145,7 @@ export class ValueRepair {
     }
   }
 
-  /** Gives up the repair of a state that was replaced or discarded. */
+  /** Switches to the current state's values. If the state was replaced or discarded, its repairs are abandoned. */
   private follow(values: Values | undefined): void {
     const former = this.values;
     if (values === former) return;
@@ -182,7 +185,7 @@ export class ValueRepair {
     }
   }
 
-  /** Begins to fetch a value, if it waits for its turn. */
+  /** Starts fetching a value, if it is named and still waiting in the queue. */
   private begin(
     ctx: PartContext,
     machine: StateMachine<unknown>,
@@ -194,7 +197,7 @@ export class ValueRepair {
     this.named.delete(ref);
     const values = this.values!;
     if (!values.lost.all.has(ref)) return;
-    // The cache may still have what the scrub has found damaged on the disk.
+    // Try the local cache first. It may still hold a value that the background scrub has found damaged on disk.
     const own = values.tryRead(ref);
     if (own !== undefined) return this.restore(ctx, machine, ref, undefined, own, ctx.self);
     const fetch = { id, members: [...members()], parts: new Writer(), quietTurns: 0 };
@@ -215,7 +218,7 @@ export class ValueRepair {
     fetch.quietTurns = 0;
     if (member !== undefined && value !== undefined) {
       const { id, parts } = fetch;
-      // Eagerly, because it is a request for information.
+      // Send without waiting for the disk, because this only asks for data.
       return ctx.sendEagerly(member, { type: "valueRequest", id, ref, offset: parts.length });
     }
     this.fetches.delete(ref);
@@ -224,7 +227,10 @@ export class ValueRepair {
     ctx.note({ type: "valueUnavailable", value: value.label });
   }
 
-  /** @param id - Undefined if the bytes are this member's own. */
+  /**
+   * Puts a good copy in place of a lost value.
+   * @param id - The value's name, or undefined if the bytes come from this member's own cache.
+   */
   private restore(
     ctx: PartContext,
     machine: StateMachine<unknown>,
@@ -238,7 +244,7 @@ export class ValueRepair {
     if (value === undefined) return;
     if (id === undefined) this.values!.replace(ref, bytes);
     else restoreValue(machine, ref, id, bytes);
-    // The state machine has changed meanwhile, so the value has another name now.
+    // The value is still lost, because the state has changed and given it another name. Queue it again.
     if (lost.all.has(ref)) return void lost.due.add(ref);
     this.repaired++;
     ctx.note({ type: "valueRepaired", value: value.label, from, bytes: bytes.length });

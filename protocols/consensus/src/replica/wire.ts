@@ -101,7 +101,10 @@ const leaderResponseCodec: Codec<LeaderResponse> = union<LeaderResponse>({
   ],
 });
 
-/** The receiver's indices and terms continue from those of the snapshot, so they must leave room. */
+/**
+ * Encodes a received snapshot's metadata. Its index and term are bounded, because the receiver continues counting from
+ * them.
+ */
 const receivedMetaCodec: Codec<SnapshotMeta> = {
   write: (writer, meta) => snapshotMetaCodec.write(writer, meta),
   read(reader) {
@@ -122,7 +125,10 @@ const originCodec: Codec<TransferId | undefined> = option(
   struct<TransferId>({ node: text, epoch: uint, stream: uint }),
 );
 
-/** Tags 5 to 7 belonged to an earlier form of snapshot transfers. */
+/**
+ * Creates the codec for a replica's messages. Do not reuse tags 5 to 7, which belonged to an earlier form of snapshot
+ * transfer.
+ */
 export function replicaMessageCodec<L extends LogVocabulary>(
   message: Codec<L["Message"]>,
 ): Codec<ReplicaMessage<L>> {
@@ -189,7 +195,10 @@ export function replicaRecordCodec<L extends LogVocabulary>(
   });
 }
 
-/** Extends the placeholders of a log's records to those of its replica. Of its own records, only the commit mark has one. */
+/**
+ * Wraps a log's `placeholderOf`, which says what recovery uses instead of a damaged record, for a replica's records. Of
+ * the replica's own records, only the commit mark has a placeholder.
+ */
 export function replicaPlaceholder<L extends LogVocabulary>(
   placeholderOf: (record: L["Record"]) => L["Record"] | undefined,
 ): (record: ReplicaRecord<L>) => ReplicaRecord<L> | undefined {

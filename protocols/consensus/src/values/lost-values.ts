@@ -1,6 +1,6 @@
 /**
- * The values of one state that this member's disk has lost. Readers and the scrub enter them here, and the replica fetches them
- * from other members (`replica/value-repair.ts`, rule replica-S22).
+ * Tracks the large values that this member's disk has lost. Readers and the background scrub add them here, and the
+ * replica fetches them from other members (`replica/value-repair.ts`, replica-S22).
  */
 
 import { ValueLost, type ValueRef } from "./value-disk.ts";
@@ -22,7 +22,10 @@ export class LostValues {
   readonly all: Map<ValueRef, LostValue> = new Map();
   /** The values that the replica should ask for next, in this order. */
   readonly due: Set<ValueRef> = new Set();
-  /** The readers that wait for each value. Only gateways wait, so a replica on its own stays plain data (kernel K2). */
+  /**
+   * Callbacks of the readers that wait for each value. Only gateways register any, so a replica on its own stays plain
+   * data (kernel K2).
+   */
   readonly readers: Map<ValueRef, (() => void)[]> = new Map();
   /** Whether a running replica fetches these values. If none does, waiting for a value would be in vain. */
   isFetched = false;
@@ -39,7 +42,7 @@ export class LostValues {
     if (this.all.delete(ref)) this.due.delete(ref);
   }
 
-  /** Has the replica ask all members again for the values that none of them had. */
+  /** Makes the replica ask all members again for the values that none of them had. */
   retry(): void {
     for (const [ref, value] of this.all) {
       if (value.status !== "unavailable") continue;

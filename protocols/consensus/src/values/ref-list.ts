@@ -3,7 +3,10 @@
 import type { ValueRef } from "./value-disk.ts";
 
 export class RefList {
-  /** A deleted reference is negative, until half of all are. */
+  /**
+   * The references in ascending order. A deleted one is negated in place, and the array is compacted once more than
+   * half are deleted.
+   */
   private refs: number[] = [];
   private deleted = 0;
 
@@ -20,7 +23,7 @@ export class RefList {
     return this.refs[this.indexAfter(ref - 1)] === ref;
   }
 
-  /** Returns whether the set had it. */
+  /** Removes a reference. Returns whether the set contained it. */
   delete(ref: ValueRef): boolean {
     const index = this.indexAfter(ref - 1);
     if (this.refs[index] !== ref) return false;
@@ -31,7 +34,7 @@ export class RefList {
     return true;
   }
 
-  /** The lowest references above `ref`. */
+  /** Returns up to `limit` of the references above `ref`, lowest first. */
   after(ref: ValueRef, limit: number): ValueRef[] {
     const { refs } = this;
     const found: ValueRef[] = [];

@@ -1,4 +1,7 @@
-/** The smallest state machine with large values, for tests: the first byte of a command is a key, and the whole is its value. */
+/**
+ * The smallest state machine with large values, for tests. A command's first byte is a key, and the whole command is
+ * stored as that key's value.
+ */
 
 import { type Codec, crc32c, type Reader, uint, type Writer } from "@quorate/kernel";
 
@@ -26,7 +29,10 @@ class ShelfState {
   readEnd(): void {}
 }
 
-/** Answers a command with the checksum of the value that it replaces, which it reads; 0 if there is none. */
+/**
+ * Answers each command with the checksum of the value that it replaces, or 0 if there was none. So each command has to
+ * read a value.
+ */
 export class Shelf implements StateMachine<number> {
   readonly results: Codec<number> = uint;
   private state = new ShelfState();

@@ -1,6 +1,6 @@
 /**
- * The values of a simulated replica, which outlive its runs. Writes and deletions become durable after a random number of calls.
- * A power cut keeps any subset of the others.
+ * A simulated disk for a replica's large values, which survives the replica's restarts. Writes and deletions become
+ * durable after a random number of calls. A power cut keeps a random subset of those that are not durable yet.
  */
 
 import { crc32c, type Random } from "@quorate/kernel";
@@ -15,13 +15,13 @@ import {
 
 type Content = Map<ValueRef, Uint8Array | "damaged">;
 
-/** Writers wait with this many values that are not durable. */
+/** A file counts as full, so that writers must wait, once this many values are not durable. */
 const FULL_VALUES = 8;
 
 export class SimulatedValueDisk {
-  /** What is durable, by the name of the file. */
+  /** The durable content of each file, by name. */
   readonly files: Map<string, Content> = new Map();
-  /** While it is stalled, nothing becomes durable. */
+  /** Whether the disk is stalled, so that nothing becomes durable. */
   isStalled = false;
   readonly random: Random;
   private created = 0;
@@ -31,7 +31,10 @@ export class SimulatedValueDisk {
     this.random = random;
   }
 
-  /** The disk for one run. It changes nothing before that replica has started. */
+  /**
+   * Returns the disk's interface for one run of the replica. It changes nothing on the disk until that replica has
+   * started.
+   */
   mount(): ValueDisk {
     const opened = new Map<string, SimulatedFile>();
     const open = (name: string): SimulatedFile => {
@@ -51,7 +54,7 @@ export class SimulatedValueDisk {
     };
   }
 
-  /** Ends the current run. */
+  /** Simulates a power cut: each change that is not durable survives with a probability of one half. */
   cutPower(): void {
     for (const file of this.running?.values() ?? []) file.flush(() => this.random.chance(1, 2));
     this.running = undefined;

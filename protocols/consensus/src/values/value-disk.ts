@@ -1,16 +1,20 @@
 /** What a driver provides to keep large values outside of memory: `lmdb` in a node, and a model in the simulator. */
 
-/** Names a value within its state: a positive integer below 2^53. Later values have higher ones. */
+/**
+ * A reference to a large value within one state: a positive integer below 2^53. Later values have higher references.
+ */
 export type ValueRef = number;
 
 /** A value is missing, cannot be read, or has a wrong checksum. */
 export class ValueLost extends Error {
   override readonly name = "ValueLost";
-  /** The value, if the state still contains it. */
+  /** The lost value's reference, if the state still contains the value. */
   readonly ref: ValueRef | undefined;
   /**
-   * Present while the replica is fetching the value from other members. It calls `retry` once, when the value has arrived or
-   * no member has had a copy. In the second case the next read throws an error without this function. `retry` must not throw.
+   * Registers a `retry` callback. Present only while the replica is fetching the value from other members.
+   *
+   * `retry` is called once, when the value has arrived or no member had a copy. In the second case, the next read
+   * throws an error without `whenFetched`. `retry` must not throw.
    */
   readonly whenFetched: ((retry: () => void) => void) | undefined;
 
@@ -23,7 +27,10 @@ export class ValueLost extends Error {
     this.whenFetched = options.whenFetched;
   }
 
-  /** The bundle of `quorate recover` has a copy of this class, and the state machines that it loads have another. */
+  /**
+   * Makes `instanceof` work across copies of this class. The `quorate recover` bundle has one copy, and the state
+   * machines that it loads have another.
+   */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return value instanceof Error && value.name === "ValueLost";
   }
@@ -35,27 +42,35 @@ export class ValueLost extends Error {
 }
 
 export interface ValueSizes {
-  /** Values in buffers and in the cache; all values if there is no disk. */
+  /** Bytes of values in write buffers and in the cache, or of all values if there is no disk. */
   readonly memoryBytes: number;
   /** The size of the file. */
   readonly diskBytes: number;
-  /** The same without the free space in it. */
+  /** The file's size without its free space. */
   readonly usedBytes: number;
 }
 
-/** The files of one replica. Each state that has values has one. */
+/** One replica's value files. Each state that has large values has its own file. */
 export interface ValueDisk {
-  /** An empty file, with a name that no other has had. Undefined if this node must keep its values in memory. */
+  /**
+   * Creates an empty file with a name that was never used before. Returns undefined if this node must keep its values
+   * in memory.
+   */
   create(): ValueFile | undefined;
-  /** A file of an earlier run; empty if it is missing. Throws if this node cannot read such files. */
+  /**
+   * Opens a file from an earlier run, or an empty one if it is missing. Throws if this node cannot read value files.
+   */
   open(name: string): ValueFile;
   /** Removes the files that were neither created nor opened in this run. */
   removeOthers(): void;
 }
 
-/** Writes in the background. A crash loses any of the writes and deletions that are not durable yet. */
+/**
+ * A file of large values. It writes in the background, so a crash may lose any writes and deletions that are not
+ * durable yet.
+ */
 export interface ValueFile {
-  /** Letters and digits. */
+  /** The file's name, which consists of letters and digits. */
   readonly name: string;
   /** The highest reference in the file when it was opened; 0 if there was none. */
   readonly lastRef: ValueRef;
@@ -67,9 +82,15 @@ export interface ValueFile {
   write(ref: ValueRef, bytes: Uint8Array): void;
   /** Writes a copy of `bytes` in place of a value that is damaged or missing. It can be read at once, and is durable soon. */
   replace(ref: ValueRef, bytes: Uint8Array): void;
-  /** @throws ValueLost */
+  /**
+   * Returns a value's bytes.
+   * @throws ValueLost if the value is missing or damaged.
+   */
   read(ref: ValueRef): Uint8Array;
-  /** As {@link read}, for one pass over many values: the bytes are valid only until the next call of any file, and not cached. */
+  /**
+   * Like {@link read}, for scanning many values. The bytes are not cached, and are valid only until the next call on
+   * any file.
+   */
   peek?(ref: ValueRef): Uint8Array;
   /** Loads values into memory without blocking. Undefined if there is nothing to wait for. Never rejects. */
   prefetch(refs: readonly ValueRef[]): Promise<void> | undefined;

@@ -1,13 +1,15 @@
 /**
- * The values of a state in its snapshot. They precede all other pieces, so a state machine writes only references, which
- * stay the same at the receiver. The first byte of such a piece is its kind:
+ * How a state's large values appear in its snapshot. They precede all other pieces, so a state machine writes only
+ * references, which stay the same at the receiver. The first byte of each such piece is its kind:
  *
- * - `BYTES`: parts of values in ascending order, each with its reference, the length of the value, and bytes.
- * - `LOST`: between those, the reference and the label of a value that the sender cannot read. The receiver fetches it from any member.
- * - `STORED`: in place of those in a node's own log: the name of the file that has them, and some of its references.
- * - `LIVE`: the highest reference so far, and references that the state contains. All others are deleted.
+ * - `BYTES`: parts of values in ascending order, each with the value's reference, its length, and some bytes.
+ * - `LOST`: the reference and label of a value that the sender cannot read. The receiver fetches it from any member.
+ * - `STORED`: replaces those two kinds in a node's own write-ahead log. It has the name of the file that holds the
+ *   values, and some of their references.
+ * - `LIVE`: the highest reference so far, and the references that the state contains. All other values are deleted.
  *
- * The kinds are odd, and the first byte of the piece after them is even, since it encodes a positive `int`.
+ * The kinds are odd. The next piece starts with a positive `int`, whose first byte is even, so the two cannot be
+ * confused.
  */
 
 import { bytes, demand, int, Reader, text, uint, Writer } from "@quorate/kernel";
@@ -17,7 +19,10 @@ import type { RefList } from "./ref-list.ts";
 import type { ValueRef } from "./value-disk.ts";
 import type { Hold, Values } from "./values.ts";
 
-/** The values that a snapshot leaves out: those up to a reference, or for a checkpoint all that are in a file. */
+/**
+ * Which large values a snapshot leaves out: those up to a reference, or with `"stored"` (for a checkpoint) all that are
+ * already in a file.
+ */
 export type Omitted = ValueRef | "stored";
 
 /**
@@ -42,7 +47,10 @@ export function isValuePiece(piece: Uint8Array): boolean {
   return (piece[0] ?? 0) % 2 === 1;
 }
 
-/** The label of the lost value that a piece about values marks; "" if it marks none that anybody will miss. */
+/**
+ * Returns the label of the value that a `LOST` piece marks. Returns "" for other pieces, and for a value that nobody
+ * will miss.
+ */
 export function omittedBy(piece: Uint8Array): string {
   if (piece[0] !== LOST) return "";
   const reader = new Reader(piece.subarray(1));
@@ -50,10 +58,10 @@ export function omittedBy(piece: Uint8Array): string {
   return text.read(reader);
 }
 
-/** Reads the values with the references in a list, which may change meanwhile. */
+/** Encodes the values of a reference list as snapshot pieces. The list may change while it is being read. */
 export class ValueReader {
   readonly values: Values;
-  /** The last value that was begun. */
+  /** The reference of the value that is being read, or was read last. */
   lastRef: ValueRef;
   private readonly refs: RefList;
   private value: Uint8Array = new Uint8Array(0);
@@ -83,7 +91,7 @@ export class ValueReader {
       uint.write(writer, this.value.length);
       bytes.write(writer, part);
     } while (writer.length < PIECE_BYTES && this.advance());
-    // The rest of a value must outlast this step.
+    // Copy a partly sent value, because peeked bytes are valid only during this step.
     if (this.offset < this.value.length && this.isPeeked) this.value = this.value.slice();
     this.isPeeked = false;
     return writer.length < PIECE_BYTES ? writer.finish() : writer.view();
@@ -120,14 +128,17 @@ export class ValueReader {
   }
 }
 
-/** The pieces about the values of a state, as it is when this is opened. */
+/** Produces the snapshot pieces for a state's large values, as they were when this object was created. */
 export class ValueSource implements SnapshotSource {
   private readonly values: Values;
   private readonly lastRef: ValueRef;
   private readonly live: RefList;
   private readonly hold: Hold | undefined;
   private readonly reader: ValueReader | undefined;
-  /** Of a checkpoint that refers to a file: its generation, and the `STORED` references that were not returned. */
+  /**
+   * For a checkpoint that refers to a value file: the release generation that it began. `garbage` holds the released
+   * references that `STORED` pieces still have to list.
+   */
   readonly generation: number = 0;
   private readonly garbage: ValueRef[] = [];
   private isNamed = true;
@@ -152,7 +163,7 @@ export class ValueSource implements SnapshotSource {
       after === "stored" ? 0 : after,
       after === "stored" ? atOnce : onLost,
     );
-    // A state without values needs no piece, unless earlier ones have contained released values.
+    // A state without values needs no `LIVE` piece, unless earlier pieces have carried values that were released since.
     if (values.count === 0 && this.reader.lastRef === 0) this.listed = 0;
   }
 
@@ -188,10 +199,10 @@ export class ValueSink {
   private readonly values: Values;
   /** References of values that were written, in this run or an earlier one. */
   private stored: ValueRef[] = [];
-  /** The highest reference of the state, and the highest that it contains. */
+  /** The highest reference that the state has ever used. `lastLive` is the highest one that it still contains. */
   private lastRef: ValueRef = 0;
   private lastLive: ValueRef = 0;
-  /** The first parts of a value. */
+  /** The parts received so far of a value that spans several pieces. */
   private readonly parts: Writer = new Writer();
   /** Whether the pieces have referred to a file, in place of containing the values. */
   isOfFile = false;
@@ -201,8 +212,8 @@ export class ValueSink {
   }
 
   /**
-   * Returns what the node's log needs of this piece.
-   * @param isOwn - Whether the piece is from that log.
+   * Stores a piece's values, and returns what the node should persist in its write-ahead log for this piece.
+   * @param isOwn - Whether the piece was recovered from that log.
    */
   write(piece: Uint8Array, isOwn: boolean): Uint8Array {
     const reader = new Reader(piece);
@@ -231,11 +242,11 @@ export class ValueSink {
     const garbage = this.stored.filter((ref) => !values.live.has(ref));
     if (this.isOfFile) {
       const file = values.file!;
-      // Other damage is found when a value is read, but a file that is missing or cut short shows at once.
+      // Detect a missing or truncated file now. Other damage is found when a value is read.
       for (const ref of values.live.after(file.lastRef, Infinity)) {
         values.lost.add(ref, `value ${ref} is missing`);
       }
-      // The log has the commands that wrote these, and they get new references.
+      // Drop the values written after the checkpoint. Replaying the log writes them again under new references.
       for (let ref = lastRef + 1; ref <= file.lastRef; ref++) garbage.push(ref);
       values.lastRef = file.lastRef;
     } else {
@@ -275,10 +286,13 @@ export class ValueSink {
   }
 }
 
-/** A snapshot for another member marks a value as lost only after all members were asked for it. */
+/**
+ * The policy for a snapshot to another member: wait for the repair, and mark a value as lost only after all members
+ * were asked for it.
+ */
 const afterRepair: OnLost = (ref, { lost }) => (lost.isAwaited(ref) ? undefined : "");
 
-/** A checkpoint cannot wait for other members. */
+/** The policy for a checkpoint: mark a value as lost at once, because a checkpoint cannot wait for other members. */
 const atOnce: OnLost = () => "";
 
 function storedPiece(file: string, refs: readonly ValueRef[]): Uint8Array {
@@ -288,7 +302,7 @@ function storedPiece(file: string, refs: readonly ValueRef[]): Uint8Array {
   return withRefs(writer, refs);
 }
 
-/** Ends a piece with the differences between references. */
+/** Appends delta-encoded references to a piece, and returns the piece. */
 function withRefs(writer: Writer, refs: readonly ValueRef[]): Uint8Array {
   refs.forEach((ref, index) => int.write(writer, ref - (refs[index - 1] ?? 0)));
   return writer.finish();

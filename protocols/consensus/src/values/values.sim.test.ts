@@ -21,7 +21,7 @@ type Member = ComparingReplica<VirtualLogVocabulary, number>;
 class Cluster {
   readonly sim: Simulation<ReplicaVocabulary<VirtualLogVocabulary, number>, Member>;
   readonly disks: ReadonlyMap<NodeId, SimulatedValueDisk>;
-  /** `type@node` */
+  /** The notes of all replicas, each as `type@node`. */
   readonly notes: string[] = [];
   /** The checksums of the values that were written, and of those that commands have replaced. */
   private readonly written = new Set<number>([0]);
@@ -95,7 +95,10 @@ class Cluster {
     this.sim.runFor(300);
   }
 
-  /** Writes and cuts the power of any nodes, also of all at once. Calls `slip` now and then. */
+  /**
+   * Writes values, and cuts the power of random nodes, sometimes of all at once. Calls `slip` now and then to inject an
+   * extra fault.
+   */
   disturb(slip: () => void): void {
     const { sim } = this;
     for (let round = 0; round < 400; round++) {
@@ -121,10 +124,10 @@ class Cluster {
     }
   }
 
-  /** Each disk has one file, with the values of the state and no others. */
+  /** Asserts that each disk has one file, which holds the state's values and no others. */
   assertTidy(): void {
     for (const node of NODES) {
-      // Checkpoints may be lost, and each gives the disk a chance to delete.
+      // Take many checkpoints, because some may be lost, and each gives the disk a chance to delete values.
       for (let i = 0; i < 30; i++) this.checkpoint(node);
       const sizes = Array.from(this.disks.get(node)!.files.values(), ({ size }) => size);
       assert.deepEqual(sizes, [this.shelf(node).values.count], node);

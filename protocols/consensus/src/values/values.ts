@@ -1,10 +1,10 @@
 /**
- * The large values of one state of a state machine, which keeps only references to them. They are in memory until the
- * replica attaches a disk. Rules replica-S20–replica-S23 of PROTOCOL.md.
+ * Stores a state machine's large values, so that its state only needs references to them. The values stay in memory
+ * unless the replica attaches a disk. The rules are replica-S20 to replica-S23 of PROTOCOL.md.
  *
- * A released value is deleted when nothing can read it any more: no hold that began before its release, and no restart from
- * a checkpoint of before its release. So each hold and each checkpoint begins a generation, and values are deleted by the
- * generation in which they were released.
+ * A released value is deleted only when nothing can read it any more. It may still be needed by a reader whose *hold*
+ * began before the release, or by a restart from an earlier checkpoint. To track this, each hold and each checkpoint
+ * begins a new *generation*, and released values are grouped by the generation of their release.
  */
 
 import { invariant } from "@quorate/kernel";
@@ -19,18 +19,17 @@ import {
   type ValueSizes,
 } from "./value-disk.ts";
 
-/** Smaller values cost less within the state than on the disk. */
+/** Values of at least this size are worth storing here. Smaller ones are cheaper to keep inside the state. */
 export const LARGE_VALUE_BYTES = 256;
 
-/** Keeps values readable that are released after its beginning. */
+/** While a hold lasts, values that are released after it began stay readable. */
 export interface Hold {
-  /** May be called twice. */
+  /** Ends the hold. Calling this again is harmless. */
   end(): void;
 }
 
 /**
- * Digests and results must not depend on references, which differ between replicas.
- *
+ * The large values of one state. References differ between replicas, so digests and results must not depend on them.
  * @example
  * const values = new Values();
  * const ref = values.append(new Uint8Array(1000));
@@ -42,23 +41,29 @@ export class Values {
   readonly live: RefList = new RefList();
   /** The highest reference so far. */
   lastRef: ValueRef = 0;
-  /** Bytes of all calls of {@link append}. */
+  /** Total bytes ever passed to {@link append}. */
   appendedBytes = 0;
   /** The values that could not be read, until they are repaired or released. */
   readonly lost: LostValues = new LostValues();
-  /** The error of the last call of {@link read} or {@link peek} that failed. The replica sees by it whether a command met damage. */
+  /**
+   * The error message of the last failed {@link read} or {@link peek}. The replica checks it to see whether a command
+   * ran into damage.
+   */
   lastFailure = "";
-  /** Why the repair of single values cannot save this state; "" if it can. The replica then fetches a snapshot. */
+  /**
+   * Set to a reason if repairing single values cannot save this state, in which case the replica fetches a snapshot.
+   * Otherwise "".
+   */
   damage = "";
   file: ValueFile | undefined;
   private disk: ValueDisk | undefined;
-  /** The values while there is no file. */
+  /** Holds the values as long as there is no file. */
   private readonly memory: Map<ValueRef, Uint8Array> = new Map();
   private memoryBytes = 0;
   generation = 0;
-  /** Values that are not deleted yet, by the generation of their release. */
+  /** Released values that are not deleted yet, by the generation in which they were released. */
   private readonly released: Map<number, ValueRef[]> = new Map();
-  /** The generations that began with a hold that has not ended, oldest first. */
+  /** The generation that each active hold began, oldest first. */
   private readonly holds: Set<number> = new Set();
   /** The generation that began with the last complete checkpoint. */
   checkpointed = 0;
@@ -105,7 +110,10 @@ export class Values {
     return bytes instanceof ValueLost ? undefined : bytes;
   }
 
-  /** Gives up a value, once. Allowed outside of commands, too. */
+  /**
+   * Releases a value, which is deleted once nothing can read it. Each value is released only once. This may also be
+   * called outside of commands.
+   */
   release(ref: ValueRef): void {
     invariant(this.live.delete(ref), "a value is released once");
     this.lost.delete(ref);
@@ -115,7 +123,10 @@ export class Values {
     if (this.file === undefined) this.collect();
   }
 
-  /** For a reader that takes several steps. It also outlasts the installation of another state. */
+  /**
+   * Keeps all current values readable until the hold ends, for a reader that takes several steps. A hold even outlasts
+   * the installation of another state.
+   */
   hold(): Hold {
     const generation = ++this.generation;
     this.holds.add(generation);
@@ -141,7 +152,7 @@ export class Values {
     await Promise.all(damaged.map(fetched));
   }
 
-  /** Differs between replicas. */
+  /** Returns how much memory and disk the values use. The result differs between replicas. */
   sizes(): ValueSizes {
     return this.file?.sizes() ?? { memoryBytes: this.memoryBytes, diskBytes: 0, usedBytes: 0 };
   }
@@ -196,7 +207,9 @@ export class Values {
     return bytes instanceof ValueLost ? undefined : bytes;
   }
 
-  /** Marks values that came with a checkpoint or a snapshot, and that its state does not contain. */
+  /**
+   * Schedules the deletion of values that came with a checkpoint or a snapshot, but that its state does not contain.
+   */
   discard(refs: ValueRef[]): void {
     if (refs.length > 0) this.released.set(-1, refs);
     for (const ref of refs) this.lost.delete(ref);
@@ -214,19 +227,19 @@ export class Values {
     return { generation: ++this.generation, garbage };
   }
 
-  /** No restart will begin before the checkpoint of this generation. */
+  /** Called when the checkpoint that began `generation` is complete. Values released before it can now be deleted. */
   onCheckpoint(generation: number): void {
     this.checkpointed = Math.max(this.checkpointed, generation);
     this.collect();
   }
 
-  /** Removes the file after the last hold, since no restart will need this state. */
+  /** Deletes the whole file once the last hold has ended. Call this when no restart will need this state. */
   drop(): void {
     this.isDropped = true;
     this.collect();
   }
 
-  /** Deletes what is not needed any more. */
+  /** Deletes the released values that no hold and no checkpoint needs any more. */
   collect(): void {
     const [held = Infinity] = this.holds;
     if (this.isDropped) return held === Infinity ? this.file?.remove() : undefined;

@@ -10,7 +10,7 @@ import { VirtualLog } from "./virtual-log.ts";
 import { writeMove } from "./move.ts";
 import { ENGINE_NAMES, virtualLogs, simulate } from "./harness.fixture.ts";
 
-/** Proposals between two moves. */
+/** Number of proposals between two engine switches. */
 const PROPOSALS_PER_ENGINE = 12;
 /** Time between two switches, each of which needs an election. */
 const MIN_SWITCH_INTERVAL_MS = 3000;
@@ -37,14 +37,14 @@ class SwitchingLog extends VirtualLog {
   }
 }
 
-/** Scenarios about the leader of a term, which a switch changes. */
+/** Scenarios that are skipped while engines switch, because they assert who leads, and a switch changes that. */
 const STATIONARY = ["leadership moves to", "a leader that is removed"];
 
-/** A virtual log rejects a seal without a successor. */
+/** The scenario that is skipped, because a virtual log rejects a seal that names no next engine. */
 const FINAL = "a seal ends the log";
 
 for (const scenario of conformance.filter(({ name }) => !name.startsWith(FINAL))) {
-  // Each engine alone plays every graph; here one graph scenario is as good as another.
+  // Use few seeds, because each engine's own suite already covers every graph of broken links.
   const seeds = Number(process.env["QUORATE_SEEDS"] ?? Math.min(scenario.seeds, 6));
   for (let seed = 1; seed <= seeds; seed++) {
     const first = ENGINE_NAMES[seed % ENGINE_NAMES.length]!;

@@ -102,7 +102,7 @@ const MUTANTS: readonly Kind[] = [
 ];
 /** Seeds to try for each mutant. A few are enough for most. */
 const SEEDS = 600;
-/** Seeds that find the other mutants, tried first. */
+/** Seeds that are known to find the mutants that are hard to find. They are tried first. */
 const KNOWN_SEEDS: Readonly<Record<string, number>> = { MixesGenerations: 237 };
 
 for (const Mutant of MUTANTS) {

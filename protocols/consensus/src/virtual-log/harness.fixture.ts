@@ -37,7 +37,7 @@ const makers: Readonly<Record<string, LogletFactory>> = Object.freeze({
   },
 });
 
-/** As above, with leases. */
+/** Factories for the three engines with lease reads enabled. */
 const leasing: typeof makers = Object.freeze({
   raft: {
     create: (initial: InitialMembers) => new Raft({ ...leaderDefaults(initial), leaseReads: true }),

@@ -15,7 +15,7 @@ import type { VirtualLogMessage, VirtualLogRecord, VirtualLogVocabulary } from "
 
 export type Ctx = Context<VirtualLogVocabulary>;
 
-/** The first generation. Its messages, records and timers are the same as those of the engine alone. */
+/** The number of the first generation. Its messages, records and timers look exactly like those of the plain engine. */
 export const FIRST = 1;
 
 export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
@@ -25,9 +25,11 @@ export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
   readonly start: Index;
   /** The last entry of this loglet, once the next generation has begun. */
   end: Index | undefined;
-  /** Turns of the retire timer since the loglet ended. */
+  /** Ticks of the retire timer since the loglet ended. */
   turns = 0;
-  /** Requests without a response. Proposals are not included, since a seal leaves none open. */
+  /**
+   * The requests that the log has not answered yet. Proposals are not tracked, because a seal leaves none unanswered.
+   */
   private readonly requests: Map<RequestId, LogRequest["type"]> = new Map();
   private outputs: LogOutput[] = [];
 
@@ -41,7 +43,7 @@ export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
     return new Embedded<VirtualLogVocabulary, LogVocabulary>(ctx, this);
   }
 
-  /** Starts the log. With `campaigns`, this node campaigns without a timeout. */
+  /** Starts the log. If `campaigns` is true, this node campaigns at once instead of waiting for a timeout. */
   run(ctx: Ctx, campaigns: boolean): void {
     this.log.onStart(campaigns ? new ImmediateTimers(ctx, this) : this.context(ctx));
   }
@@ -94,7 +96,7 @@ export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
     this.requests.delete(id);
     const isSealed = response.type === "rejected" && response.reason === "sealed";
     const isChange = type === "seal" || type === "reconfigure";
-    // The seal is a change in progress. Once the next generation has begun, other changes are possible.
+    // Report the seal as a change in progress, because the request can succeed once the next generation has begun.
     const pending = { type: "changeRefused", problem: "pending", node: undefined } as const;
     ctx.reply(id, isSealed && isChange ? pending : response);
   }
@@ -123,7 +125,7 @@ export function recordOf(
   return { type: "snapshot", meta: { ...record.meta, generation } };
 }
 
-/** The description of a snapshot for an engine, without the generation. */
+/** Returns a snapshot's metadata without the generation, as an engine expects it. */
 export function withoutGeneration(meta: SnapshotMeta): SnapshotMeta {
   const { index, term, configuration, configurationIndex, sealed } = meta;
   return { index, term, configuration, configurationIndex, sealed };

@@ -1,4 +1,7 @@
-/** The vocabulary of a virtual log: that of its engines, with the number of a generation. */
+/**
+ * A virtual log's settings, messages, records and notes. The messages and records wrap those of its engines, and add
+ * the generation.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -12,7 +15,7 @@ export interface LogletFactory {
   create(initial: InitialMembers): OrderedLog<LogVocabulary>;
   /** Whether nodes repeat their votes during an election, so that a lost one does not make it fail. */
   readonly repeatsVotes?: boolean;
-  /** See `Process.urgent`. */
+  /** Returns the form of `message` that may overtake data queued on its link. See `Process.urgent`. */
   urgent?(message: LogVocabulary["Message"]): LogVocabulary["Message"];
 }
 
@@ -21,9 +24,12 @@ export interface VirtualLogConfig {
   readonly engines: Readonly<Record<string, LogletFactory>>;
   /** The engine of the first generation, unless there is data on disk. */
   readonly engine: string;
-  /** A node that joins has no voters here. */
+  /** The founding members. A node that joins a running cluster has no voters here. */
   readonly initial: InitialMembers;
-  /** Campaigns at once when it starts without data, which saves a new group a timeout. The same on each founder. */
+  /**
+   * The node that campaigns at once when it starts without data, which saves a new group an election timeout. All
+   * founders must name the same node.
+   */
   readonly firstCandidate?: NodeId | undefined;
 }
 
@@ -45,7 +51,7 @@ export type VirtualLogRecord =
       readonly generation: Generation;
       readonly record: LogVocabulary["Record"];
     }
-  /** A generation begins after `seal`, the last entry of the previous one, as that engine describes it. */
+  /** Records that a new generation begins. `seal` is the previous engine's snapshot metadata for its last entry. */
   | { readonly type: "begin"; readonly generation: Generation; readonly seal: SnapshotMeta }
   /** A snapshot, taken in `meta.generation`, covers the log up to `meta.index`. */
   | { readonly type: "snapshot"; readonly meta: SnapshotMeta };
@@ -54,7 +60,9 @@ export type VirtualLogNote =
   | Dropped
   /** This node continues in another generation, after the entry at `index`. */
   | { readonly type: "moved"; readonly generation: Generation; readonly index: Index }
-  /** The data on disk belong to another engine than the one in the settings. The data take precedence. */
+  /**
+   * The data on disk belongs to a different engine than the settings name. The node continues with the engine on disk.
+   */
   | { readonly type: "otherEngine"; readonly set: string; readonly found: string }
   /** Another node runs this generation on another engine, because its settings differed when the cluster was founded. */
   | { readonly type: "engineDiffers"; readonly peer: NodeId; readonly generation: Generation }

@@ -24,7 +24,7 @@ export function writeMove({ from, to }: Move): Uint8Array {
   return encode(moveCodec, { mark, from, to });
 }
 
-/** Returns `undefined` for the data of any other seal. */
+/** Decodes a seal's data as a move to another engine. Returns `undefined` if the seal is not a move. */
 export function readMove(data: Uint8Array): Move | undefined {
   try {
     const { mark, from, to } = decode(moveCodec, data);
@@ -35,7 +35,7 @@ export function readMove(data: Uint8Array): Move | undefined {
   }
 }
 
-/** The seal between two generations, as a no-op for the layer above. */
+/** Turns the seal between two generations into a no-op, which is what the layer above sees. */
 export function asNoop({ term }: Entry): Entry {
   return { term, kind: "noop", data: new Uint8Array(0) };
 }

@@ -8,13 +8,13 @@
 
 import { type Entry, type Index, sameEntry, type SnapshotMeta } from "../log/entry.ts";
 
-/** Recovered entries that the cluster has replaced, or of which this node cannot tell that it has not. */
+/** Entries recovered from disk that the cluster has replaced, or may have replaced. */
 export interface Dropped {
   readonly type: "dropped";
   /** The index of the first of `entries`. */
   readonly index: Index;
   readonly entries: readonly Entry[];
-  /** False if a snapshot has replaced them, which may well contain their effects. */
+  /** False if a snapshot has replaced the entries, because that snapshot may well contain their effects. */
   readonly isCertain: boolean;
 }
 
@@ -23,7 +23,7 @@ export class RecoveredTail {
   private first: Index;
   /** The recovered entries, until all of them are confirmed or one is dropped. */
   private entries: readonly Entry[];
-  /** The number of those that have been confirmed as committed. */
+  /** How many of the recovered entries have been confirmed as committed. */
   private confirmed = 0;
 
   constructor(first: Index, entries: readonly Entry[]) {
@@ -38,13 +38,16 @@ export class RecoveredTail {
       const own = this.entries[this.confirmed]!;
       const entry = committed[this.first + this.confirmed - index];
       if (entry === undefined) return undefined;
-      // A new leader may propose the same command again, in its own term.
+      // Ignore the term, because a new leader may propose the same command again in its own term.
       if (own.kind !== "noop" && !sameEntry(own, { ...entry, term: own.term })) break;
     }
     return this.dropRest(true);
   }
 
-  /** A snapshot replaces the log. It contains the recovered entries if the leader of its last entry has written them, too. */
+  /**
+   * Called when a snapshot replaces the log. The snapshot certainly contains the recovered entries if its last entry
+   * has the same term as the last one that it covers.
+   */
   onInstalled({ index, term }: SnapshotMeta): Dropped | undefined {
     const covered = Math.min(index - this.first + 1, this.entries.length);
     if (covered <= this.confirmed) return undefined;

@@ -33,7 +33,7 @@ for (const first of ENGINE_NAMES) {
   });
 }
 
-// Zab's election needs no timeout anyway, and waits for better candidates.
+// Zab is left out, because its election needs no timeout anyway, and waits for better candidates.
 for (const engine of ["raft", "paxos"]) {
   test(`the first candidate of a new log on ${engine} leads before another node campaigns`, () => {
     const cluster = new MovingCluster(engine, { seed: 1, nodes: THREE, conditions: NO_FAULTS });
@@ -43,8 +43,9 @@ for (const engine of ["raft", "paxos"]) {
 }
 
 /**
- * Maximum pause in milliseconds. Messages take up to 5 ms here, and disks up to 2 ms. Zab waits for better candidates
- * before it elects one, and then needs discovery and synchronisation.
+ * Each engine switch, with the longest pause in milliseconds that it may cause. Messages take up to 5 ms here, and
+ * disks up to 2 ms. Zab takes longest, because it waits for better candidates and then needs discovery and
+ * synchronisation.
  */
 const MOVES = [
   ["raft", "paxos", 50],

@@ -27,14 +27,23 @@ import type { VirtualLogVocabulary } from "./messages.ts";
 import { asNoop, readMove } from "./move.ts";
 import { type Dropped, RecoveredTail } from "./recovered-tail.ts";
 
-/** Added to the seal's term for the next generation: the sealed log may still elect leaders, with lower terms. */
+/**
+ * A new generation's term starts this far above the seal's term. The sealed log may still hold elections, and the gap
+ * keeps its terms below the new ones.
+ */
 const TERM_GAP = 1000;
-/** The timer that retires earlier generations. Generations have higher numbers than 0. */
+/**
+ * The timer that retires earlier generations. Its prefix 0 cannot clash with an engine's timer, because generations
+ * start at 1.
+ */
 const RETIRE = "0:retire";
 const RETIRE_MS = 1000;
-/** Turns of that timer after which a generation is retired even if members still lag in it. */
+/** Ticks of the retire timer after which an old generation is dropped, even if some members are still in it. */
 const MAX_TURNS = 60;
-/** Time for a sealed log with a leader to bring a lagging member to its end. Then the member is sent a snapshot. */
+/**
+ * How long a member that is still in an old generation may try to catch up through that generation's leader. After that
+ * it is sent a snapshot.
+ */
 const CATCH_UP_MS = 3000;
 /** Maximum number of messages that are kept for the next generation. */
 const MAX_EARLY = 16;
@@ -54,9 +63,12 @@ type Committed = Extract<LogOutput, { type: "committed" }>;
 
 export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   private readonly config: VirtualLogConfig;
-  /** Oldest first. The last is the current one; the others serve lagging members. */
+  /**
+   * The logs of the generations that this node serves, oldest first. The last is the current one, and the others serve
+   * lagging members.
+   */
   private loglets: Loglet[];
-  /** A joining node has no generation until it receives a message with one. */
+  /** Whether this node has a generation yet. A joining node gets its first one from another node's message. */
   private hasBegun: boolean;
   private isRecovered = false;
   /** The layer above has received all entries up to this one, or a snapshot that covers them. */
@@ -65,11 +77,14 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   private undelivered: Entry[] = [];
   /** The latest generation that each member has durably begun. */
   private readonly reached: Map<NodeId, number> = new Map();
-  /** Local time since which each lagging member has been in an earlier generation. */
+  /** For each lagging member, the local time at which it was first seen in an earlier generation. */
   private readonly laggingSince: Map<NodeId, number> = new Map();
   private tail: RecoveredTail = new RecoveredTail(0, []);
   private isSlow = false;
-  /** Messages of the next generation, such as its leader's campaign, which may overtake the commit of the seal. */
+  /**
+   * Messages for the next generation that arrived before this node saw the seal committed, such as the new leader's
+   * campaign.
+   */
   private early: { readonly from: NodeId; readonly message: Inner }[] = [];
 
   /** @throws RangeError for an unknown first engine. */
@@ -146,7 +161,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   recover(record: VirtualLogRecord): void {
     switch (record.type) {
       case "inner":
-        // An earlier generation may have written after the checkpoint that dropped it (virtual-log-G7).
+        // Skip a record of a dropped generation, which may have kept writing after the checkpoint that dropped it
+        // (virtual-log-G7).
         this.recovered(record.generation)?.log.recover?.(record.record);
         break;
       case "begin":
@@ -165,7 +181,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     this.hasBegun = true;
   }
 
-  /** The loglet of a recovered record. The very first record determines the first loglet. */
+  /** Returns the loglet that a recovered record belongs to. The very first record determines the first loglet. */
   private recovered(generation: Generation): Loglet | undefined {
     if (!this.isRecovered || generation.number > this.generation.number) {
       this.loglets = [this.create(generation, 0)];
@@ -174,8 +190,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   }
 
   /**
-   * The members that could confirm these entries may no longer exist, but the record of the seal proves that they are
-   * committed (virtual-log-G4).
+   * Queues the recovered entries up to `seal` for delivery. The members that could confirm them may no longer exist,
+   * but the seal's record proves that they are committed (virtual-log-G4).
    */
   private recoverCommitted(seal: Index): void {
     const first = this.delivered + this.undelivered.length + 1;
@@ -273,7 +289,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     if (type === "health") this.isSlow = request.slow;
     if (!this.hasBegun) return isReport ? undefined : this.reject(ctx, id, "notLeader");
     if (type === "snapshotSent") this.onSnapshotSent(ctx, id, request);
-    // In an earlier generation, the entries after its seal have the same indices but may be uncommitted.
+    // Only the current generation gets this. An earlier one may have uncommitted entries with the same indices after
+    // its seal.
     else if (type === "committed") this.current.request(ctx, id, request);
     else if (isReport) for (const loglet of this.loglets) loglet.request(ctx, id, request);
     else {
@@ -297,7 +314,10 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     ctx.reply(id, { type: "rejected", reason, leader: this.leader, definite: true });
   }
 
-  /** A snapshot covers the logs of earlier generations completely, and later ones not at all. */
+  /**
+   * Tells each generation's log that a snapshot was sent, with the index capped at that generation's end. Generations
+   * that start after the snapshot are not told.
+   */
   private onSnapshotSent(
     ctx: Ctx,
     id: RequestId,
@@ -321,11 +341,11 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   // Outputs of the loglets.
 
   /**
-   * Called at the end of a step, so that the records of a loglet precede the record of the seal that depends on them
-   * (virtual-log-G4).
+   * Passes the loglets' outputs to the layer above. This runs at the end of a step, so that a loglet's records are
+   * persisted before the seal's record that depends on them (virtual-log-G4).
    */
   private passOutputs(ctx: Ctx): void {
-    // The loop also covers a loglet that an output appends.
+    // An output may append a loglet, and this loop then visits it, too.
     for (const loglet of this.loglets) {
       for (const output of loglet.takeOutputs()) this.onOutput(ctx, loglet, output);
     }
@@ -356,7 +376,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   /** The seal at `index` is committed: the next generation begins after it (virtual-log-G2). */
   private moveTo(ctx: Ctx, index: Index, engine: string): void {
     const { current } = this;
-    // An engine may output entries before it persists them in `onIdle`.
+    // Flush the old log first, because an engine may output entries before it persists them in `onIdle`.
     current.log.onIdle?.(current.context(ctx));
     const seal = current.log.snapshotMeta(index);
     const generation = { number: current.generation.number + 1, engine };
@@ -371,7 +391,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   private begin(ctx: Ctx, loglet: Loglet, wasLeader: boolean): void {
     const { log } = loglet;
     loglet.run(ctx, wasLeader);
-    // All leases of the previous generation have expired before the seal is known to be committed (virtual-log-G9).
+    // This node may vote at once, because all leases of the previous generation have expired before the seal is known
+    // to be committed (virtual-log-G9).
     log.markNew?.();
     if (this.isSlow) loglet.request(ctx, 0, { type: "health", slow: true }); // The request has no response.
     const { configuration, configurationIndex: index, role, term, leader } = log;
@@ -398,7 +419,10 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     this.onMessage(ctx, from, message);
   }
 
-  /** `send` waits until the beginning of the generation is durable (virtual-log-G5). */
+  /**
+   * Tells a member this node's generation. The message waits until the generation's beginning is durable
+   * (virtual-log-G5).
+   */
   private sendGeneration(ctx: Ctx, to: NodeId, asks: boolean): void {
     if (to === ctx.self) return;
     const generation = this.hasBegun ? this.generation.number : 0;
@@ -449,7 +473,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     this.passOutputs(ctx);
   }
 
-  /** Retires the generations that all members have left, and asks lagging members for theirs. */
+  /** Drops the generations that all members have left, and asks lagging members which generation they are in. */
   private onRetireTimer(ctx: Ctx): void {
     const lagging = members(this.configuration).filter(
       (node) => node !== ctx.self && (this.reached.get(node) ?? 0) < this.generation.number,
@@ -496,8 +520,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   }
 
   /**
-   * The entries on this disk after the last snapshot, committed or not, for a cluster that has lost its quorum. Called
-   * after the recovery of a log that is not started.
+   * Returns the entries on this disk after the last snapshot, committed or not. This serves to recover a cluster that
+   * has lost its quorum. Call it after recovery, without starting the log.
    */
   survivingEntries(): readonly Entry[] {
     const { log } = this.current;

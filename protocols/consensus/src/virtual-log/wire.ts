@@ -1,7 +1,7 @@
 /**
- * The encoding of a virtual log's messages and records: the engine's own, with the number of the
- * generation as a prefix. The first generation has no number, so its bytes are those of the engine
- * alone. Tags identify the engine, since no two share any. Append, never renumber.
+ * Encodes a virtual log's messages and records: the engine's own encoding, prefixed with the generation's number. The
+ * first generation has no prefix, so its bytes are those of the plain engine. No two engines share a tag, so the tag
+ * identifies the engine. Tags are permanent: append, never renumber.
  */
 
 import {
@@ -52,7 +52,7 @@ const beginCodec: Codec<Begin> = struct<Begin>({
 /** Codec for the messages or records of several engines, each with its own encoding. */
 class EngineUnion<T> {
   private readonly codecs: Map<string, Codec<T>> = new Map();
-  /** The first generation of the engine that uses each tag. */
+  /** For each tag, the engine that uses it, as a ready-made `Generation` with number 1. */
   private readonly byTag: (Generation | undefined)[] = [];
 
   constructor(of: Iterable<readonly [engine: string, codec: Codec<T>, tags: Tags]>) {

@@ -1,6 +1,6 @@
 /**
- * Synchronisation and broadcast, tested with a single node. ZOOKEEPER-… are issues of ZooKeeper with the same
- * scenario.
+ * Tests synchronisation and broadcast on a single node. Names such as ZOOKEEPER-3911 refer to ZooKeeper issues with the
+ * same scenario.
  */
 
 import assert from "node:assert/strict";
@@ -171,7 +171,7 @@ suite("synchronisation, the follower", () => {
 suite("synchronisation, the leader", () => {
   test("the leader finds the last common entry across epochs (ZOOKEEPER-1154, ZOOKEEPER-1156)", () => {
     for (const [promised, index, mode, common] of [
-      // Only the member has an entry of epoch 2 and the third of epoch 1.
+      // In these cases the member has entries that the leader lacks: the third of epoch 1, or one of epoch 2.
       [[NO_ZXID, zxidOf(1, 3), zxidOf(2, 4)], 4, "trunc", zxidOf(1, 2)],
       [[NO_ZXID, zxidOf(1, 1), zxidOf(2, 2)], 2, "trunc", zxidOf(1, 1)],
       [[NO_ZXID, zxidOf(1, 2), zxidOf(3, 3)], 3, "diff", zxidOf(3, 3)],

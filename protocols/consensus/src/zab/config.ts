@@ -6,8 +6,7 @@ import type { InitialMembers } from "../membership/changes.ts";
 export type ZabConfig = LeaderSettings;
 
 /**
- * For nodes on one machine, in one network or in one region.
- *
+ * Returns the default settings, which suit one machine, a local network or one region.
  * @example
  * const config = { ...zabDefaults({ voters: ["a", "b", "c"] }), electionMs: 1000 };
  */

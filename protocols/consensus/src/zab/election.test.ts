@@ -1,4 +1,7 @@
-/** Elections and discovery, tested with a single node. ZOOKEEPER-… are issues of ZooKeeper with the same scenario. */
+/**
+ * Tests elections and discovery on a single node. Names that start with ZOOKEEPER- refer to ZooKeeper issues with the
+ * same scenario.
+ */
 
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";

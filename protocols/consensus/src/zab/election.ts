@@ -1,12 +1,12 @@
 /**
  * Fast leader election, after ZooKeeper's `FastLeaderElection` (zab-B1 to zab-B5).
  *
- * Nodes without a leader exchange votes. A node changes to a better vote when it receives one, until a candidate has
- * the votes of a quorum. A vote with a newer history is better, so the winner has the newest history of a quorum.
- * Elections only save time: discovery verifies their result.
+ * Nodes without a leader exchange votes. A node switches to a better vote when it receives one, until some candidate
+ * has the votes of a quorum. A vote for a newer history is better, so the winner has the newest history in a quorum.
+ * Safety does not depend on the election, because the discovery phase verifies its result.
  *
- * ZooKeeper relies on connections that work in both directions. Links may fail in one direction here, so a node votes
- * only for candidates with a connection in both directions, and is a candidate only if it has such connections to a
+ * ZooKeeper relies on connections that work in both directions, but our links may fail in one direction only. So a node
+ * votes only for a candidate with which it has a two-way connection, and runs only if it has two-way connections to a
  * quorum.
  */
 
@@ -24,13 +24,15 @@ type Ctx = Context<ZabVocabulary>;
 /** The rank of a node that the last leader has named as its successor: above all priorities. */
 const SUCCESSOR_RANK: number = 2 ** 32;
 
-/** An election is repeated after this many election timeouts, or up to twice as many. */
+/**
+ * An election without a result is restarted after a random time between this many election timeouts and twice as many.
+ */
 const ELECTION_TIMEOUTS = 2;
 
-/** The state of this node on which elections depend. */
+/** What the election needs to know about this node. */
 export interface Voter {
   readonly state: Notification["state"];
-  /** The members that receive its notifications. */
+  /** The other members, to which this node sends its notifications. */
   readonly peers: readonly NodeId[];
   readonly voters: readonly NodeId[];
   readonly isQuorum: (holds: (node: NodeId) => boolean) => boolean;
@@ -39,28 +41,28 @@ export interface Voter {
   readonly priority: number;
   /** Whether the node may be elected. */
   readonly isEligible: boolean;
-  /** A leader's lease depends on this node, which must not vote yet (zab-B21). */
+  /** Whether a leader's lease may still rely on this node, so that it must not vote yet (zab-B21). */
   readonly isBound: boolean;
 }
 
-/** The last notifications received from a node. */
+/** When this node last heard from another node, which shows whether their link works in both directions. */
 interface Contact {
   /** Local time of the last notification. */
   readonly received: number;
-  /** Local time of the last notification that confirms the other direction. */
+  /** Local time of the last notification in which the other node confirmed that it hears this node, too. */
   readonly confirmed: number;
-  /** The previous notification arrived long ago. */
+  /** Whether the last notification ended a long silence. */
   readonly isNew: boolean;
 }
 
 export class Election {
   /** ZooKeeper's `electionEpoch`: votes of one round are counted together (zab-B2). */
   round = 0;
-  /** The own vote during an election; afterwards the vote that elected the leader, unchanged (zab-B4). */
+  /** This node's vote during an election. Afterwards it holds the vote that elected the leader, unchanged (zab-B4). */
   private vote: Vote | undefined;
-  /** The last leader has resigned in favour of this node. */
+  /** Whether the last leader has resigned in favour of this node. */
   isSuccessor = false;
-  /** This node is temporarily not a candidate, after a failed attempt. */
+  /** Whether this node is temporarily not running for leader, after a failed attempt. */
   private isWithdrawn = false;
   /** The candidate that each other node votes for in this round. */
   private votes: Map<NodeId, NodeId> = new Map();
@@ -68,7 +70,7 @@ export class Election {
   private settled: Map<NodeId, Notification> = new Map();
   private readonly contacts: Map<NodeId, Contact> = new Map();
   private resendMs = 0;
-  /** This node has the votes of a quorum and waits for a better vote (zab-B3). */
+  /** Whether this node has the votes of a quorum, and is briefly waiting in case a better vote arrives (zab-B3). */
   private isFinalizing = false;
   private readonly electionMs: number;
   private readonly heartbeatMs: number;
@@ -78,9 +80,9 @@ export class Election {
     this.heartbeatMs = heartbeatMs;
   }
 
-  // Each of these functions returns the leader, possibly this node, once there is one.
+  // Each of the following methods returns the leader, possibly this node, as soon as one is found.
 
-  /** The node starts an election. */
+  /** Starts an election in a new round, and sends this node's vote to all members. */
   start(ctx: Ctx, voter: Voter): NodeId | undefined {
     this.settled = new Map();
     this.enterRound(ctx, voter, this.round + 1);
@@ -91,14 +93,14 @@ export class Election {
     return this.result(ctx, voter);
   }
 
-  /** Sends the notification again. */
+  /** Resends this node's vote to all members. */
   repeat(ctx: Ctx, voter: Voter): NodeId | undefined {
     this.stand(ctx, voter);
     this.notifyAll(ctx, voter);
     return this.result(ctx, voter);
   }
 
-  /** A notification has arrived during an election. */
+  /** Handles a notification that arrives while this node is in an election. */
   process(ctx: Ctx, voter: Voter, from: NodeId, m: Notification): NodeId | undefined {
     if (m.state !== "looking") return this.leaderBy(ctx, voter, m);
     if (m.round < this.round) {
@@ -116,14 +118,14 @@ export class Election {
     return this.result(ctx, voter);
   }
 
-  /** No better vote has arrived in time. */
+  /** Ends the wait for a better vote. This node wins if it still has the votes of a quorum. */
   onFinalizeTimeout(ctx: Ctx, voter: Voter): NodeId | undefined {
     return this.isFinalizing && this.hasQuorum(ctx, voter) ? ctx.self : undefined;
   }
 
   // Notifications and the end of an election.
 
-  /** Records a notification, also of a node that has a leader. */
+  /** Records a notification from any node, whether or not that node has a leader. */
   receive(from: NodeId, m: Notification, now: number): void {
     const confirmed = m.reachable ? now : (this.contacts.get(from)?.confirmed ?? NEVER);
     const isNew = !this.isReachable(from, now);
@@ -151,7 +153,10 @@ export class Election {
     ctx.send(peer, { type: "notification", round, state, vote, acceptedEpoch, commit, reachable });
   }
 
-  /** This node follows `leader`: adopts the round and the vote that elected it, if they are known. */
+  /**
+   * Ends the election because this node follows `leader`. Adopts the round and the vote that elected that leader, if
+   * they are known.
+   */
   finish(leader: NodeId): void {
     const notification = this.settled.get(leader);
     const isLeading = notification?.state === "leading";
@@ -160,14 +165,17 @@ export class Election {
     this.isSuccessor = false;
   }
 
-  /** The election ended without a leader. */
+  /** Called when the election has timed out without a leader. */
   fail(ctx: Ctx): void {
     if (this.vote?.node === ctx.self) this.withdraw(ctx);
-    // An isolated node stays in its round, so that it does not disturb others when it reconnects.
+    // An isolated node undoes the next round's increment, so that it does not disturb the others with a high round when
+    // it reconnects.
     if (this.vote === undefined) this.round--;
   }
 
-  /** Stops being a candidate for a while, since some nodes may be able to follow others but not this one. */
+  /**
+   * Stops running for leader for a while, because some nodes may be able to reach other candidates but not this one.
+   */
   withdraw(ctx: Ctx, timeouts: number = 1): void {
     this.isWithdrawn = true;
     ctx.setTimer("stand", timeouts * this.electionMs, ELECTION_TIMEOUTS * this.electionMs);
@@ -205,7 +213,8 @@ export class Election {
   private countVote(ctx: Ctx, voter: Voter, from: NodeId, vote: Vote | undefined): void {
     if (vote === undefined) this.votes.delete(from);
     else this.votes.set(from, vote.node);
-    // Only a vote from the candidate itself shows that it can be reached, so other votes for it are not adopted.
+    // Adopt a vote only from the candidate itself. A vote relayed by another node does not show that the candidate can
+    // be reached.
     if (vote?.node === from && !voter.isBound && this.isConnected(ctx, from)) {
       // A candidate with an older history could not lead this node (zab-B8).
       const least = { ...historyOf(voter), rank: 0, node: "" };
@@ -227,7 +236,10 @@ export class Election {
     if (this.vote === undefined || compareVotes(vote, this.vote) > 0) this.vote = vote;
   }
 
-  /** Returns this node if it is elected and a better vote is impossible (zab-B3). */
+  /**
+   * Returns this node if it has won outright: by all votes, or by a quorum as the named successor. With a mere quorum,
+   * it starts the wait for a better vote (zab-B3).
+   */
   private result(ctx: Ctx, voter: Voter): NodeId | undefined {
     const wasFinalizing = this.isFinalizing;
     this.isFinalizing = this.hasQuorum(ctx, voter);
@@ -250,7 +262,7 @@ export class Election {
   private leaderBy({ self }: Ctx, voter: Voter, { vote }: Notification): NodeId | undefined {
     if (vote === undefined || vote.node === self || voter.isBound) return undefined;
     const leader = this.settled.get(vote.node);
-    // The leader itself must report, since its followers may not have noticed a failure.
+    // Require a notification from the leader itself, because its followers may not have noticed that it has failed.
     if (leader?.state !== "leading" || leader.vote === undefined) return undefined;
     const { round, vote: winning } = leader;
     const isElected = round === this.round && this.vote?.node === vote.node;

@@ -1,10 +1,12 @@
 /**
- * The follower's side of a session with its leader (zab-B6, zab-B7, zab-B10 to zab-B14, zab-B17, zab-B18).
+ * The follower's side of Zab's three phases (zab-B6, zab-B7, zab-B10 to zab-B14, zab-B17, zab-B18). In discovery, the
+ * follower sends CEPOCH (`request`) and answers NEWEPOCH with ACK-E (`open`). In synchronisation, it takes over the
+ * leader's history and acknowledges NEWLEADER. In broadcast, it appends and acknowledges proposals (`process`).
  *
- * Zab assumes reliable FIFO channels (paper, §II), but links here reorder and lose messages. So the leader numbers
- * the messages of a session, and the follower processes them in order. If one is missing, the follower ends the
- * session and requests another, which begins with a synchronisation. Accepted epochs and acknowledgements remain
- * valid after the session, so safety does not depend on sessions.
+ * Zab assumes reliable FIFO channels (paper, §II), but our links reorder and lose messages. So the leader numbers the
+ * messages of a *session*, and the follower processes them in order. If one is missing, the follower ends the session
+ * and requests another, which begins with a new synchronisation. Accepted epochs and acknowledgements outlive a
+ * session, so safety does not depend on sessions.
  */
 
 import { type Context, type NodeId, unreachable } from "@quorate/kernel";
@@ -17,14 +19,14 @@ import { continues, indexIn, type Zxid, zxidIn, zxidOf } from "./zxid.ts";
 
 type Ctx = Context<ZabVocabulary>;
 
-/** Maximum number of early messages that are kept, in addition to a leader's window of proposals. */
+/** How many out-of-order messages are buffered, on top of the leader's window of proposals. */
 const EARLY_MESSAGES = 64;
 
-/** The result of a message for the rest of the node. */
+/** What processing a message means for the rest of the node. */
 export interface Outcome {
-  /** The last committed entry. */
+  /** The index up to which the node may now commit, or 0 if the message says nothing about that. */
   readonly committed: Index;
-  /** Whether another configuration is in force. */
+  /** Whether the message has changed the configuration in force. */
   readonly reconfigured: boolean;
   /** Whether the session must end, because the message does not continue the history. */
   readonly failed: boolean;
@@ -35,7 +37,7 @@ const FAILED: Outcome = Object.freeze({ ...DONE, failed: true });
 
 export class FollowerSession {
   readonly leader: NodeId;
-  /** Number of the request for a session, to match the answer to it. */
+  /** Identifies this request for a session, so that the leader's answer can be matched to it. */
   private readonly attempt: number;
   phase: "discovery" | "synchronisation" | "broadcast" = "discovery";
   /** Number of the session, chosen by the leader; 0 until LEADERINFO arrives. */
@@ -44,16 +46,16 @@ export class FollowerSession {
   private processed = 0;
   /** Messages that arrived before their predecessors. */
   private early: Map<number, Streamed> = new Map();
-  /** `processed` when a ping first showed that a message is missing; -1 if none is. */
+  /** The value of `processed` when a ping first showed that a message is missing, or -1 if none is missing. */
   private missingAfter = -1;
   /** Number of consecutive pings from another session. */
   private strayPings = 0;
-  /** NEWLEADER was accepted in this session. */
+  /** Whether this node has accepted NEWLEADER in this session. */
   private isSynced = false;
   private isAckDue = false;
   /**
-   * Entries were lost when the session began: the leader sends them again, and later ones are still in the history
-   * (zab-B25).
+   * Whether this node had lost entries when the session began. The leader then resends them, although the history still
+   * has later entries (zab-B25).
    */
   private isRepairing = false;
 
@@ -62,7 +64,7 @@ export class FollowerSession {
     this.attempt = attempt;
   }
 
-  /** Sends FOLLOWERINFO, unless the leader has answered it with the first message of the session. */
+  /** Sends CEPOCH (FOLLOWERINFO) and sets the timer that repeats it, unless the session's first message has arrived. */
   request(ctx: Ctx, { acceptedEpoch, acceptedFrom }: History, retryMs: number): void {
     if (this.processed > 0) return;
     const { leader, attempt } = this;
@@ -71,8 +73,9 @@ export class FollowerSession {
   }
 
   /**
-   * Whether LEADERINFO answers the request and proposes an epoch that this node may accept. Otherwise FOLLOWERINFO
-   * informs the leader of the accepted epoch, and it proposes a later one (zab-B7).
+   * Whether a NEWEPOCH (LEADERINFO) answers this request, and proposes an epoch that this node may accept. If it may
+   * not, the repeated FOLLOWERINFO tells the leader this node's accepted epoch, so that a later one is proposed
+   * (zab-B7).
    */
   mayOpen(history: History, { attempt, epoch }: Received<"leaderInfo">): boolean {
     const isAnswer = attempt === this.attempt && this.processed === 0;
@@ -112,8 +115,8 @@ export class FollowerSession {
   }
 
   /**
-   * Returns the message if it is the next one. If it is early, keeps it until {@link next} returns it. `window`: maximum
-   * number of the leader's proposals in flight.
+   * Returns the message if it is the next one in order. A message that arrives too early is buffered until {@link next}
+   * returns it. `window` is the maximum number of proposals that the leader has in flight.
    */
   receive(m: Streamed, window: number): Streamed | undefined {
     if (m.number === this.processed + 1) {
@@ -125,7 +128,7 @@ export class FollowerSession {
     return undefined;
   }
 
-  /** The next message in order, if it was early. */
+  /** Returns the next message in order if it is already in the buffer. */
   next(): Streamed | undefined {
     if (this.early.size === 0) return undefined;
     const m = this.early.get(this.processed + 1);
@@ -147,7 +150,7 @@ export class FollowerSession {
       case "inform":
         return this.append(ctx, history, m.zxid, m.entries);
       case "newLeader":
-        // The leader's initial history is complete, and becomes that of this node (zab-B14).
+        // The leader's initial history has arrived completely, so this node adopts it and enters the epoch (zab-B14).
         if (!history.isWhole) return FAILED;
         history.enterEpoch(ctx);
         this.isSynced = true;
@@ -175,16 +178,17 @@ export class FollowerSession {
     if (m.mode === "snap") return DONE;
     const common = indexIn(history, m.zxid);
     if (common === undefined) return FAILED;
-    // A node that has entered the epoch has only entries of its leader, so this message is an old one (zab-B11).
+    // Ignore TRUNC if this node has already entered the epoch. It then has only its leader's entries, so the message
+    // must be old (zab-B11).
     const drops = m.mode === "trunc" && history.currentEpoch < m.epoch;
     const reconfigured = drops && history.truncate(ctx, common, commitIndex);
-    // The next entries follow `common`.
+    // The leader's next entries follow `common`, so the session fails unless the history now ends there.
     return { ...DONE, reconfigured, failed: common !== history.lastIndex };
   }
 
   /**
-   * Appends entries that continue the history (zab-B12). `committed`: index of the last committed entry, for
-   * observers.
+   * Appends entries that continue the history (zab-B12). The outcome's `committed` is valid only for observers, which
+   * are sent nothing but committed entries.
    */
   private append(ctx: Ctx, history: History, first: Zxid, entries: readonly Entry[]): Outcome {
     // Entries that the disk has lost are sent again, with those that follow them (zab-B25).
@@ -208,7 +212,7 @@ export class FollowerSession {
     return { ...rest, reconfigured: repaired || rest.reconfigured };
   }
 
-  /** One write and one acknowledgement for all messages of a turn. */
+  /** Persists the history and sends an ACK, once for all messages of this event loop turn. */
   acknowledge(ctx: Ctx, history: History): void {
     if (!this.isAckDue) return;
     this.isAckDue = false;
@@ -224,12 +228,12 @@ export class FollowerSession {
   }
 
   /**
-   * Answers a ping of the leader. Returns false if the session is over: two pings in a row name another session, or
-   * show that a message is lost. One alone may have overtaken messages.
+   * Answers the leader's ping. Returns false if the session is over, because two pings in a row name another session or
+   * show that a message is lost. One such ping is not enough, because it may have overtaken other messages.
    */
   answer(ctx: Ctx, history: History, m: Received<"ping">, slow: boolean): boolean {
     const { epoch, session, round } = m;
-    // A ping of an earlier session may have waited behind its proposals.
+    // Ignore a ping from an earlier session, which may have been queued behind that session's proposals.
     if (epoch === history.acceptedEpoch && session > 0 && session < this.id) return true;
     if (!this.includes(this.leader, m, history)) return this.id === 0 || ++this.strayPings <= 1;
     this.strayPings = 0;
@@ -242,7 +246,11 @@ export class FollowerSession {
     return true;
   }
 
-  /** @param sent - The last message that was sent long enough before the ping; 0 if the ping does not contain it. */
+  /**
+   * Whether this is the second ping in a row to show that the same message is missing.
+   * @param sent - The number of the last message that should have arrived before the ping, or 0 if the ping does not
+   *   say.
+   */
   private isMissing(sent: number): boolean {
     if (sent === 0) return false;
     if (sent > this.processed && this.missingAfter === this.processed) return true;

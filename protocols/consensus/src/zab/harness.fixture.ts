@@ -17,7 +17,7 @@ import { NO_ZXID, type Zxid, zxidOf } from "./zxid.ts";
 
 const three: Configuration = initialConfiguration({ voters: ["a", "b", "c"] });
 
-/** `x@1`: the command x, proposed in epoch 1. */
+/** Parses an entry. `x@1` is the command x, proposed in epoch 1. */
 function entry(word: string): Entry {
   const [text = "", epoch = "1"] = word.split("@");
   return { term: Number(epoch), kind: "command", data: new TextEncoder().encode(text) };
@@ -27,7 +27,7 @@ export function entriesOf(words: string): readonly Entry[] {
   return words.split(" ").filter(Boolean).map(entry);
 }
 
-/** The records of a node in that epoch, with that history. */
+/** Returns the disk records of a node that is in `epoch` and has the entries in `words` as its history. */
 export function disk(epoch: Term, words: string, from: NodeId = "c"): readonly Record[] {
   return [
     { type: "acceptedEpoch", epoch, from },
@@ -39,7 +39,7 @@ export function disk(epoch: Term, words: string, from: NodeId = "c"): readonly R
 type Unnumbered<T> = T extends Streamed ? Omit<T, "epoch" | "session" | "number"> : never;
 
 export class Harness extends LogHarness<ZabVocabulary, Zab> {
-  /** The last message that the leader has sent in the session. */
+  /** The number of the last message that the leader has sent in the session. */
   private number = 0;
 
   constructor(
@@ -72,7 +72,7 @@ export class Harness extends LogHarness<ZabVocabulary, Zab> {
     return this.lastTo("b", "notification").round;
   }
 
-  /** The node votes for `leader`, which then reports itself, and follows it. */
+  /** Makes the node vote for `leader`, lets `leader` announce that it leads, and so makes the node follow it. */
   followIt(leader: NodeId, epoch: Term, session: number = 1): void {
     const vote: Vote = { peerEpoch: 99, zxid: zxidOf(99, 99), rank: 1, node: leader };
     this.notify(leader, { vote });
@@ -87,13 +87,13 @@ export class Harness extends LogHarness<ZabVocabulary, Zab> {
     this.number = 0;
   }
 
-  /** The leader's next message in the session. */
+  /** Delivers `message` as the leader's next numbered message in the session. */
   stream(leader: NodeId, message: Unnumbered<Streamed>, epoch: Term, session: number = 1): void {
     const number = ++this.number;
     this.receive(leader, { ...message, epoch, session, number });
   }
 
-  /** `peers` elect the node and report to it. */
+  /** Lets `peers` elect the node and send it FOLLOWERINFO. */
   discover(...peers: readonly NodeId[]): void {
     for (const peer of peers) this.notify(peer, {});
     for (const peer of peers) this.notify(peer, { vote: this.lastTo(peer, "notification").vote });
@@ -119,7 +119,9 @@ export class Harness extends LogHarness<ZabVocabulary, Zab> {
     });
   }
 
-  /** The disk of `peer` has the history up to `index`. `synced`: it has accepted NEWLEADER. */
+  /**
+   * Delivers an ACK from `peer` for the history up to `index`. `synced` says whether the peer has accepted NEWLEADER.
+   */
   ack(peer: NodeId, index: Index, synced: boolean = true): void {
     const { epoch, session } = this.lastTo(peer, "sync");
     const term = this.zab.log.termAt(index);
@@ -127,7 +129,7 @@ export class Harness extends LogHarness<ZabVocabulary, Zab> {
     this.receive(peer, { type: "ack", epoch, session, zxid: zxidOf(term, index), synced });
   }
 
-  /** The node leads with its history, and `peers` follow with empty ones. */
+  /** Makes the node an established leader, with `peers` as followers that start from empty histories. */
   lead(...peers: readonly NodeId[]): void {
     this.discover(...peers);
     for (const peer of peers) this.promise(peer, 0, 0, NO_ZXID);

@@ -1,6 +1,7 @@
 /**
- * The durable state of a Zab node (paper, §V): its history, the epoch that it has accepted, and the epoch that it has
- * entered by accepting its initial history (ZooKeeper's `acceptedEpoch` and `currentEpoch`).
+ * A Zab node's durable state (paper, §V): its history of entries, and two epochs. `acceptedEpoch` is the last epoch
+ * that the node has promised to follow. `currentEpoch` is the last epoch whose initial history it has adopted. Both
+ * names are ZooKeeper's.
  */
 
 import {
@@ -20,23 +21,26 @@ import { compareZxids, isCounterFull, type Zxid, zxidIn } from "./zxid.ts";
 
 type Ctx = Context<ZabVocabulary>;
 
-/** Stands for the leader of an epoch if its record is missing. No node has this name. */
+/** Stands in for an epoch's leader if the record with its name is missing. No node has this name. */
 const LOST_NAME: NodeId = "?";
 
 export class History extends Log {
-  /** The last accepted epoch: this node follows no leader of an earlier one. */
+  /**
+   * The epoch of the last NEWEPOCH that this node has accepted (the paper's `f.p`). It follows no leader of an earlier
+   * epoch.
+   */
   acceptedEpoch: Term = 0;
   /**
    * The leader that proposed the accepted epoch. Empty if the epoch is only known from a snapshot, so that this node has
    * promised it to no leader.
    */
   acceptedFrom: NodeId = "";
-  /** The last epoch with an initial history that this node has accepted. Never above the accepted epoch. */
+  /** The epoch of the last NEWLEADER that this node has accepted (the paper's `f.a`). Never above `acceptedEpoch`. */
   currentEpoch: Term = 0;
   /** The last entry that is recorded as committed on disk (zab-B22). */
   settledIndex: Index = 0;
 
-  /** Returns the last entry that a snapshot covers, if the record is one; 0 otherwise. */
+  /** Replays one record from the disk. Returns the snapshot's last index for a snapshot record, and 0 for any other. */
   recover(record: Record): Index {
     const covered = this.apply(record);
     this.markPersisted();
@@ -82,12 +86,18 @@ export class History extends Log {
     }
   }
 
-  /** A checkpoint may already contain the first entries of a later record. */
+  /**
+   * Returns the index from which a recovered record may replace entries. Committed entries are skipped, because a
+   * checkpoint may already contain the first entries of a later record.
+   */
   private firstReplaceable(index: Index): Index {
     return Math.max(index, Math.min(this.settledIndex, this.knownIndex) + 1);
   }
 
-  /** The history has an entry of `epoch`, although the record of the accepted epoch may be missing. */
+  /**
+   * Raises both epochs to at least `epoch`. Recovery needs this when a record shows that the node was in `epoch`, but
+   * the record of accepting it is missing.
+   */
   private reachEpoch(epoch: Term, from: NodeId): void {
     this.currentEpoch = Math.max(this.currentEpoch, epoch);
     if (this.acceptedEpoch >= this.currentEpoch) return;
@@ -147,7 +157,9 @@ export class History extends Log {
     return ctx.persist({ type: "currentEpoch", epoch: this.currentEpoch });
   }
 
-  /** A summary for the leader: the last committed entry, and the last one of each epoch after it. */
+  /**
+   * Summarises the history for ACK-E: the zxid of the last committed entry, and of each epoch's last entry after it.
+   */
   epochEnds(commitIndex: Index): readonly Zxid[] {
     const ends: Zxid[] = [];
     for (let index = commitIndex; index < this.lastIndex; index++) {
@@ -158,8 +170,8 @@ export class History extends Log {
   }
 
   /**
-   * Returns whether the last configuration has just become committed. If so, records that on disk, and only this
-   * configuration counts from now on.
+   * If the latest configuration has just become committed, records that on disk and returns true. From then on, the
+   * previous configuration's quorums are no longer needed.
    */
   settle(ctx: Ctx, commitIndex: Index): boolean {
     const { index } = this.control.last;
@@ -171,8 +183,8 @@ export class History extends Log {
   }
 
   /**
-   * The configuration that decisions need. One that may be uncommitted counts together with the previous one, and
-   * both need a quorum (zab-B22).
+   * The configuration whose quorums decisions need. While the latest one may be uncommitted, decisions need a quorum of
+   * both it and the previous one (zab-B22).
    */
   get decidingConfiguration(): Configuration {
     const { index, configuration } = this.control.last;
@@ -185,7 +197,7 @@ export class History extends Log {
     return this.lastTerm === this.currentEpoch && isCounterFull(this.lastIndex);
   }
 
-  /** Whether the history in `m` is newer (zab-B8). */
+  /** Whether this history is older than the one that a follower reports in its ACK-E (zab-B8). */
   isOlderThan(m: Received<"ackEpoch">): boolean {
     if (m.currentEpoch !== this.currentEpoch) return m.currentEpoch > this.currentEpoch;
     const last = m.ends.at(-1);

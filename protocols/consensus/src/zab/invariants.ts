@@ -51,9 +51,9 @@ export function zabInvariants(): readonly Invariant<Zab>[] {
   ];
 }
 
-/** More epochs than different nodes are in at any time. */
+/** Number of epochs to remember. Must exceed the difference between any two nodes' epochs. */
 const EPOCHS = 1_000;
-/** More entries than are uncommitted at any time. */
+/** Number of entries to remember. Must exceed the number that are uncommitted at any time. */
 const ENTRIES = 10_000;
 
 /** An accepted epoch that a node has reported stays accepted, also after a restart. */
@@ -94,7 +94,7 @@ class CurrentEpochsGrow implements Invariant<Zab> {
   }
 }
 
-/** Local and global primary order (paper, §III). */
+/** Checks that zxids increase along the committed history, for local and global primary order (paper, §III). */
 class ZxidsGrow implements Invariant<Zab> {
   readonly name = "zab-H7";
   readonly sentence = "zxids increase along a history";
@@ -164,7 +164,7 @@ class InitialHistoryFirst implements Invariant<Zab> {
   }
 }
 
-/** Integrity (paper, §III). */
+/** Checks that no two different entries have the same zxid, for the integrity property (paper, §III). */
 class ZxidsNameOneEntry implements Invariant<Zab> {
   readonly name = "zab-B16";
   readonly sentence = "a zxid identifies one entry";
@@ -207,7 +207,10 @@ class AcknowledgedIsDurable implements Invariant<Zab> {
   }
 }
 
-/** Only entries on disk that belong to the history of the epoch count. */
+/**
+ * Checks that a committed entry is on a quorum's disks. A disk counts only if it has entered the epoch in which the
+ * entry was committed.
+ */
 class CommittedInEpoch extends CommittedIsDurable {
   private lastIndex: Index = 0;
   private epoch: Term = 0;

@@ -15,7 +15,10 @@ import type { AckEpoch, Streamed, Sync } from "./messages.ts";
 import { indexAtOrBelow, indexIn, type Zxid, zxidIn } from "./zxid.ts";
 
 const NO_MESSAGES: readonly Streamed[] = [];
-/** Maximum entry bytes in a proposal of a slow start: the member leaves if one takes longer than its election timeout. */
+/**
+ * Maximum bytes of entries in one proposal during a slow start. A member leaves if one proposal takes longer to arrive
+ * than its election timeout.
+ */
 const SLOW_START_BYTES = 64 << 10;
 
 type Header = Pick<Streamed, "epoch" | "session" | "number">;
@@ -25,15 +28,15 @@ export class LeaderSession extends Progress {
   id = 0;
   /** Number of the member's request that this session answers. */
   attempt = 0;
-  /** The member receives committed entries only (zab-B20). */
+  /** Whether the member is an observer, which receives only committed entries (zab-B20). */
   isObserver = false;
-  /** The member has sent FOLLOWERINFO to this leader. */
+  /** Whether the member has sent CEPOCH (FOLLOWERINFO) to this leader. */
   hasReported = false;
-  /** The member's ACK-E: it has accepted the leader's epoch. */
+  /** The member's ACK-E, once it has accepted the leader's epoch. */
   promise: AckEpoch | undefined;
-  /** The member has accepted NEWLEADER, so its acknowledgements count (zab-B15). */
+  /** Whether the member has acknowledged NEWLEADER (ACK-LD). Only then do its acknowledgements count (zab-B15). */
   isSynced = false;
-  /** The member was sent UPTODATE. */
+  /** Whether the member was sent UPTODATE (COMMIT-LD). */
   isUpToDate = false;
   /** The number of the last message sent. */
   private sentNumber = 0;
@@ -43,13 +46,13 @@ export class LeaderSession extends Progress {
   private initialEnd: Index = 0;
   private isNewLeaderSent = false;
   /**
-   * The previous session ended before the member was synchronised. A link of small capacity may have lost messages,
-   * so few proposals are sent at once (zab-B13).
+   * Whether this session starts slowly, because the previous one ended before the member was synchronised. A
+   * low-capacity link may have dropped messages, so few proposals are sent at once (zab-B13).
    */
   private isSlowStart = false;
   /**
-   * Maximum number of proposals in flight in a slow start; doubles with each acknowledgement. It is 0 until the first
-   * pong: a message directly behind a ping and SYNC would be lost in every session.
+   * Maximum number of proposals in flight during a slow start. It doubles with each acknowledgement. It is 0 until the
+   * first pong, because a message sent right behind a ping and SYNC would be lost in every session.
    */
   private window = 0;
 
@@ -73,14 +76,14 @@ export class LeaderSession extends Progress {
     this.probeFrom(this.match + 1);
   }
 
-  /** Synchronisation has begun. */
+  /** Whether the leader has sent this session's first synchronisation message. */
   get hasBegun(): boolean {
     return this.sentNumber > 0;
   }
 
   /**
-   * Begins synchronisation (zab-B10). DIFF and TRUNC contain the last common entry; later ones are sent next. A
-   * snapshot is needed if a missing entry is compacted.
+   * Returns the message that begins synchronisation (zab-B10). DIFF and TRUNC name the last entry that both histories
+   * share, and the later entries follow. SNAP is used if an entry that the member lacks is compacted.
    */
   synchronise(log: Log, commitIndex: Index): Sync {
     const { promise } = this;
@@ -97,7 +100,7 @@ export class LeaderSession extends Progress {
     return { type: "sync", ...this.header(), mode, zxid: zxidIn(log, common) };
   }
 
-  /** The next entry is compacted, so the member needs a snapshot. */
+  /** Returns a SNAP message, for a member whose next entry is compacted. */
   private snapshot(log: Log): Sync {
     return { type: "sync", ...this.header(), mode: "snap", zxid: zxidIn(log, log.base.index) };
   }
@@ -107,11 +110,14 @@ export class LeaderSession extends Progress {
     return this.isObserver ? commitIndex : log.lastIndex;
   }
 
-  /** The messages that may be sent now: proposals within the window, NEWLEADER, a commit. */
+  /**
+   * Returns the messages that may be sent now: proposals as far as the window allows, NEWLEADER if it is due, and a
+   * commit.
+   */
   advance(log: Log, commitIndex: Index, settings: LeaderSettings): readonly Streamed[] {
     if (!this.hasBegun || this.state !== "replicate") return NO_MESSAGES;
-    // Even with a full window, since the entry will still be missing when there is space.
-    // A member that does not answer gets no snapshot, so its state stays, and each turn would repeat the message.
+    // Announce a snapshot even if the window is full, because the entry will still be compacted when there is room.
+    // Skip a member that does not answer: it would get no snapshot, so every turn would repeat the message.
     if (this.next < log.firstIndex) return this.isRecent ? [this.snapshot(log)] : NO_MESSAGES;
     if (this.isSlowStart && this.window === 0) return NO_MESSAGES;
     const horizon = this.horizon(log, commitIndex);
@@ -141,7 +147,7 @@ export class LeaderSession extends Progress {
     const last = next + entries.length - 1;
     this.sentCommit = Math.min(commitIndex, last);
     this.sent(last, totalBytes(entries));
-    // One literal each, since copying properties between objects is slow.
+    // Build each message as one literal, because spreading properties between objects is slow.
     const { epoch, session, number } = this.header();
     const zxid = zxidIn(log, next);
     if (isObserver) return { type: "inform", epoch, session, number, zxid, entries };
@@ -162,26 +168,29 @@ export class LeaderSession extends Progress {
     return [this.commit("upToDate", log, commitIndex)];
   }
 
-  /** A last commit for a member that the entry at `index` has removed, if it has been sent that entry. */
+  /** Returns a final commit for a member that the entry at `index` has removed, if the member was sent that entry. */
   finalMessages(log: Log, commitIndex: Index, index: Index): readonly Streamed[] {
     const wasSent = this.hasBegun && this.state === "replicate" && this.next > index;
     return wasSent ? [this.commit("commit", log, commitIndex)] : NO_MESSAGES;
   }
 
-  /** Sends the commit index, limited to the entries that the member has been sent. */
+  /** Builds a message with the commit index, capped at the last entry that the member has been sent. */
   private commit(type: "commit" | "upToDate", log: Log, commitIndex: Index): Streamed {
     this.sentCommit = Math.min(commitIndex, this.next - 1);
     const { epoch, session, number } = this.header();
     return { type, epoch, session, number, zxid: zxidIn(log, this.sentCommit) };
   }
 
-  /** Messages of a session are sent eagerly, since the receiver persists the entries on its own disk. */
+  /** Returns the header for the session's next message, and counts that message as sent. */
   private header(): Header {
     invariant(this.promise !== undefined, "a session begins with an accepted epoch");
     return { epoch: this.promise.epoch, session: this.id, number: ++this.sentNumber };
   }
 
-  /** The member's disk has the leader's history up to `zxid`. Returns false if the leader's log has no such entry. */
+  /**
+   * Records that the member's disk has the leader's history up to `zxid`. Returns false if the leader's log has no such
+   * entry.
+   */
   acknowledged(zxid: Zxid, log: Log, commitIndex: Index, now: number): boolean {
     const index = indexIn(log, zxid);
     if (index === undefined) return false;
@@ -200,14 +209,19 @@ export class LeaderSession extends Progress {
     return this.isSynced && super.isCaughtUp(now, withinMs);
   }
 
-  /** A regular ping is sent. Returns the last message before the previous ping, which should have arrived. */
+  /**
+   * Called for each regular ping. Returns the number of the last message sent before the previous ping, which should
+   * have arrived by now.
+   */
   ping(): number {
     const before = this.sentAtPing;
     this.sentAtPing = this.sentNumber;
     return before;
   }
 
-  /** Answers before the member is synchronised confirm nothing (zab-B23). */
+  /**
+   * The latest ping round that confirms the leader. A member's answers count only once it is synchronised (zab-B23).
+   */
   override get confirmedRound(): number {
     return this.isSynced ? this.round : 0;
   }
@@ -218,8 +232,9 @@ export class LeaderSession extends Progress {
 }
 
 /**
- * The last common entry of `log` and a member's history, given the ends of the member's epochs; `undefined` if it is
- * compacted. Two histories with entries of the same epoch agree up to the end of the shorter part (zab-B11).
+ * Returns the last entry that `log` shares with a member's history, or `undefined` if that entry is compacted. The
+ * member reports the last zxid of each of its epochs. That is enough, because two histories with entries of the same
+ * epoch agree up to the end of the shorter part (zab-B11).
  */
 function lastCommon(log: Log, { index, ends }: AckEpoch): Index | undefined {
   let near = index;
@@ -231,6 +246,6 @@ function lastCommon(log: Log, { index, ends }: AckEpoch): Index | undefined {
       return common < log.base.index ? undefined : common;
     }
   }
-  // The first end is committed, so the leader has that entry in its log or in a snapshot.
+  // The member's first reported zxid is committed, so the leader has it. It is not in the log, so it must be compacted.
   return undefined;
 }

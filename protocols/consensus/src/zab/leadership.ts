@@ -1,6 +1,6 @@
 /**
- * The state of an elected node, before and after its epoch is established (zab-B6 to zab-B15): its sessions with the
- * other members, and their progress.
+ * The state of an elected Zab leader through discovery, synchronisation and broadcast (zab-B6 to zab-B15): its epoch,
+ * and its session with each other member.
  */
 
 import type { Context, NodeId, RequestId } from "@quorate/kernel";
@@ -16,7 +16,9 @@ type Ctx = Context<ZabVocabulary>;
 
 /** A committed configuration that a quorum of its members may not know to be committed yet (zab-B22). */
 interface PendingChange {
-  /** The no-op after the configuration. */
+  /**
+   * Index of the no-op after the configuration. Once it is committed, a quorum knows that the configuration is, too.
+   */
   readonly index: Index;
   /** The request for the change. */
   readonly id: RequestId | undefined;
@@ -24,7 +26,7 @@ interface PendingChange {
 
 export class ZabLeadership extends Leadership<LeaderSession> {
   phase: "discovery" | "synchronisation" | "broadcast" = "discovery";
-  /** 0 until it is proposed. */
+  /** The epoch that this leader has proposed in NEWEPOCH, or 0 before that. */
   epoch: Term = 0;
   /** The last entry of the epoch's initial history. */
   initialEnd: Index = 0;
@@ -42,7 +44,10 @@ export class ZabLeadership extends Leadership<LeaderSession> {
     return true;
   }
 
-  /** Another configuration is in force. `peers`: all members but this node. */
+  /**
+   * Creates sessions for new members, and updates which members are observers. `peers` are all members except this
+   * node.
+   */
   track(ctx: Ctx, log: History, peers: readonly NodeId[]): void {
     const { learners } = log.control.last.configuration;
     for (const peer of peers) {
@@ -55,15 +60,16 @@ export class ZabLeadership extends Leadership<LeaderSession> {
   }
 
   /**
-   * A member requests a session. Returns false if it has accepted an epoch in which it cannot follow this node
-   * (zab-B7).
+   * Handles a member's CEPOCH (FOLLOWERINFO) by opening a session. Returns false if the member has accepted an epoch
+   * that keeps it from following this node (zab-B7).
    */
   report(ctx: Ctx, from: NodeId, m: Received<"followerInfo">): boolean {
     const session = this.progress.get(from);
     if (session === undefined) return true;
     session.active = true;
     session.hasReported = true;
-    // A new member knows the epoch from a snapshot, and so from its established leader.
+    // A new member may know this epoch from a snapshot, without a leader's name. Once the epoch is established, that
+    // leader can only be this node.
     const isSnapshot = m.acceptedFrom === "" && this.phase === "broadcast";
     const isOwn = m.acceptedEpoch === this.epoch && (isSnapshot || m.acceptedFrom === ctx.self);
     if (this.epoch > 0 && m.acceptedEpoch >= this.epoch && !isOwn) return false;
@@ -99,7 +105,10 @@ export class ZabLeadership extends Leadership<LeaderSession> {
     return session;
   }
 
-  /** A member is in an election. If it has accepted this epoch, it has left its session, for example by a restart. */
+  /**
+   * Called when a member turns up in an election. If it had accepted this epoch, it has left its session, for example
+   * by restarting, so the session is closed.
+   */
   closeSession(peer: NodeId, acceptedEpoch: Term): void {
     if (this.epoch > 0 && acceptedEpoch >= this.epoch) this.progress.get(peer)?.close();
   }
@@ -116,7 +125,10 @@ export class ZabLeadership extends Leadership<LeaderSession> {
     }
   }
 
-  /** The member requests another session after it has installed the snapshot, or now if it did not need it. */
+  /**
+   * Ends a member's session after its snapshot transfer. The member then requests a new session, whether or not it
+   * needed the snapshot.
+   */
   snapshotSent(ctx: Ctx, peer: NodeId): void {
     const session = this.progress.get(peer);
     if (session?.state !== "snapshot") return;
@@ -124,7 +136,10 @@ export class ZabLeadership extends Leadership<LeaderSession> {
     session.close();
   }
 
-  /** @param isRegular - Whether the members check for missing messages. */
+  /**
+   * Sends a round of pings, Zab's heartbeats.
+   * @param isRegular - Whether this is a periodic round. Only those let the members check for missing messages.
+   */
   ping(ctx: Ctx, isRegular: boolean): void {
     const { epoch } = this;
     const round = this.reads.begin(ctx.now);
@@ -132,7 +147,8 @@ export class ZabLeadership extends Leadership<LeaderSession> {
     for (const [peer, progress] of this.progress) {
       const { id: session } = progress;
       const sent = isRegular ? progress.ping() : 0;
-      // An established leader invites members without a session, since new ones know no other node (zab-B4).
+      // Only an established leader pings members without a session. That invites them, because a new member knows no
+      // other node (zab-B4).
       if (session === 0 && !established) continue;
       ctx.sendEagerly(peer, { type: "ping", epoch, session, established, round, sent });
     }
@@ -142,7 +158,7 @@ export class ZabLeadership extends Leadership<LeaderSession> {
     const { epoch } = this;
     if (epoch === 0) return;
     for (const [peer, { id }] of this.progress) {
-      // Eagerly: the leadership is over, even if a crash loses the last records.
+      // Send without waiting for the disk. The leadership is over even if a crash loses the last records.
       if (id > 0) ctx.sendEagerly(peer, { type: "resigned", epoch, successor });
     }
   }

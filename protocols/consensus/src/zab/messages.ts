@@ -1,6 +1,7 @@
 /**
- * The messages, records, timers and notes of Zab. Names follow Junqueira, Reed & Serafini (2011) and ZooKeeper. Phases
- * 1 and 2 are those of ZooKeeper's "Zab 1.0", which differ from the paper.
+ * Zab's messages, records, timers and notes. Discovery and synchronisation (phases 1 and 2) follow ZooKeeper's "Zab
+ * 1.0", which differs from the paper (Junqueira, Reed & Serafini 2011). The identifiers are ZooKeeper's, and the
+ * comments give the paper's names.
  */
 
 import type { NodeId, VocabularyOf } from "@quorate/kernel";
@@ -10,7 +11,7 @@ import type { Entry, Index, SnapshotMeta, Term } from "../log/entry.ts";
 import type { LogOutput, LogRequest, LogResponse } from "../log/ordered-log.ts";
 import type { Zxid } from "./zxid.ts";
 
-/** A candidate. Votes are compared by their fields, in this order (zab-B1). */
+/** A vote for a candidate. Votes are compared field by field, in this order (zab-B1). */
 export interface Vote {
   /** The candidate's current epoch. */
   readonly peerEpoch: Term;
@@ -38,17 +39,17 @@ export interface Notification {
 
 // Discovery.
 
-/** CEPOCH: the sender requests a session with its leader. */
+/** CEPOCH (ZooKeeper's FOLLOWERINFO): a follower reports its accepted epoch, and requests a session with its leader. */
 interface FollowerInfo {
   readonly type: "followerInfo";
   /** Number of the sender's request. */
   readonly attempt: number;
   readonly acceptedEpoch: Term;
-  /** The leader that proposed that epoch; empty if it is not known. */
+  /** The leader that proposed `acceptedEpoch`, or "" if it is unknown. */
   readonly acceptedFrom: NodeId;
 }
 
-/** NEWEPOCH, with the number of the session that it opens. */
+/** NEWEPOCH (ZooKeeper's LEADERINFO): the leader proposes its new epoch, and opens a session with the follower. */
 interface LeaderInfo {
   readonly type: "leaderInfo";
   readonly attempt: number;
@@ -56,13 +57,16 @@ interface LeaderInfo {
   readonly session: number;
 }
 
-/** ACK-E: the sender has accepted the epoch. Contains a summary of its history. */
+/**
+ * ACK-E (ZooKeeper's ACKEPOCH): the sender has accepted the new epoch. It reports its current epoch and a summary of
+ * its history.
+ */
 export interface AckEpoch {
   readonly type: "ackEpoch";
   readonly epoch: Term;
   readonly session: number;
   readonly currentEpoch: Term;
-  /** The last entry of the history. */
+  /** Index of the last entry in the sender's history. */
   readonly index: Index;
   /** The last entry before the first one that the disk has lost; `index` if none is (zab-B24). */
   readonly known: Index;
@@ -79,7 +83,7 @@ interface InSession {
   readonly number: number;
 }
 
-/** The first message of a session. */
+/** ZooKeeper's DIFF, TRUNC or SNAP: the first message of a session, which says how the follower is synchronised. */
 export interface Sync extends InSession {
   readonly type: "sync";
   /**
@@ -91,6 +95,7 @@ export interface Sync extends InSession {
   readonly zxid: Zxid;
 }
 
+/** PROPOSE (ZooKeeper's PROPOSAL): entries for the follower to append and acknowledge. */
 interface Propose extends InSession {
   readonly type: "propose";
   /** Zxid of the first entry. */
@@ -100,7 +105,7 @@ interface Propose extends InSession {
   readonly commit: Zxid;
 }
 
-/** Committed entries, for observers. */
+/** ZooKeeper's INFORM: committed entries for an observer, which does not vote on them. */
 interface Inform extends InSession {
   readonly type: "inform";
   /** Zxid of the first entry. */
@@ -108,17 +113,20 @@ interface Inform extends InSession {
   readonly entries: readonly Entry[];
 }
 
+/** COMMIT: the entries up to `zxid` are committed. */
 interface Commit extends InSession {
   readonly type: "commit";
   readonly zxid: Zxid;
 }
 
-/** The receiver has been sent the epoch's initial history and accepts it as its own. */
+/**
+ * NEWLEADER: the follower has now been sent the epoch's whole initial history, and should adopt it and enter the epoch.
+ */
 interface NewLeader extends InSession {
   readonly type: "newLeader";
 }
 
-/** COMMIT-LD: a quorum has accepted NEWLEADER. Entries up to `zxid` are committed. */
+/** COMMIT-LD (ZooKeeper's UPTODATE): a quorum has accepted NEWLEADER, and the entries up to `zxid` are committed. */
 interface UpToDate extends InSession {
   readonly type: "upToDate";
   readonly zxid: Zxid;
@@ -128,26 +136,30 @@ export type Streamed = Sync | Propose | Inform | Commit | NewLeader | UpToDate;
 
 // Answers and heartbeats.
 
-/** The sender's disk holds the leader's history up to `zxid`. */
+/** ACK: the sender's disk holds the leader's history up to `zxid`. */
 interface Ack {
   readonly type: "ack";
   readonly epoch: Term;
   readonly session: number;
   readonly zxid: Zxid;
-  /** Whether the sender has accepted NEWLEADER in this session: ACK-LD. */
+  /**
+   * Whether the sender has accepted NEWLEADER in this session. The first such acknowledgement is the paper's ACK-LD.
+   */
   readonly synced: boolean;
 }
 
 interface Ping {
   readonly type: "ping";
   readonly epoch: Term;
-  /** 0 without a session; then the receiver may request one. */
+  /** The receiver's session, or 0 if it has none and may request one. */
   readonly session: number;
   /** Whether a quorum has accepted NEWLEADER. */
   readonly established: boolean;
   /** Number of the round of pings, for reads and leases (zab-B23). */
   readonly round: number;
-  /** The last message of the session that should have arrived by now; 0 if the ping does not contain it. */
+  /**
+   * The number of the session's last message that should have arrived by now, or 0 if the receiver should not check.
+   */
   readonly sent: number;
 }
 
@@ -158,7 +170,7 @@ interface Pong {
   readonly round: number;
   /** The sender's disk or event loop is slow. */
   readonly slow: boolean;
-  /** The same as in {@link Ack}, since acks may be lost. */
+  /** The end of the sender's durable history. It repeats the last {@link Ack}, which may have been lost. */
   readonly zxid: Zxid;
   readonly synced: boolean;
 }
@@ -185,8 +197,8 @@ interface Fetch {
   readonly index: Index;
   readonly zxid: Zxid;
   /**
-   * The sender's accepted epoch. Members without the entry accept a later one and answer. If `undefined`, they do
-   * not.
+   * The sender's accepted epoch. A member without the entry accepts a later epoch and answers `absent`. If this is
+   * `undefined`, such a member stays silent.
    */
   readonly acceptedEpoch: Term | undefined;
 }
@@ -203,7 +215,7 @@ interface Absent {
   readonly type: "absent";
   readonly index: Index;
   readonly zxid: Zxid;
-  /** The epoch of the request. */
+  /** The `acceptedEpoch` of the request that this answers. */
   readonly acceptedEpoch: Term;
 }
 
@@ -227,11 +239,16 @@ export type Received<T extends Message["type"]> = Extract<Message, { readonly ty
 
 export type Record =
   | { readonly type: "acceptedEpoch"; readonly epoch: Term; readonly from: NodeId }
-  /** The history so far is the initial one of this epoch. Written after the history. */
+  /**
+   * The node has entered this epoch, and its history so far is the epoch's initial history. Written after that history.
+   */
   | { readonly type: "currentEpoch"; readonly epoch: Term }
-  /** Replaces everything from `index` on. */
+  /** Entries that replace the history from `index` on. */
   | { readonly type: "history"; readonly index: Index; readonly entries: readonly Entry[] }
-  /** The terms of lost entries. Written by drivers. */
+  /**
+   * The epochs of entries from `index` on that the disk has lost. The driver recovers this in place of a damaged
+   * record.
+   */
   | { readonly type: "damaged"; readonly index: Index; readonly terms: readonly Term[] }
   /** Lost entries that were repaired with those of another node. */
   | { readonly type: "repaired"; readonly index: Index; readonly entries: readonly Entry[] }
@@ -243,9 +260,11 @@ export type Record =
   | { readonly type: "snapshot"; readonly meta: SnapshotMeta };
 
 /**
+ * Zab's timers, besides those of all leader-based engines:
+ *
  * - `election`: ends an election, or the wait for a leader's next message.
  * - `finalize`: ends the wait for a better vote.
- * - `stand`: ends the time in which this node is not a candidate.
+ * - `stand`: lets a node that has withdrawn run for leader again.
  */
 type Timer = LeaderTimer | "finalize" | "stand";
 

@@ -8,7 +8,7 @@ import { placeholderOf } from "./repair.ts";
 import { disk, entriesOf, Harness } from "./harness.fixture.ts";
 import { NO_ZXID, zxidOf } from "./zxid.ts";
 
-/** A history of epoch 1: w, two lost entries, and z. */
+/** Records for a history of epoch 1 that holds w, two lost entries, and z. */
 function damaged(...more: readonly Record[]): readonly Record[] {
   return [
     { type: "acceptedEpoch", epoch: 1, from: "c" },
@@ -20,7 +20,7 @@ function damaged(...more: readonly Record[]): readonly Record[] {
   ];
 }
 
-/** b does not have an entry that a has lost. */
+/** Returns an `absent` message, which says that its sender lacks the entry that the node has lost. */
 function absent(index: number, acceptedEpoch: number) {
   return { type: "absent", index, zxid: zxidOf(1, index), acceptedEpoch } as const;
 }

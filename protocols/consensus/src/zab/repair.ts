@@ -33,7 +33,10 @@ export class EntryRepair {
     for (const peer of peers) ctx.send(peer, { type: "fetch", index, zxid, acceptedEpoch });
   }
 
-  /** Returns the nodes that do not have the entry; `undefined` if `m` does not answer the current request. */
+  /**
+   * Counts an `absent` answer, and returns all nodes known to lack the entry. Returns `undefined` if `m` does not
+   * answer the current request.
+   */
   absent(history: History, from: NodeId, m: Received<"absent">): ReadonlySet<NodeId> | undefined {
     if (this.wanted === undefined) return undefined;
     const { index, zxid, acceptedEpoch, absentOn } = this.wanted;
@@ -53,8 +56,9 @@ interface Wanted {
 }
 
 /**
- * Answers another node's request.
- * @param isLooking - This node follows no leader, and so may promise to follow none.
+ * Answers another node's request for an entry that it has lost.
+ * @param isLooking - Whether this node is without a leader. Only then may it accept a later epoch and report the entry
+ *   as absent.
  */
 export function answerFetch(
   ctx: Ctx,
@@ -66,7 +70,7 @@ export function answerFetch(
   const found = lookUp(history, index, zxid.epoch);
   switch (found.type) {
     case "compacted":
-      // A leader detects by itself which members need snapshots.
+      // Offer a snapshot only without a leader. A leader notices by itself which members need one.
       if (isLooking) offerSnapshot(ctx, from, found.atLeast);
       return;
     case "known":
@@ -84,8 +88,8 @@ export function answerFetch(
 }
 
 /**
- * Returns the placeholder of a record, which drivers store separately; `undefined` if the node cannot start without
- * the record.
+ * Returns the placeholder that recovery uses if `record` is damaged, and that drivers therefore store separately.
+ * Returns `undefined` if the node cannot start without the record.
  */
 export function placeholderOf(record: Record): Record | undefined {
   switch (record.type) {
@@ -96,7 +100,7 @@ export function placeholderOf(record: Record): Record | undefined {
     case "damaged":
       return record;
     case "repaired":
-      // The entries were already lost.
+      // If a repair record is damaged, its entries simply stay lost.
       return { ...record, entries: [] };
     case "acceptedEpoch": // Without this record, the node could accept an epoch from two leaders.
     case "currentEpoch":

@@ -1,4 +1,4 @@
-/** Commands of transcripts for Zab: settings, requests, a damaged disk. */
+/** Lets transcripts drive Zab: parses their settings and requests, and simulates a damaged disk. */
 
 import type { ScriptAdapter } from "@quorate/lab";
 
@@ -39,7 +39,7 @@ class ScriptedZab extends Zab {
   }
 }
 
-/** Created for each script. */
+/** Creates the adapter for one transcript. Each transcript needs a new one. */
 export function zabScriptAdapter(): ScriptAdapter<ZabVocabulary, Zab> {
   const lost = losesOnce();
   return {

@@ -17,7 +17,7 @@ import { entriesCodec, ordinal, snapshotMetaCodec } from "../log/entry.ts";
 import type { Message, Record, Vote } from "./messages.ts";
 import { zxidCodec } from "./zxid.ts";
 
-/** Epochs have 32 bits in a zxid. Received ones are limited, so that later ones can follow. */
+/** An epoch has 32 bits in a zxid. A received one may use only 31, which leaves room for later epochs. */
 const epoch = uintBelow(2 ** 31);
 
 const voteCodec: Codec<Vote> = struct<Vote>({

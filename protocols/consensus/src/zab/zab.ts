@@ -1,12 +1,26 @@
 /**
  * Zab (Junqueira, Reed & Serafini, "Zab: High-performance broadcast for primary-backup systems", DSN 2011) in the form
- * that ZooKeeper gave it, as an {@link OrderedLog}.
+ * that ZooKeeper gave it, as an {@link OrderedLog}. Each entry has a zxid: its leader's epoch and a counter.
  *
- * Nodes without a leader elect one. Leader and followers then go through three phases: discovery (a quorum accepts the
- * leader's new epoch), synchronisation (a quorum takes over the leader's history) and broadcast. This class dispatches
- * events and makes the decisions that need a quorum. Its parts: {@link Election}, {@link FollowerSession},
- * {@link ZabLeadership} with a {@link LeaderSession} for each member, and {@link History}, the durable state. The rules
- * (zab-B1 to zab-B26) and invariants (zab-H1 to zab-H11) are those of docs/internals/protocols/zab.md.
+ * Nodes without a leader elect the one with the newest history (`look`). Leader and followers then go through three
+ * phases. The names below are the paper's, with ours in brackets.
+ *
+ * 1. Discovery. Followers send their accepted epochs in CEPOCH (`followerInfo`). With a quorum of them, the leader
+ *   proposes a later epoch in NEWEPOCH (`leaderInfo`). A follower accepts it with ACK-E (`ackEpoch`), and from then on
+ *   ignores earlier leaders. Unlike in the paper, a leader that learns of a newer history resigns instead of adopting
+ *   it.
+ *
+ * 2. Synchronisation. The leader brings each follower's history in line with its own (`sync`), and sends NEWLEADER
+ *   (`newLeader`). A follower persists the history and answers ACK-LD (`ack` with `synced`). With a quorum of these,
+ *   the leader is established, commits its history, and sends COMMIT-LD (`upToDate`).
+ *
+ * 3. Broadcast. The leader sends PROPOSE (`propose`), followers persist the entries and send ACK (`ack`), and the
+ *   leader sends COMMIT (`commit`) for what a quorum holds.
+ *
+ * This class dispatches events and makes the decisions that need a quorum. Its parts are {@link Election}, {@link
+ * FollowerSession}, {@link ZabLeadership} with a {@link LeaderSession} for each member, and {@link History}, the
+ * durable state. The rules (zab-B1 to zab-B26) and invariants (zab-H1 to zab-H11) are in
+ * docs/internals/protocols/zab.md.
  */
 
 import {
@@ -45,14 +59,17 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
   readonly log: History;
   /** The highest epoch that any message has named. */
   private highestEpoch: Term = 0;
-  /** The epoch of the last reported role. */
+  /** The epoch at which this node last reported its role to the layer above. */
   private reportedEpoch: Term = 0;
   private readonly election: Election;
   private readonly repair: EntryRepair = new EntryRepair();
-  /** Defined while this node follows a leader. */
+  /** The session with this node's leader. Undefined unless this node is following one. */
   session: FollowerSession | undefined;
   private attempts = 0;
-  /** Defined from this node's election on. */
+  /**
+   * The leader's state. It exists from the moment this node is elected, before it is established and has the leader
+   * role.
+   */
   declare leadership: ZabLeadership | undefined;
 
   constructor(config: ZabConfig) {
@@ -185,9 +202,9 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
 
   // Election.
 
-  /** Looks for a leader. */
+  /** Starts an election (ZooKeeper's LOOKING state). */
   protected look(ctx: Ctx): void {
-    // Votes describe durable entries only (zab-B1).
+    // Persist the history first, because a vote must describe only durable entries (zab-B1).
     this.log.persist(ctx);
     this.session = undefined;
     this.updateRole(ctx, undefined);
@@ -199,7 +216,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     this.join(ctx, this.election.repeat(ctx, this.voter(ctx)));
   }
 
-  /** Leads or follows, if there is a leader. */
+  /** Acts on an election's result by leading or following. Does nothing while there is no result. */
   private join(ctx: Ctx, leader: NodeId | undefined): void {
     if (leader === ctx.self) this.lead(ctx);
     else if (leader !== undefined) this.follow(ctx, leader);
@@ -233,7 +250,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (this.phase === "election") return this.join(ctx, election.process(ctx, voter, from, m));
     if (m.state !== "looking") return;
     if (from === this.session?.leader) {
-      // The leader has resigned if it looks for another one since it was elected, or since it proposed its epoch.
+      // This node's own leader is looking for a leader. It has resigned if it has already proposed its epoch, or is in
+      // a later round than the one that elected it.
       const hasProposed = from === log.acceptedFrom && m.acceptedEpoch >= log.acceptedEpoch;
       if (hasProposed || m.round > election.round) return this.look(ctx);
     }
@@ -241,10 +259,10 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     election.notify(ctx, voter, from);
   }
 
-  /** The election has failed, or the leader does not send anything (zab-B21). */
+  /** Starts a new election, because the last one has failed or the leader has gone silent (zab-B21). */
   protected onElectionTimeout(ctx: Ctx): void {
     const { election } = this;
-    // A lease holds for its full time.
+    // With lease reads, keep the time of the last contact, because the leader's lease holds for its full duration.
     if (!this.config.leaseReads) this.leaderContactAt = NEVER;
     election.isSuccessor = false;
     if (this.phase === "election") {
@@ -276,7 +294,10 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     this.openSession(ctx, leader);
   }
 
-  /** All followers wait equally long: votes decide which of them leads next. */
+  /**
+   * Gives all followers about the same timeout. They need not be staggered as in Raft, because the votes decide who
+   * leads next.
+   */
   protected override resetElectionTimer(ctx: Ctx): void {
     ctx.setTimer("election", this.config.electionMs, this.config.heartbeatMs);
   }
@@ -312,7 +333,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     const { session, log } = this;
     const { epoch, session: id } = m;
     if (this.phase === "election") {
-      // A quorum follows an established leader (zab-B4).
+      // A ping from an established leader is enough to follow it, because a quorum already does (zab-B4).
       if (m.established && epoch >= log.acceptedEpoch) this.follow(ctx, from);
       else if (id > 0) ctx.sendEagerly(from, { type: "ended", epoch, session: id });
       return;
@@ -353,7 +374,10 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (leadership.epoch === 0) this.proposeEpoch(ctx, leadership);
   }
 
-  /** Proposes an epoch later than those that a quorum has accepted (zab-B6). */
+  /**
+   * Once a quorum has sent CEPOCH, proposes an epoch in NEWEPOCH that is later than all that they have accepted
+   * (zab-B6).
+   */
   private proposeEpoch(ctx: Ctx, leadership: ZabLeadership): void {
     const hasReported = (node: NodeId) => leadership.progress.get(node)?.hasReported === true;
     if (!this.isQuorum((node) => node === ctx.self || hasReported(node))) return;
@@ -371,13 +395,16 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (leadership.phase !== "discovery") {
       return this.send(ctx, from, session, [session.synchronise(this.log, this.commitIndex)]);
     }
-    // A voter without weight is not needed in any quorum, and could not lead with its newer history.
+    // Ignore a newer history on a voter of weight 0. No quorum needs that voter, and it could not lead instead.
     const counts = this.isVoter(from) && !isWeightless(this.hierarchy, from);
     if (counts && this.log.isOlderThan(m)) return this.resign(ctx, leadership, "outdated");
     this.checkPromises(ctx, leadership);
   }
 
-  /** When a quorum has accepted the epoch, this node's history becomes the initial one (zab-B9). */
+  /**
+   * Ends discovery once a quorum has sent ACK-E. This node's history then becomes the epoch's initial history, and
+   * synchronisation begins (zab-B9).
+   */
   protected checkPromises(ctx: Ctx, leadership: ZabLeadership): void {
     const hasPromised = (node: NodeId) => leadership.progress.get(node)?.promise !== undefined;
     if (!this.isQuorum((node) => node === ctx.self || hasPromised(node))) return;
@@ -392,7 +419,10 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     }
   }
 
-  /** Sends messages of a session. Eagerly: the receiver persists their entries on its own disk. */
+  /**
+   * Sends messages of a session. They do not wait for the leader's disk, because the receiver persists the entries
+   * itself.
+   */
   private send(ctx: Ctx, peer: NodeId, session: LeaderSession, all: readonly Streamed[]): void {
     for (const message of all) {
       ctx.sendEagerly(peer, message);
@@ -402,7 +432,10 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     }
   }
 
-  /** The leader is established when a quorum has accepted NEWLEADER (zab-B15). */
+  /**
+   * Ends synchronisation once a quorum has acknowledged NEWLEADER (ACK-LD). The leader is then established, and sends
+   * COMMIT-LD (zab-B15).
+   */
   private checkSynced(ctx: Ctx, leadership: ZabLeadership): void {
     if (leadership.phase !== "synchronisation") return;
     if (!this.isQuorum((node) => this.isSynced(ctx, leadership, node))) return;
@@ -417,7 +450,9 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     this.ping(ctx, leadership, true);
   }
 
-  /** The leader counts itself once its disk holds the history and the epoch. */
+  /**
+   * Whether `node` has accepted NEWLEADER. The leader counts itself once its own disk holds the history and the epoch.
+   */
   protected isSynced(ctx: Ctx, leadership: ZabLeadership, node: NodeId): boolean {
     if (node === ctx.self) return leadership.isSynced;
     return leadership.progress.get(node)?.isSynced === true;
@@ -432,7 +467,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     ctx.note({ type: "steppedDown", term: leadership.epoch, reason });
     if (this.role === "leader") {
       this.rejectProposals(ctx, leadership);
-      // This change is committed, but some members may still count with the configuration before.
+      // The outcome of a pending membership change is reported as unknown. It is committed, but some members may still
+      // use the previous configuration.
       const change = leadership.pendingChange?.id;
       if (change !== undefined) ctx.reply(change, this.rejected("lostLeadership", false));
       this.rejectReads(ctx, leadership);
@@ -446,7 +482,10 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (this.leadership !== undefined) this.resign(ctx, this.leadership, "quorumLost");
   }
 
-  /** A node of Zab abstains by withdrawing its candidacy, which `resign` does for this reason. */
+  /**
+   * Steps down and stays out of the next elections. In Zab, `resign` does the latter by withdrawing the candidacy when
+   * the reason is `cannotCommit`.
+   */
   protected override makeWay(ctx: Ctx): void {
     if (this.leadership !== undefined) this.resign(ctx, this.leadership, "cannotCommit");
   }
@@ -472,7 +511,10 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (this.log.append(entry)) this.onConfiguration(ctx);
   }
 
-  /** Persists and sends the proposals of a turn together, and the missing entries of the initial history. */
+  /**
+   * Persists and sends all proposals of this event loop turn together. It also sends followers what they still lack of
+   * the initial history.
+   */
   private broadcast(ctx: Ctx, leadership: ZabLeadership): void {
     const { log, commitIndex, config } = this;
     if (this.role === "leader") this.promoteLearners(ctx, leadership);
@@ -489,7 +531,10 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (isComplete && this.role === "leader") this.resign(ctx, leadership, "counterFull");
   }
 
-  /** The member's disk holds this history up to `zxid`. A pong contains the same position, in case an ack was lost. */
+  /**
+   * Handles an ACK: the member's disk holds this history up to `zxid`. A pong repeats that position, in case an ACK was
+   * lost.
+   */
   protected onAck(ctx: Ctx, from: NodeId, m: Received<"ack" | "pong">): void {
     const { leadership, log, commitIndex } = this;
     const session = leadership?.sessionOf(ctx, from, m);
@@ -553,7 +598,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
       if (this.role === "leader") this.serveReads(ctx, leadership);
     }
     if (!session.hasBegun) return;
-    // The snapshot that the member waits for has failed.
+    // A session is in the `probe` state only if its snapshot transfer has failed, so request another one.
     if (session.state === "probe") this.requestSnapshot(ctx, from, session);
     else this.onAck(ctx, from, m);
   }
@@ -562,14 +607,14 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
 
   protected override commitTo(ctx: Ctx, upTo: Index): void {
     const { log } = this;
-    // A lost entry is output once it is known again (zab-B24).
+    // Stop before a lost entry. It is output once it has been repaired (zab-B24).
     const index = Math.min(upTo, log.firstLost - 1);
     if (index <= this.commitIndex) return;
     invariant(index <= log.lastIndex, "zab-H4: committed entries are in the history");
     const first = this.commitIndex + 1;
     const entries = log.range(first, index);
     this.commitIndex = index;
-    // Eagerly: the disks of a quorum hold these entries.
+    // Output without waiting for this node's disk, because these entries are already durable on a quorum.
     ctx.outputEagerly({ type: "committed", index: first, entries });
     this.leadership?.committed(ctx, first, entries);
     if (log.settle(ctx, index)) this.onConfigurationCommitted(ctx);
@@ -582,7 +627,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
 
   // Membership and roles.
 
-  /** The configuration with the quorums that decide (zab-B22). */
+  /** The configuration whose quorums decide. It is joint while a membership change is uncommitted (zab-B22). */
   override get configuration(): Configuration {
     return this.log.decidingConfiguration;
   }
@@ -595,7 +640,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     return super.mayLead(node) && !isWeightless(this.hierarchy, node);
   }
 
-  /** Another configuration is in force. */
+  /** Tells the layer above about a changed configuration, and updates this node's role and sessions. */
   private onConfiguration(ctx: Ctx): void {
     const { configurationIndex: index, configuration } = this;
     const committed = index <= this.commitIndex;
@@ -609,10 +654,11 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     this.onConfiguration(ctx);
     const { leadership, term, configurationIndex, log, commitIndex } = this;
     if (this.role !== "leader" || leadership === undefined) return;
-    // The lease relied on the members before.
+    // End the lease, because it relied on a quorum of the previous members.
     leadership.reads.endLease();
     leadership.dropRemoved(ctx, log, commitIndex);
-    // A member that holds this no-op knows that the configuration is committed. Removed members may then be shut down.
+    // Answer the request only when a following no-op is committed. A member that holds the no-op knows that the
+    // configuration is committed, so removed members may then be shut down.
     const id = leadership.takeProposal(configurationIndex);
     leadership.pendingChange = { index: this.lastIndex + 1, id };
     this.submit(ctx, leadership, { term, kind: "noop", data: new Uint8Array(0) }, undefined);
@@ -623,7 +669,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     return isOpen || this.leadership?.pendingChange !== undefined;
   }
 
-  /** The role of a node that is no established leader. Reports it if it has changed. */
+  /** Sets the role of a node that is not an established leader, and reports it if it has changed. */
   private updateRole(ctx: Ctx, leader: NodeId | undefined): void {
     const { role, leader: before } = this;
     const voting = this.session === undefined ? "candidate" : "follower";
@@ -651,12 +697,12 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (isChanging || this.configurationIndex !== configurationIndex) this.onConfiguration(ctx);
     ctx.output({ type: "installed", meta });
     ctx.reply(id, { type: "installed" });
-    // Votes and sessions refer to the history before.
+    // Start over, because this node's votes and its session refer to the history before the snapshot.
     if (this.session === undefined) this.look(ctx);
     else this.openSession(ctx, this.session.leader);
   }
 
-  /** The member requests another session after it has installed the snapshot, or now if it did not need it. */
+  /** Ends the member's session after its snapshot transfer, so that it requests a new one. */
   protected override onSnapshotSent(ctx: Ctx, to: NodeId): void {
     this.leadership?.snapshotSent(ctx, to);
   }

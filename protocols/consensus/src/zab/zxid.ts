@@ -1,11 +1,11 @@
 /**
- * Transaction ids: an epoch and a counter of 32 bits each (paper, §III; ZooKeeper).
+ * Transaction ids (zxids): an epoch and a counter of 32 bits each (paper, §III; ZooKeeper).
  *
- * The epoch is the entry's term, the counter its index modulo 2³². So counters continue from one epoch to the next,
- * where ZooKeeper starts each at 1, and every zxid follows from term and index alone, also behind a snapshot or in the
- * log of another engine. Zxids grow along a history as long as no epoch continues after its counter is full (zab-B16).
+ * Here the epoch is the entry's term, and the counter is its index modulo 2³². Unlike in ZooKeeper, counters therefore
+ * do not restart at 1 in each epoch. In return, every zxid follows from term and index alone, even after a snapshot or
+ * in another engine's log. Zxids grow along a history as long as an epoch ends when its counter is full (zab-B16).
  *
- * Counters are computed with `%`, not with bits: an index has up to 53.
+ * Counters are computed with `%` instead of bit operations, because an index has up to 53 bits.
  */
 
 import { type Codec, invariant, MalformedInput, type Reader, type Writer } from "@quorate/kernel";
@@ -18,7 +18,7 @@ export interface Zxid {
   readonly counter: number;
 }
 
-/** Epoch and counter are below this. */
+/** Exclusive upper bound on each half of a zxid, the epoch and the counter. */
 const HALF: number = 2 ** 32;
 
 export const NO_ZXID: Zxid = Object.freeze({ epoch: 0, counter: 0 });
@@ -29,7 +29,10 @@ export function zxidOf(epoch: Term, index: Index): Zxid {
   return { epoch, counter: counterOf(index) };
 }
 
-/** The remainder of such large numbers is slow, and most logs are shorter. */
+/**
+ * Returns an index modulo 2³². It avoids `%` for smaller indices, the common case, because `%` is slow on such large
+ * numbers.
+ */
 function counterOf(index: Index): number {
   return index < HALF ? index : index % HALF;
 }
@@ -64,8 +67,8 @@ export function zxidIn(log: Log, index: Index): Zxid {
 }
 
 /**
- * Whether `entries` continue the log without a gap, the first of them with that zxid. Epochs never fall, and none goes
- * on after a full counter.
+ * Whether `entries`, which start at the zxid `first`, continue the log without a gap. Their epochs must not decrease,
+ * and no epoch may go on after its counter is full.
  */
 export function continues(log: Log, first: Zxid, entries: readonly Entry[]): boolean {
   let { lastTerm: epoch, lastIndex: index } = log;
@@ -79,7 +82,7 @@ export function continues(log: Log, first: Zxid, entries: readonly Entry[]): boo
   return true;
 }
 
-/** 64 bits, big-endian, the epoch first: as in ZooKeeper. */
+/** Encodes a zxid as ZooKeeper does: 64 bits, big-endian, with the epoch first. */
 export const zxidCodec: Codec<Zxid> = {
   write(writer, { epoch, counter }) {
     writeHalf(writer, epoch);
