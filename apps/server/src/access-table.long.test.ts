@@ -1,4 +1,7 @@
-/** Every route and call of every port, in every role, against the rules that the node and its services declare. */
+/**
+ * Tries every route and call of every port in every role, and compares the outcome with the access rules that the node
+ * and its services declare.
+ */
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -37,7 +40,10 @@ const NODE_RULES = {
     /members/claim /consensus/defrag`,
 };
 
-/** Ports for members, which have certificates and a key of their own; and a second name of the first key space's port. */
+/**
+ * Ports whose routes are not tested. `peer` and `serf` are for members, which authenticate with their own certificates
+ * and key. `keyspaces` is a second name for the first key space's port.
+ */
 const WITHOUT_ROUTES = new Set(["peer", "serf", "keyspaces"]);
 
 function filesOf(t: TestContext): (content: string) => string {
@@ -67,7 +73,7 @@ function start(
 
 interface Declared {
   readonly service: string;
-  /** The name of the export. */
+  /** The name under which the service's access fixture exports the table. */
   readonly name: string;
   readonly table: AccessTable;
 }
@@ -120,7 +126,8 @@ async function violationsOf(set: RouteSet): Promise<readonly string[]> {
 }
 
 async function walk(t: TestContext, running: string, declared: readonly Declared[]): Promise<void> {
-  // Its table lists the methods that the dispatcher has, which it can only see in this thread.
+  // Run Ethereum in this thread, because its access table lists the dispatcher's methods and cannot see them in a
+  // worker thread.
   Object.assign(services.ethereum, { hasThread: false });
   atEnd(t, () => void Object.assign(services.ethereum, { hasThread: true }));
   const file = filesOf(t);

@@ -20,7 +20,7 @@ function range(first: number, length: number = 1): readonly number[] {
 test("no state machine takes a command of a later release for one of its own", async () => {
   for (const service of catalogue.filter(({ engines }) => engines.length > 0)) {
     const machine = (await service.load()).machine!(0)!;
-    // The tag is the first byte or, after a general one, the second.
+    // A command's type tag is its first byte, or its second byte if the first is a general tag.
     for (const command of [[], [99], [99, 0], [2, 99, 99]]) {
       const isClientsRequest = service.name === "etcd" && command[0] === 2;
       const version = machine.versionOf!(Uint8Array.from(command));

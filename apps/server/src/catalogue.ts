@@ -1,4 +1,4 @@
-/** Finds services in the list of `services.ts`. */
+/** Looks up and loads the services that `services.ts` lists. */
 
 import type { EngineName } from "@quorate/consensus";
 import type { Service, ServiceModule } from "@quorate/service";
@@ -6,7 +6,7 @@ import { ServerError } from "@quorate/service/settings";
 
 import * as listed from "./services.ts";
 
-// The functions of a service get only the settings from its own table.
+// The cast is safe because a service's functions only ever get the settings from its own table.
 const all = Object.values(listed) as readonly unknown[] as readonly Service[];
 
 /** All services, in the order in which they start: by `groupId`, those without a group last. */
@@ -20,14 +20,17 @@ export const USUAL_SERVICES: readonly string[] = catalogue
   .filter(({ isDefault }) => isDefault)
   .map(({ name }) => name);
 
-/** Undefined for a group of an application. */
+/** Returns the service that owns a group, or undefined if the group belongs to an application. */
 export function serviceOfGroup(group: string): Service | undefined {
   return catalogue.find(({ name, namedGroups }) => {
     return group === name || (namedGroups !== undefined && group.startsWith(namedGroups.prefix));
   });
 }
 
-/** @throws ServerError if optional packages of the service are not installed */
+/**
+ * Imports the module that implements a service.
+ * @throws ServerError if the service's optional packages are not installed.
+ */
 export async function load(service: Service): Promise<ServiceModule> {
   try {
     return await service.load();
@@ -49,7 +52,7 @@ export function needMajority(names: readonly string[]): boolean {
   return servicesNamed(names).some(({ engines }) => engines.length > 0);
 }
 
-/** The protocol that replicates a service; "" without replication. */
+/** Returns the consensus protocol that replicates a service, or "" if the service is not replicated. */
 export function engineOf(
   { name, engines }: Service,
   chosen: ReadonlyMap<string, EngineName>,
@@ -57,12 +60,12 @@ export function engineOf(
   return chosen.get(name) ?? engines[0] ?? "";
 }
 
-/** For messages: `etcd, serf`. */
+/** Lists the service names for a message to the user, such as `etcd, serf`. */
 export function serviceChoices(): string {
   return catalogue.map(({ name }) => name).join(", ");
 }
 
-/** For messages: `etcd on raft or paxos`. */
+/** Lists the protocols of each service for a message to the user, such as `etcd on raft or paxos`. */
 export function engineChoices(): string {
   return catalogue
     .filter(({ engines }) => engines.length > 0)
@@ -71,8 +74,8 @@ export function engineChoices(): string {
 }
 
 /**
- * Validates a list of services; `all` selects all. Undefined for unknown, duplicate or missing
- * names.
+ * Validates a list of service names, in which `all` selects every service. Returns undefined if the list is empty or
+ * has an unknown or repeated name.
  */
 export function parseServices(names: readonly unknown[]): readonly string[] | undefined {
   if (names.length === 1 && names[0] === "all") return catalogue.map(({ name }) => name);
@@ -82,7 +85,10 @@ export function parseServices(names: readonly unknown[]): readonly string[] | un
   return isValid && names.length > 0 ? (known as readonly string[]) : undefined;
 }
 
-/** Reads `etcd=raft,…`; undefined for an unknown service or protocol, or a service listed twice. */
+/**
+ * Parses a list such as `etcd=raft,…`. Returns undefined for an unknown service or protocol, or if a service is listed
+ * twice.
+ */
 export function parseEngines(text: string): ReadonlyMap<string, EngineName> | undefined {
   const engines = new Map<string, EngineName>();
   for (const part of text.split(",")) {

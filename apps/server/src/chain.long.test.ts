@@ -9,7 +9,7 @@ import { nodeSettings } from "./settings/node-settings.ts";
 
 test("a node fails its health check after a minute without a block", async (t) => {
   const dataDir = await mkdtemp(path.join(tmpdir(), "quorate-ethereum-"));
-  // The other validators never start, so the age of the chain is that of the service.
+  // The other validators never start, so the chain does not advance and its age equals the service's uptime.
   const cluster = "n1=127.0.0.1:0,n2=127.0.0.1:1,n3=127.0.0.1:2";
   const chain = { services: "ethereum", chain: "proof-of-stake", logLevel: "error" };
   const node = new RunningNode({

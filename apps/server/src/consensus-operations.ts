@@ -1,6 +1,8 @@
 /**
- * `/consensus/move` switches a group to another consensus protocol. On this node, `/consensus/refresh` replaces its state, and
- * `/consensus/defrag` shrinks the file of its values.
+ * Operators' requests that concern one consensus group:
+ * - `/consensus/move` switches the group to another consensus protocol.
+ * - `/consensus/refresh` discards the group's state on this node and fetches it again.
+ * - `/consensus/defrag` shrinks the file that holds the group's values on this node.
  */
 
 import { isEngineName } from "@quorate/consensus";

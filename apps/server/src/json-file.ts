@@ -9,7 +9,10 @@ import * as v from "valibot";
 import { parseJson } from "./http/requests.ts";
 import { readText } from "./settings/resolve.ts";
 
-/** Undefined if there is no such file. @throws ServerError with `remedy` if the file is damaged. */
+/**
+ * Reads and validates a JSON file. Returns undefined if the file does not exist.
+ * @throws ServerError if the file is damaged. The message ends with `remedy`.
+ */
 export function readJsonFile<T>(
   file: string,
   schema: v.GenericSchema<unknown, T>,

@@ -1,22 +1,34 @@
-/** Where a node listens if the settings of an original name each address, in place of `--host` and a block of ports. */
+/**
+ * A node that runs with another product's flags, such as etcd's, is given each listen address explicitly. This replaces
+ * `--host` and the block of consecutive ports.
+ */
 
 import path from "node:path";
 
 import { type Address, type Listener, type RenewableOptions, socketAddress } from "@quorate/net";
 
-/** The addresses in the list of members are then only those at which the others reach the node. */
+/**
+ * Explicit listen addresses. If a node has them, its address in the member list only tells the other members where to
+ * reach it.
+ */
 export interface Listeners {
-  /** May be empty for a cluster of one node. */
+  /** Where to listen for other members. May be empty in a single-node cluster. */
   readonly peer: readonly Listener[];
-  /** The certificates and rules of these listeners. Default: those with which the node dials. */
+  /**
+   * The certificates and TLS rules for the peer listeners. By default, the node uses the same ones as for its outgoing
+   * connections.
+   */
   readonly peerTls?: RenewableOptions | undefined;
-  /** May be empty: operators also have a socket in the data directory. */
+  /** Where to serve the HTTP port. May be empty, because operators can also use the socket in the data directory. */
   readonly http: readonly Listener[];
-  /** Whether members ask each other for their status, and for a place in the cluster, at the peer port. */
+  /** Whether members send their status and join requests to each other's peer port instead of the HTTP port. */
   readonly sharesPeerPort: boolean;
 }
 
-/** The HTTP port of a node with {@link Listeners}, as a Unix socket. Only the owner of the data can connect. */
+/**
+ * The Unix socket on which a node with {@link Listeners} serves its HTTP routes. Only the owner of the data directory
+ * can connect.
+ */
 export function operatorSocket(dataDir: string): Address {
   return socketAddress(path.join(dataDir, "quorate.sock"));
 }

@@ -1,6 +1,7 @@
 /**
- * Which clients are operators: those with an operator's certificate or with the operator token. A client's address
- * grants nothing, since a proxy on the node's machine gives its own address to every visitor.
+ * Decides which clients are operators: those with an operator's certificate, and those with the operator token. A
+ * client's IP address grants no rights, because behind a proxy on the node's machine every visitor would appear to be
+ * local.
  */
 
 import type { Socket } from "node:net";
@@ -16,9 +17,9 @@ import { isIssuedTo, isTrusted } from "@quorate/net";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 
 export interface OperatorRules {
-  /** DNS names in the certificates of operators; empty if the node checks no certificates. */
+  /** The DNS names that identify operators in client certificates. Empty if the node does not check certificates. */
   readonly operators: readonly string[];
-  /** Undefined if the node accepts no token. */
+  /** Path of the file with the operator token. Undefined if the node accepts no token. */
   readonly tokenFile: string | undefined;
 }
 
@@ -30,11 +31,11 @@ interface OperatorSettings {
 }
 
 /**
- * Creates the token file if it is missing. A node that checks certificates, or has no HTTP port, accepts a token only from a
- * named file.
- *
- * @param warn - Called if the default file is unusable, as without a home directory. The node then has no operators.
- * @throws ServerError if a named file is unusable
+ * Derives the operator rules from the settings, and creates the token file if it is missing. A node that checks client
+ * certificates, or has no HTTP port, accepts a token only if `--operator-token-file` is given.
+ * @param warn - Called if the default token file is unusable, for example without a home directory. The node then has
+ *   no operators.
+ * @throws ServerError if the file given by `--operator-token-file` is unusable.
  */
 export function operatorRules(
   settings: OperatorSettings,
@@ -59,7 +60,7 @@ export function operatorRules(
   }
 }
 
-/** An `OperatorDenial` by these rules. */
+/** Implements `OperatorDenial`: returns the reason why a client is not an operator, or undefined if it is one. */
 export function denialOf(
   socket: Socket,
   header: (name: string) => unknown,

@@ -1,12 +1,12 @@
 /**
- * The ports of a node. By default they are in one block of twenty, so that all can be derived from
- * the peer address, which is in the log for each member. A node announces ports outside of its
- * block to the other members.
+ * The ports of a node. By default they lie in one block of twenty, so all of them can be derived from the peer address
+ * that the log records for each member. If a node uses a port outside its block, it announces that port to the other
+ * members.
  */
 
 import { type NamedPort } from "@quorate/service";
 
-/** Status, metrics and operations. */
+/** The HTTP port, which serves status, metrics and operations. */
 export const HTTP = {
   name: "http",
   offset: 0,
@@ -17,15 +17,21 @@ export const PEER = { name: "peer", offset: 1, description: "the other nodes" } 
 export const NODE_PORTS: readonly NamedPort[] = [HTTP, PEER];
 
 const BLOCK = 20;
-/** The highest first port of a block. */
+/** The highest port at which a block can begin. */
 export const LAST_PORT_BASE: number = 65_536 - BLOCK;
 
-/** The first port of the block of the `index`th node (from 0) on one machine; 0 stays 0. */
+/**
+ * Returns the first port of a node's block when several nodes share a machine. `index` counts from 0, and a `portBase`
+ * of 0 (any free port) stays 0.
+ */
 export function portBaseOf(portBase: number, index: number): number {
   return portBase === 0 ? 0 : portBase + BLOCK * index;
 }
 
-/** The port in the block that begins at `portBase`; 0, for any free port, if `portBase` is 0. */
+/**
+ * Returns a port's number in the block that begins at `portBase`. If `portBase` is 0, it returns 0, which selects any
+ * free port.
+ */
 export function portIn(portBase: number, { offset }: NamedPort): number {
   return portBase === 0 ? 0 : portBase + offset;
 }

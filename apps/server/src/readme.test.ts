@@ -12,7 +12,7 @@ test("the example of the README runs", async (t) => {
   const example = /```ts\n(.*?)```/s.exec(readme)![1]!;
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-readme-"));
   t.after(() => fs.rmSync(directory, { recursive: true }));
-  // In the package's directory, so that its imports are found.
+  // Write the example into the package's directory, so that its imports resolve.
   const file = fileURLToPath(new URL(`readme-example-${process.pid}.mjs`, import.meta.url));
   fs.writeFileSync(file, example);
   t.after(() => fs.rmSync(file));

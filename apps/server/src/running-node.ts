@@ -1,6 +1,6 @@
 /**
- * A node with its services and its HTTP port. It starts in an order that detects errors early (a port in use, a
- * damaged directory), and stops in one that lets running calls finish.
+ * Assembles a complete node: the host's `Node`, the services and the HTTP port. The start is ordered so that errors
+ * such as a port in use or a damaged directory show up early. The stop is ordered so that running calls can finish.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -45,7 +45,7 @@ import {
 } from "./tls.ts";
 import { version } from "./version.ts";
 
-/** `host:port` by the name of the port: `http`, `peer` and those of the services. */
+/** The `host:port` of each port by its name: `http`, `peer` and the services' ports. */
 export type Addresses = Readonly<Record<string, string>>;
 
 /** The leader of a group, according to this node. */
@@ -56,32 +56,41 @@ export interface Leadership {
 }
 
 export interface RunningNodeOptions {
-  /** From `nodeSettings`; with `join` or `rejoin`, from `findPlace`. */
+  /** The result of `nodeSettings`. If `join` or `rejoin` is set, pass it through `findPlace` first. */
   readonly settings: CompleteSettings;
-  /** Default: the local disk. */
+  /** The file system to store data on. Default: the local disk. */
   readonly disk?: Disk;
-  /** Default: one for standard error. */
+  /** Receives the node's log messages. By default they go to standard error. */
   readonly logger?: Logger | undefined;
-  /** Replaces `prepare` of services, by their names. These run in the thread of the program. */
+  /**
+   * Replacements for the `prepare` functions of services, by service name. A replaced service runs in the program's own
+   * thread.
+   */
   readonly ownServices?: Readonly<Record<string, ServiceModule["prepare"]>> | undefined;
   /** Called before each TLS handshake with a client. It may call {@link RunningNode.renewCertificates}. */
   readonly beforeHandshake?: () => void;
   readonly onLeader?: (leadership: Leadership) => void;
   /**
-   * The node takes part in its groups, and accepts other members at the address `peer`. Services without a group wait for the
-   * leaders of the others, which cannot be elected before the members know these addresses. The start can still fail.
+   * Called when the node's groups have started and it accepts other members at the `peer` address. The start can still
+   * fail after this.
+   *
+   * The addresses are reported this early because services without a group wait for the other services' leaders, and no
+   * leader can be elected until the members know each other's addresses.
    */
   readonly onListening?: (addresses: Addresses) => void;
-  /** The node has stopped because of `error`. */
+  /** Called when the node has stopped because of an error. */
   readonly onFatal: (error: unknown) => void;
 }
 
 const UPKEEP_MS = 1000;
-/** Shorter turns or writes never make a node slow: a garbage collection can take as long. */
+/**
+ * A turn of the event loop or a disk write that is shorter than this never marks the node as slow, because a garbage
+ * collection can take that long.
+ */
 const MIN_SLOW_MS = 250;
 const HTTP_TIMEOUT_MS = 700;
 const READY_MS = 20;
-/** Time that other services wait for the leaders of the replicated ones. */
+/** How long the unreplicated services wait at startup for the replicated ones to elect leaders. */
 const LEADER_MS = 1000;
 
 export class RunningNode {
@@ -96,10 +105,10 @@ export class RunningNode {
   private readonly stopping = new AbortController();
   private readonly reporter: Reporter;
   private readonly history: History;
-  /** For all ports for clients. */
+  /** The TLS settings that all client ports share. */
   private clientTls: ClientPortTls | undefined;
   private readonly tls: RenewableTls | undefined;
-  /** To the http ports of the other nodes. */
+  /** Options for requests to the other nodes' HTTP ports. */
   private readonly request: RequestOptions;
   private requestTls: RequestOptions["tls"];
   private readonly rules: OperatorRules;
@@ -161,8 +170,8 @@ export class RunningNode {
   }
 
   /**
-   * Starts the node. Resolves to the addresses of all ports.
-   * @throws HostError, StorageError, or the error of a service. The node is stopped then.
+   * Starts the node, and resolves to the addresses of all its ports.
+   * @throws HostError, StorageError, or a service's error. In that case the node has been stopped again.
    */
   async start(): Promise<Addresses> {
     // Replicated services start first, so that they serve while the others are still loading.
@@ -172,7 +181,7 @@ export class RunningNode {
     const hasListeners = listeners !== undefined;
     for (const door of openDoors(this.options.settings)) this.logger.warn(door);
     try {
-      // Opened first, so that a second process with the same settings fails before it writes.
+      // Open the HTTP port first, so that a second process with the same settings fails before it writes to the disk.
       for (const entry of Object.entries(await this.http.listen())) this.bound.set(...entry);
       for (const definition of replicated) await this.supervisor.prepare(definition);
       if (hasListeners) recallAnnounced(dataDir, this.node);
@@ -202,7 +211,7 @@ export class RunningNode {
     return this.addresses;
   }
 
-  /** Resolves to true when the leaders have confirmed that the node can serve; to false if it stops before. */
+  /** Resolves to true once the leaders have confirmed that the node can serve, or to false if the node stops first. */
   async ready(): Promise<boolean> {
     const { signal } = this.stopping;
     while (!signal.aborted && (await this.reporter.confirmedReason()) !== "") {
@@ -211,7 +220,7 @@ export class RunningNode {
     return !signal.aborted;
   }
 
-  /** Whether a service has a replicated group, and so a leader. */
+  /** Whether any of the node's services has a replicated group, and therefore a leader. */
   get isReplicated(): boolean {
     return this.node.groups.length > 0;
   }
@@ -225,7 +234,7 @@ export class RunningNode {
     return Object.fromEntries(pairs) as Addresses;
   }
 
-  /** Sets the ports of another member, if the system has chosen them. */
+  /** Tells this node the ports of another member. This is needed when the operating system chose those ports. */
   locate(member: string, addresses: Addresses): void {
     const ports = Object.entries(addresses).map(([name, address]) => {
       return [name, parseAddress(address)?.port ?? 0] as const;
@@ -234,8 +243,8 @@ export class RunningNode {
   }
 
   /**
-   * Uses other certificates and revocation lists from now on. Clients stay connected, unless their
-   * certificate is no longer trusted. Whether there is TLS, and for which clients, does not change.
+   * Switches to new certificates and revocation lists. Clients stay connected unless their certificate is no longer
+   * trusted. This call cannot turn TLS on or off, or change which clients need it.
    */
   renewCertificates(renewed: Certificates): void {
     const { clientTls, peerTls, hostTls, listeners } = renewed;
@@ -256,8 +265,8 @@ export class RunningNode {
   }
 
   /**
-   * Replicates a state machine of the program beside the services, before the start.
-   * @throws HostError if its id is in use
+   * Replicates the program's own state machine alongside the services. Call this before `start`.
+   * @throws HostError if the group's id is already in use.
    */
   replicate<Result>(options: Omit<GroupOptions<Result>, "log">): Group<Result> {
     const { electionMs, heartbeatMs, checkpointBytes } = this.options.settings;
@@ -266,12 +275,12 @@ export class RunningNode {
   }
 
   /**
-   * Hosts any other process of the program, before the start.
-   * @throws HostError if its id is in use
+   * Hosts one of the program's own protocol processes. Call this before `start`.
+   * @throws HostError if the process's id is already in use.
    */
   readonly host: Node["host"] = (options) => this.node.host(options);
 
-  /** Loses all messages to and from these members, and no others: a partition of the network, for tests. */
+  /** Simulates a network partition for tests: drops all messages to and from exactly these members. */
   separate(members: readonly string[]): void {
     this.node.separate(new Set(members));
   }
@@ -298,7 +307,10 @@ export class RunningNode {
     }
   }
 
-  /** Keeps the addresses of the members on disk, and warns of certificates, shortages and wrong addresses. */
+  /**
+   * Starts the periodic housekeeping, which saves the members' addresses and warns about expiring certificates and
+   * scarce resources. It also warns once about mistakes in the node's own address.
+   */
   private startUpkeep(): void {
     const { settings } = this.options;
     if (this.stopping.signal.aborted) return;
@@ -327,7 +339,10 @@ export class RunningNode {
     watchForOtherCluster(this.node, settings, this.request, this.stopping.signal).catch(onFatal);
   }
 
-  /** From now on the node starts without `--join` and needs its kept settings, even if this start fails. */
+  /**
+   * Saves the kept settings and the cluster that was just joined. From then on the node restarts without `--join` and
+   * requires those settings, even if this start fails.
+   */
   private save(): void {
     const { dataDir, kept, joinedCluster } = this.options.settings;
     saveKept(dataDir, kept);
@@ -383,7 +398,7 @@ export class RunningNode {
         ...supervision,
         node: this.node,
         logger: this.logger.child({ service: name }),
-        // After a failure, a service keeps the ports that the system has chosen.
+        // A service that restarts after a failure keeps the ports that the operating system chose for it before.
         listenAt: (port) => ({
           host,
           port: portOf(byName.get(port)!) || (this.bound.get(port)?.port ?? 0),
@@ -407,7 +422,7 @@ export class RunningNode {
         requestTls: () => this.request.tls,
         peersUseTls: (settings.hostTls ?? settings.peerTls) !== undefined,
         version: version(),
-        // They were resolved with the table of that service.
+        // The cast is safe because these settings were resolved with the other service's own table.
         settingsOf: (other) => settings.ofService.get(other.name) as never,
       },
       settings.ofService.get(name)!,
@@ -459,7 +474,10 @@ export class RunningNode {
     });
   }
 
-  /** Some file systems have no sockets, and the original would run there. */
+  /**
+   * Opens the Unix socket for operators. A failure is only a warning, because some file systems do not support sockets,
+   * and etcd or ZooKeeper would still run on them.
+   */
   private async listenForOperators(): Promise<void> {
     try {
       this.bound.set("socket", await this.http.listenForOperators());
@@ -471,7 +489,8 @@ export class RunningNode {
   /** Announces the ports that other members cannot derive from this node's peer address. */
   private announce(): void {
     const { cluster, name, portOf } = this.options.settings;
-    // Other members derive nothing from port 0 in `--cluster`, even if this node uses the port of an earlier start.
+    // If `--cluster` lists this node with port 0, the other members cannot derive any of its ports, even if it reuses
+    // the port of an earlier start.
     const isListed = cluster.some((member) => member.name === name && member.port > 0);
     const peer = isListed ? portOf(PEER) : 0;
     const portBase = peer === 0 ? 0 : peer - PEER.offset;
@@ -501,7 +520,7 @@ export class RunningNode {
         if (output.type !== "configuration") return;
         const changes = memberChanges(members, group.members);
         members = group.members;
-        // The other members know the same.
+        // Only the leader records a change in its history, because every member sees the same changes.
         if (group.isLeader) for (const change of changes) this.history.add(group.name, change);
       });
       report();

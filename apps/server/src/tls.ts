@@ -1,4 +1,4 @@
-/** The certificate of a node, at its own ports and in requests to those of the others. */
+/** Builds the TLS options for a node's own client ports, and for its requests to the other members' ports. */
 
 import type { ClientTls } from "@quorate/calls";
 import type { HostTls, PeerTls } from "@quorate/host";
@@ -7,27 +7,30 @@ import { type ServiceHost } from "@quorate/service";
 
 import type { Listeners } from "./listeners.ts";
 
-/** Certificate and key for client ports, and whether clients need certificates, too. In PEM. */
+/** The certificate and key for the client ports in PEM, and whether clients need certificates too. */
 export interface ClientPortTls {
   readonly cert: string;
   readonly key: string;
   readonly ca?: string;
   readonly revoked?: RevocationLists | undefined;
   readonly requireClientCertificate: boolean;
-  /** Further rules, from the settings of an original: versions, ciphers, allowed names. */
+  /** Further TLS rules from etcd's or ZooKeeper's settings, such as protocol versions, ciphers and allowed names. */
   readonly rules?: RenewableOptions | undefined;
 }
 
-/** The settings of a node that come from files with certificates. */
+/** The node settings that are loaded from certificate files. */
 export interface Certificates {
   readonly clientTls: ClientPortTls | undefined;
   readonly peerTls: PeerTls | undefined;
-  /** Mutual TLS at both the peer port and the HTTP port, in place of the two above. */
+  /** Mutual TLS for both the peer port and the HTTP port. If set, it replaces `clientTls` and `peerTls` there. */
   readonly hostTls?: HostTls | undefined;
   readonly listeners?: Listeners | undefined;
 }
 
-/** Requests a certificate wherever one can be checked: operators need it, even if other clients do not. */
+/**
+ * Builds the TLS options for a client port. If there is a CA, the port always asks for a client certificate, because
+ * operators identify themselves with one even where other clients need none.
+ */
 export function portTls(tls: ClientPortTls): RenewableOptions {
   const { cert, key, ca, revoked, requireClientCertificate: rejectUnauthorized } = tls;
   const trust = ca === undefined ? {} : { ca, requestCert: true };
@@ -41,7 +44,10 @@ export function clientCertificates(
   return tls.requireClientCertificate ? "required" : "optional";
 }
 
-/** For requests to other members. Nodes trust each other's HTTP ports by the authorities that sign clients' certificates. */
+/**
+ * Returns the TLS options for requests to other members. A node verifies the others' HTTP ports with the same CAs that
+ * sign client certificates.
+ */
 export function memberRequestTls(certificates: Certificates): ClientTls | HostTls | undefined {
   const { clientTls, hostTls, listeners } = certificates;
   if (hostTls !== undefined || listeners?.sharesPeerPort === true) return hostTls;

@@ -1,12 +1,15 @@
-/** The connection to the current node of a {@link Failover}, which all calls share. */
+/** Manages one connection to the current node of a {@link Failover}. All calls share that connection. */
 
 import { type Failover, NodeFailure, type RunOptions } from "./failover.ts";
 
-/** What is common to the connections of all protocols. */
+/** A connection to one node, reduced to what all client protocols have in common. */
 export interface Route {
   readonly connection: {
     readonly isOpen: boolean;
-    /** Closes the connection after its running calls. Without this, it is closed at once when its node is left. */
+    /**
+     * Closes the connection once its running calls have finished. If this method is absent, the connection is closed
+     * immediately when the client moves to another node.
+     */
     retire?(): void;
     close(): void;
   };
@@ -20,13 +23,13 @@ export class Connections<R extends Route> {
   /** The attempt to connect that is under way. */
   private opening: Promise<R> | undefined;
 
-  /** @param open - Connects. Throws NodeFailure if another attempt may succeed. */
+  /** @param open - Connects to an endpoint. It throws `NodeFailure` if another attempt may succeed. */
   constructor(failover: Failover, open: (endpoint: string) => Promise<R>) {
     this.failover = failover;
     this.open = open;
   }
 
-  /** As {@link Failover.run}, with a connection in place of the endpoint. */
+  /** Works like {@link Failover.run}, but passes each attempt an open connection instead of an endpoint. */
   run<T>(attempt: (route: R, leftMs: number) => Promise<T>, options: RunOptions): Promise<T> {
     const { deadline = Infinity } = options;
     if (this.route?.connection.isOpen === false) this.leave(this.route);
@@ -42,14 +45,14 @@ export class Connections<R extends Route> {
     }, options);
   }
 
-  /** Further calls use the next node, unless another call has left this one already. */
+  /** Moves later calls to the next node, unless another call has already given up on this connection. */
   leave(route: R): void {
     if (this.route !== route) return;
     this.failover.leave();
     this.replace(route);
   }
 
-  /** Further calls use a new connection to the current node. */
+  /** Drops the connection, so that later calls open a new one to the current node. */
   replace(route: R): void {
     if (this.route !== route) return;
     this.route = undefined;
@@ -57,7 +60,7 @@ export class Connections<R extends Route> {
     else route.connection.retire();
   }
 
-  /** Calls that wait fail. */
+  /** Closes the connection and stops retrying, so calls that are still waiting fail. */
   close(): void {
     this.failover.close();
     this.route?.connection.close();

@@ -21,19 +21,19 @@ export type QuorateErrorCode =
   | "closed";
 
 /**
- * What became of the call. `never`: it has changed nothing and will not, so it can be repeated. `unknown`: it may have been
- * executed, or may still be.
+ * Whether a failed call may have had an effect. With `never`, it changed nothing and never will, so it is safe to
+ * retry. With `unknown`, it may have been executed, or may still be.
  */
 export type CallOutcome = "never" | "unknown";
 
 const BRAND = Symbol.for("quorate.error");
 
-/** The error of all clients. Those of single services, such as `ChubbyError`, extend it. */
+/** The error class that all Quorate clients throw. Errors of individual services, such as `ChubbyError`, extend it. */
 export class QuorateError extends Error {
   override readonly name: string = "QuorateError";
   readonly code: QuorateErrorCode;
   readonly outcome: CallOutcome;
-  /** The message without the note on an unknown outcome. */
+  /** The error message without the remark that the outcome is unknown. */
   readonly summary: string;
 
   constructor(
@@ -52,7 +52,7 @@ export class QuorateError extends Error {
     Object.defineProperty(this, BRAND, { value: true });
   }
 
-  /** Each bundle of the package has a copy of this class, and `instanceof` accepts the errors of all of them. */
+  /** Makes `instanceof` work across bundles, each of which has its own copy of this class. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (this !== QuorateError) return super[Symbol.hasInstance](value);
     return typeof value === "object" && value !== null && BRAND in value;

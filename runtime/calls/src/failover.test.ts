@@ -5,7 +5,7 @@ import { Connections } from "./connections.ts";
 import { Failover, NodeFailure, type RunOptions } from "./failover.ts";
 import { notConnected } from "./node/no-answer.ts";
 
-/** A call to nodes that fail as their names say. */
+/** Makes one call to a list of fake nodes. Each node's name is the way in which it fails. */
 function call(
   effect: RunOptions["effect"],
   ...nodes: readonly (NodeFailure["type"] | "serving")[]

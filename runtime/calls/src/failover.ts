@@ -1,6 +1,6 @@
 /**
- * The fail-over loop of all clients. A call goes to the current node. If that node cannot serve, the next one becomes current
- * for all calls, and the call is sent there, unless a second execution could do harm.
+ * The failover loop that all clients share. A call goes to the current node. If that node cannot serve it, the next
+ * node becomes the current one for all calls. The call is then retried there, unless executing it twice could do harm.
  */
 
 import { type CallOutcome, closed, QuorateError } from "./errors.ts";
@@ -9,36 +9,44 @@ import { Backoff, type PauseOptions } from "./time.ts";
 export interface FailoverOptions {
   /** Whether to begin at a random endpoint, which spreads clients over the nodes. Default: at the first. */
   readonly isRandom?: boolean;
-  /** The longest pause after a round of attempts at all endpoints. Default 1 s. */
+  /** The longest pause after all endpoints have been tried once. Default 1 s. */
   readonly mostPauseMs?: number;
   /** Chooses the index of the endpoint that follows a failed one. Default: the next in the list. */
   readonly next?: (index: number) => number;
-  /** What the user can do if no node answers. */
+  /** Advice for the user, which is added to the error message if no node answers. */
   readonly advice?: string | undefined;
 }
 
 export interface RunOptions extends PauseOptions {
   /**
+   * What the call does, which decides whether it may be retried:
    * - `none`: a read.
-   * - `idempotent`: a change that may be executed twice.
-   * - `once`: a change that is repeated only if it was certainly not executed.
+   * - `idempotent`: a write that may safely be executed twice.
+   * - `once`: a write that is retried only if it was certainly not executed.
    */
   readonly effect: "none" | "idempotent" | "once";
-  /** By `performance.now`. No attempt follows a failure after it. Default: none. */
+  /** A `performance.now` time after which a failed attempt is not retried. Default: no deadline. */
   readonly deadline?: number;
-  /** Makes the error of a call that no node has served. Default: QuorateError `unavailable`. */
+  /**
+   * Creates the error to throw if no node has served the call. Default: a `QuorateError` with the code `unavailable`.
+   */
   readonly unavailable?: (failure: NodeFailure, outcome: CallOutcome) => unknown;
 }
 
 interface FailureOptions {
-  /** Whether further attempts of this call at this node are of no use. The call ends when that holds for all nodes. */
+  /** Whether retrying this call at this node is pointless. The call fails once that is true of every node. */
   readonly isFinal?: boolean;
-  /** Whether the node stays the current one, as an overloaded master does. */
+  /**
+   * Whether the client should stay with this node despite the failure, for example because it is the master and merely
+   * overloaded.
+   */
   readonly stays?: boolean;
   readonly cause?: unknown;
 }
 
-/** Thrown by an attempt if its node cannot serve. Any other error ends the call. */
+/**
+ * An attempt throws this error if its node cannot serve, so that the call fails over. Any other error ends the call.
+ */
 export class NodeFailure extends Error {
   /** `absent`: no process seems to listen. `rejected`: the request had no effect. `unknown`: it may have been executed. */
   readonly type: "absent" | "rejected" | "unknown";
@@ -59,10 +67,10 @@ export class Failover {
   generation = 0;
   isClosed = false;
   private readonly options: FailoverOptions;
-  /** Of the current endpoint. */
+  /** Index of the current node in `endpoints`. */
   private index: number;
 
-  /** @throws RangeError without endpoints */
+  /** @throws RangeError if `endpoints` is empty. */
   constructor(endpoints: readonly string[], options: FailoverOptions = {}) {
     if (endpoints.length === 0) throw new RangeError("no endpoints: give the address of a node");
     this.endpoints = endpoints;
@@ -75,9 +83,10 @@ export class Failover {
   }
 
   /**
-   * Makes attempts until one succeeds.
+   * Retries a call on one node after another until an attempt succeeds.
    * @param attempt - Sends the request once, and waits for at most `leftMs`.
-   * @throws QuorateError `unavailable`, also if the signal aborts, or `closed`; or the error of an attempt
+   * @throws QuorateError `unavailable` if no node served the call or the signal aborted, or `closed`. An attempt's
+   *   error is passed on unless it is a `NodeFailure`.
    */
   async run<T>(
     attempt: (endpoint: string, leftMs: number) => Promise<T>,
@@ -93,7 +102,8 @@ export class Failover {
         if (!(error instanceof NodeFailure)) throw error;
         failures ??= new Failures(error, this.backoff());
         failures.add(current, error, effect);
-        // Also if this call ends here: the next one would wait for the same node.
+        // Move to the next node even if this call gives up now. Otherwise the next call would wait for the same failed
+        // node.
         if (!error.stays) this.leave(generation);
       }
       const isOver =
@@ -122,7 +132,7 @@ export class Failover {
     return new Backoff(this.endpoints.length, this.options.mostPauseMs);
   }
 
-  /** No further attempt begins. */
+  /** Prevents any further attempt from starting. */
   close(): void {
     this.isClosed = true;
   }
@@ -146,10 +156,13 @@ export class Failover {
 /** The failed attempts of one call. */
 class Failures {
   readonly backoff: Backoff;
-  /** The last failure of a running node, if there is one: it explains more than that of an absent one. */
+  /**
+   * The failure to report to the caller. The last failure of a running node is preferred, because it explains more than
+   * "no answer".
+   */
   reported: NodeFailure;
   outcome: CallOutcome = "never";
-  /** Endpoints at which the last failure was final. */
+  /** The endpoints at which retrying is pointless, because their last failure had `isFinal` set. */
   private readonly final = new Set<string>();
 
   constructor(first: NodeFailure, backoff: Backoff) {

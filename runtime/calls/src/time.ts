@@ -1,9 +1,9 @@
-/** Waiting. */
+/** An abortable sleep, and exponential backoff between retries. */
 
 export interface PauseOptions {
   /** Ends the pause early, without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** Whether the process may end before the pause. Default false. */
+  /** Whether Node may exit while the pause is still running. Default false. */
   readonly isBackground?: boolean;
 }
 
@@ -21,7 +21,10 @@ export function pause(ms: number, { signal, isBackground }: PauseOptions = {}): 
   });
 }
 
-/** Pauses between attempts: none until each endpoint was tried, then longer and longer ones, with jitter. */
+/**
+ * Exponential backoff with jitter. It pauses only after each full round of the endpoints, so failing over to the next
+ * node is immediate.
+ */
 export class Backoff {
   private readonly endpoints: number;
   private readonly mostMs: number;

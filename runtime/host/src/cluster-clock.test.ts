@@ -6,7 +6,10 @@ import { ClusterClock } from "./cluster-clock.ts";
 const TRUE_MS = 1_800_000_000_000;
 const HOUR_MS = 3_600_000;
 
-/** The clock of n1, after echoes of peers with these errors. */
+/**
+ * Creates n1's cluster clock and feeds it one probe reply from each peer. The arguments say how far each machine's
+ * clock is ahead.
+ */
 function clockWith(ownAheadMs: number, ...peersAheadMs: readonly number[]) {
   const machine = { elapsedMs: 0, aheadMs: ownAheadMs };
   const clock = new ClusterClock("n1", {

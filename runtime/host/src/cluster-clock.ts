@@ -1,21 +1,25 @@
 /**
- * The time of day on which the members agree: the median of their clocks, so that one wrong clock has no effect. Of two
- * middle clocks it takes the earlier one, since a log or a chain cannot take back a time that was too late.
+ * The time of day on which the members agree. It is the median of their clocks, so one wrong clock has no effect. With
+ * an even number of clocks, the earlier of the two middle ones is used, because a log or a blockchain cannot take back
+ * a timestamp that was too late.
  *
- * The time of a peer is known to within a round trip (Cristian 1989). It is kept relative to the monotonic clock, so a step
- * of this node's own clock is outvoted at once.
+ * A peer's time is known to within one round trip (Cristian 1989). It is stored relative to this node's monotonic
+ * clock, so if this node's own wall clock jumps, the peers outvote it at once.
  */
 
 import type { NodeId } from "@quorate/kernel";
 
 import type { TimeSource } from "./group/log-clock.ts";
 
-/** A clock that is further from the others is wrong. etcd warns from the same difference on. */
+/** A clock that differs from the others by more than this counts as wrong. etcd warns at the same difference. */
 export const CLOCK_TOLERANCE_MS = 1000;
-/** Age at which a reading is dropped: monotonic clocks drift, and stand still while a machine is suspended. */
+/**
+ * A reading of a peer's clock is dropped at this age, because monotonic clocks drift, and stand still while a machine
+ * is suspended.
+ */
 const READING_MS = 60_000;
 
-/** Bounds of a time of day, minus the monotonic clock of this node. */
+/** Lower and upper bound for a time of day, stored as offsets from this node's monotonic clock. */
 interface Bounds {
   readonly leastMs: number;
   readonly mostMs: number;
@@ -23,7 +27,10 @@ interface Bounds {
 
 interface Reading extends Bounds {
   readonly atMs: number;
-  /** Without a round trip, the message may have been delayed for any time, and the clock seems behind by as much. */
+  /**
+   * Whether the reading came in a reply to our probe. Any other message may have been delayed for an unknown time,
+   * which makes the peer's clock seem behind by that much.
+   */
   readonly isEcho: boolean;
 }
 
@@ -40,20 +47,26 @@ export class ClusterClock implements TimeSource {
     this.own = own;
   }
 
-  /** Whether no other clock is known, so that {@link wallMs} is that of this node, even if it is wrong. */
+  /** True if no peer's clock is known. {@link wallMs} then returns this node's own time, even if that is wrong. */
   get isUnchecked(): boolean {
     return this.readings.size === 0;
   }
 
-  /** Milliseconds, monotonic. */
+  /** Returns the monotonic time in milliseconds. */
   now(): number {
     return this.own.now();
   }
 
-  /** Whole milliseconds since 1970: the clock of this node, unless it is wrong. */
+  /**
+   * Returns the time of day in whole milliseconds since 1970. This is the node's own clock, unless that is wrong; then
+   * it is the members' median.
+   */
   readonly wallMs = (): number => this.within(this.median);
 
-  /** Milliseconds by which the clock of each member, this one included, is at least ahead of the median; negative if behind. */
+  /**
+   * Returns how far each member's clock, including this node's, is certainly ahead of the median, in milliseconds. A
+   * clock that is behind has a negative offset.
+   */
   offsets(): ReadonlyMap<NodeId, number> {
     const echoes = [...this.readings].filter(([, { isEcho }]) => isEcho);
     const wallMs = this.within(medianOf(echoes.map(([, reading]) => reading)));
@@ -65,7 +78,10 @@ export class ClusterClock implements TimeSource {
     return offsets;
   }
 
-  /** A peer has sent its time of day. @param roundTripMs - If the message answers one of this node. */
+  /**
+   * Records the time of day that a peer has sent.
+   * @param roundTripMs - The round-trip time, if the peer's message was a reply to this node.
+   */
   record(peer: NodeId, wallMs: number, roundTripMs?: number): void {
     const isEcho = roundTripMs !== undefined;
     if (!isEcho && this.readings.get(peer)?.isEcho === true) return;
@@ -90,7 +106,10 @@ export class ClusterClock implements TimeSource {
   }
 }
 
-/** The bounds of the median of these clocks and one more. */
+/**
+ * Returns the range in which the median must lie, given the peers' clocks and one more clock (this node's) with any
+ * value.
+ */
 function medianOf(peers: readonly Bounds[]): Bounds {
   const middle = Math.floor(peers.length / 2);
   const sorted = (bound: keyof Bounds) =>

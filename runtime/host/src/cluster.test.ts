@@ -173,8 +173,8 @@ test("leadership is transferred on request, without losing a command", async () 
     const writing = Promise.all(
       Array.from({ length: 50 }, (_, i) => cluster.member(from).group.execute(bytes(`x${i}`))),
     );
-    // Whether a transfer succeeds in time depends on the load of the machine; only its safety is
-    // checked.
+    // Repeat the transfer until it works, because whether one succeeds in time depends on the machine's load. This test
+    // only checks safety.
     for (let leader = from; leader !== to; leader = await cluster.leader()) {
       await cluster
         .member(leader)
@@ -232,7 +232,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
           await cluster.stop("n3");
           for (let i = 0; i < 20; i++) await cluster.member("n1").group.execute(bytes(`x${i}`));
           await Promise.all([cluster.stop("n1"), cluster.stop("n2")]);
-          // Without the rule, n2 and n3 are a majority without the twenty commands.
+          // If the old copy of n2's disk were accepted, n2 and n3 would form a majority that lacks the twenty commands.
           const old = await cluster.start("n2", "copy");
           const { group } = await cluster.start("n3");
           await new Promise((resolve) => setTimeout(resolve, 2_000));

@@ -44,7 +44,7 @@ class RealNode {
   readonly seen: Seen[] = [];
   incarnation: Incarnation | undefined;
   held = false;
-  /** Reports of durable records, delayed while the disk is held. */
+  /** Notifications that records are durable, held back while the test stalls the disk. */
   private readonly delayedReports: (() => void)[] = [];
   private readonly cluster: RealCluster;
   private readonly id: NodeId;
@@ -64,7 +64,7 @@ class RealNode {
     this.run();
   }
 
-  /** Everything up to the first step. */
+  /** Opens the log and the transport and creates the driver, but does not run the process's first step yet. */
   async listen(): Promise<void> {
     const turn = new Turn();
     const recovered: Uint8Array[] = [];
@@ -116,7 +116,10 @@ class RealNode {
     this.incarnation!.driver.start();
   }
 
-  /** Records that are not durable are lost: the restarted node gets a copy of the current files. */
+  /**
+   * Simulates a crash. The restarted node gets a copy of the files as they are now, so records that are not yet durable
+   * are lost.
+   */
   async crash(): Promise<void> {
     const { incarnation } = this;
     if (incarnation === undefined) return;
@@ -253,7 +256,10 @@ const production: ConformanceDriver = {
   open: (nodes, create) => RealCluster.open(nodes, create),
 };
 
-/** Copies the files of a log. It may still be finishing a checkpoint, so this is repeated until no file comes or goes. */
+/**
+ * Copies a log's files. The log may still be finishing a checkpoint, so the copy is repeated until the list of files
+ * stays the same.
+ */
 function copyFiles(from: string, to: string): void {
   for (;;) {
     const names = readdirSync(from).join();

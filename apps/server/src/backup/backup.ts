@@ -1,4 +1,7 @@
-/** A backup of a cluster: the state of each replicated service, with what a new cluster must know about the old one. */
+/**
+ * Writes and reads backups. A backup contains the state of each replicated service, and the facts that a new cluster
+ * needs about the old one.
+ */
 
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -20,21 +23,21 @@ const engine = v.pipe(
   v.transform((name) => name as EngineName),
 );
 
-/** The cluster that a backup was made of. */
+/** Describes the cluster from which a backup was taken. */
 export interface SavedFrom {
-  /** Random, so that clusters restored from different backups are different ones. */
+  /** A random id for this backup, so that clusters restored from different backups get different identities. */
   readonly id: string;
-  /** ISO 8601. */
+  /** When the backup was taken, in ISO 8601 format. */
   readonly created: string;
   readonly release: string;
-  /** The member that has written the backup. */
+  /** The name of the member that wrote the backup. */
   readonly node: string;
   readonly clusterId: string;
   readonly clusterToken: string;
   readonly services: readonly string[];
-  /** Flags that a restored node needs, since they restrict clients. */
+  /** The flags that restrict clients' access. A restored node must be started with them too. */
   readonly accessFlags: readonly string[];
-  /** Absent for data from other systems. */
+  /** The members of the old cluster. Absent if the data was imported from another system. */
   readonly members?: readonly KnownMember[] | undefined;
 }
 
@@ -59,13 +62,14 @@ const groupSchema = v.object({
   timeMs: v.number(),
 });
 
-/** Interval at which a backup looks whether a damaged value has been repaired. */
+/** How often a waiting backup checks whether a damaged value has been repaired. */
 const REPAIR_POLL_MS = 10;
 
 /**
- * Encodes a backup. Releases the states at the end, and also if the reader ends early.
- * @param omitsDamaged - Whether to go on without a value of which no member has a good copy. Otherwise the backup ends there,
- * with a frame that makes every reader fail and that names the value.
+ * Encodes a backup as a stream of frames. Releases the groups' open states at the end, even if the consumer stops
+ * early.
+ * @param omitsDamaged - Whether to skip a damaged value of which no member has a good copy. If false, the backup ends
+ *   at that value with a failure frame, which names the value and makes every reader fail.
  */
 export async function* writeBackup(
   cluster: SavedFrom,
@@ -93,13 +97,13 @@ export async function* writeBackup(
   }
 }
 
-/** Collects the damaged values that the pieces of one state mark as omitted. */
+/** Scans the snapshot pieces of one group, and collects the labels of the damaged values that were left out. */
 class Omissions {
   readonly labels: string[] = [];
-  /** The values precede all other pieces, whose bytes mean something else. */
+  /** True until the first piece that holds no value. Values come first, and later pieces have another format. */
   private isAmongValues = true;
 
-  /** Takes the next piece. Returns whether it omits a value. */
+  /** Inspects the next piece, and returns whether it stands for an omitted value. */
   add(piece: Uint8Array): boolean {
     this.isAmongValues &&= isValuePiece(piece);
     const label = this.isAmongValues ? omittedBy(piece) : "";
@@ -109,13 +113,13 @@ class Omissions {
 
 export interface Backup {
   readonly cluster: SavedFrom;
-  /** Must be read in order, each with all of its pieces. */
+  /** The state of each group. All come from one pass over the file, so read them in order and consume every piece. */
   readonly groups: AsyncIterable<GroupState>;
 }
 
 /**
- * Opens a backup, or a snapshot of another system that a service can import.
- * @throws ServerError if it is damaged, also while its groups are read.
+ * Opens a backup, or a snapshot from another system that one of the services can import.
+ * @throws ServerError if the file is damaged. This can also happen later, while its groups are read.
  */
 export async function readBackup(file: string): Promise<Backup> {
   const imported = (await hasTitle(file)) ? undefined : await importBackup(file);
@@ -184,14 +188,14 @@ function jsonOf(frame: Frame | undefined): unknown {
   return frame && parseJson(Buffer.from(frame.body).toString());
 }
 
-/** What a backup contains of a service. */
+/** Summarizes what a backup contains for one group. */
 export interface SavedGroup extends Omit<GroupState, "pieces"> {
   readonly bytes: number;
-  /** The damaged values that it lacks, such as `the value of key "a" at revision 3`. */
+  /** Labels of the damaged values that the backup left out, such as `the value of key "a" at revision 3`. */
   readonly omitted: readonly string[];
 }
 
-/** Called often with the bytes of a long step so far, and with its total if that is known. */
+/** Reports the progress of a long step: the bytes processed so far, and the total if it is known. */
 export type Progress = (step: string, bytes: number, totalBytes?: number) => void;
 
 /** Reads a backup to its end. @throws ServerError if it is damaged. */
@@ -215,7 +219,9 @@ export async function checkBackup(
   return { cluster, groups: found };
 }
 
-/** The same groups. Calls `onRead` after each piece, with the bytes of all groups so far. */
+/**
+ * Passes the groups through unchanged, and calls `onRead` for each piece with the total number of bytes read so far.
+ */
 export async function* reporting(
   groups: Iterable<GroupState> | AsyncIterable<GroupState>,
   onRead: (bytes: number) => void,

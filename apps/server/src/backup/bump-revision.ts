@@ -1,7 +1,9 @@
 /**
- * A cluster that continues older data would use revisions again that clients have already seen, and their watches would
- * skip the changes with these revisions. So the revision of each etcd key space can be raised, with a compaction there,
- * as by `etcdutl snapshot restore --bump-revision N --mark-compacted`.
+ * Raises the revision of etcd key spaces during a restore or a recovery, like `etcdutl snapshot restore --bump-revision
+ * N --mark-compacted`.
+ *
+ * A cluster that continues from older data would reuse revisions that clients have already seen, and their watches
+ * would skip those changes. Raising the revision and compacting up to it prevents that.
  */
 
 import { changeFoundation } from "@quorate/consensus";
@@ -13,8 +15,8 @@ import { groupKinds } from "./group-kinds.ts";
 type NamedGroup = Pick<GroupState, "id" | "name">;
 
 /**
- * The groups that are etcd key spaces.
- * @throws ServerError if there is none although `bumpRevision` is not 0.
+ * Returns the groups that are etcd key spaces.
+ * @throws ServerError if `bumpRevision` is not 0 and there is no key space.
  */
 export async function keySpacesOf(
   groups: readonly NamedGroup[],
@@ -27,7 +29,10 @@ export async function keySpacesOf(
   throw new ServerError({ code: "settings", reason });
 }
 
-/** The same groups, with the revision of each of `keySpaces` higher by `amount`. 0 changes nothing. */
+/**
+ * Passes the groups through, and raises the revision of those in `keySpaces` by `amount`. An amount of 0 changes
+ * nothing.
+ */
 export async function* bumpRevisions(
   groups: Iterable<GroupState> | AsyncIterable<GroupState>,
   keySpaces: readonly NamedGroup[],

@@ -14,7 +14,7 @@ import { recover, restore } from "./continued-cluster.ts";
 const ETHEREUM = 30;
 
 function emptyGroup(id: number, name: string): OpenGroupState {
-  // The pieces of a first state are those of an open snapshot.
+  // The cast is safe because `firstState` takes its pieces from an open snapshot.
   return firstState(id, { name, machine: new EtcdStore() }, "raft") as OpenGroupState;
 }
 
@@ -48,7 +48,7 @@ test("a restored and then recovered node keeps the key spaces and access flags o
 
 test("recover leaves a directory with only an Ethereum chain as it is", async (t) => {
   const node = { name: "n1", dataDir: temporaryDirectory(t) };
-  // The records of a process that is no replicated group are not decoded.
+  // Recovery does not decode the records of a process that is not a replicated group, so any content will do.
   await writeMember({ ...node, founders: ["n1"], clusterToken: "t" }, [emptyGroup(ETHEREUM, "")]);
   const before = fs.readdirSync(node.dataDir);
   await assert.rejects(

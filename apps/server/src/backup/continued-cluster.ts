@@ -1,4 +1,7 @@
-/** Founds a cluster that continues the data of another one: from a backup, or from the disk of its last member. */
+/**
+ * Creates a new cluster from the data of an old one. `restore` takes the data from a backup, and `recover` takes it
+ * from the disk of the last surviving member.
+ */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -38,14 +41,17 @@ import { groupKinds } from "./group-kinds.ts";
 
 export interface RestoreOptions {
   readonly file: string;
-  /** Empty, or does not exist. */
+  /** The directory to restore into. It must be empty or not exist yet. */
   readonly dataDir: string;
   readonly name: string;
-  /** The members that found the new cluster. Each restores the same file with the same list. */
+  /** The initial members of the new cluster. Each of them restores the same file with the same list. */
   readonly founders: readonly Member[];
-  /** Default: derived from the backup, so that all founders have the same. */
+  /** The new cluster's token. By default it is derived from the backup, so that all founders get the same token. */
   readonly clusterToken: string | undefined;
-  /** Added to the revision of each etcd key space, which is then compacted; 0 for neither. The same for all founders. */
+  /**
+   * Amount to add to the revision of each etcd key space, which is then compacted. 0 leaves the key spaces unchanged.
+   * All founders must use the same amount.
+   */
   readonly bumpRevision: number;
   readonly progress?: Progress;
 }
@@ -60,8 +66,9 @@ export interface Restored {
 }
 
 /**
- * @param check - Called with what the backup contains, before it is restored. If it throws, nothing is left.
- * @throws ServerError for a damaged backup or a directory with files; StorageError.
+ * Restores a backup into the data directory of one member of a new cluster.
+ * @param check - Called with the backup's contents before they are restored. If it throws, no files are left behind.
+ * @throws ServerError if the backup is damaged or the directory is not empty; StorageError.
  */
 export async function restore(options: RestoreOptions, check?: Check): Promise<Restored> {
   const { file, dataDir, name, founders, bumpRevision, progress } = options;
@@ -75,7 +82,8 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
     throw new ServerError({ code: "settings", reason });
   }
   const isNew = !fs.existsSync(dataDir);
-  // Moved to its place when it is complete. Until then no node starts here, also if the long check is interrupted.
+  // Write into a subdirectory, and move the data into place when it is complete. Creating the subdirectory now keeps a
+  // node from starting here, even if the long check of the backup is interrupted.
   const fresh = freshDirectory(dataDir);
   const { checked, keySpaces, clusterToken } = await planRestore(options, check).catch(
     (error: unknown) => {
@@ -99,7 +107,10 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
   return { ...checked, keySpaces: keySpaces.map((group) => group.name) };
 }
 
-/** Checks all of the file, and derives the token of the new cluster. @throws ServerError */
+/**
+ * Verifies the whole backup file, and derives the new cluster's token.
+ * @throws ServerError
+ */
 async function planRestore(options: RestoreOptions, check: Check | undefined) {
   const { file, founders, bumpRevision } = options;
   const checked = await checkBackup(file, options.progress);
@@ -118,50 +129,52 @@ async function planRestore(options: RestoreOptions, check: Check | undefined) {
 }
 
 export interface RecoverOptions {
-  /** Of a stopped node. */
+  /** The data directory of the surviving node, which must be stopped. */
   readonly dataDir: string;
   /** Name of the node in the new cluster. */
   readonly name: string;
-  /** Peer address; undefined for the one in its data or settings. */
+  /** The node's peer address in the new cluster. If undefined, the address comes from its data or its settings. */
   readonly address: Pick<Member, "host" | "port"> | undefined;
-  /** As for {@link restore}. An interrupted recovery keeps the value with which it began. */
+  /**
+   * Amount to add to the revision of each etcd key space, as in {@link restore}. An interrupted recovery keeps the
+   * amount with which it began.
+   */
   readonly bumpRevision: number;
-  /** Directories of other stopped members, from which damaged values are taken. */
+  /** Data directories of other stopped members, which supply good copies of damaged values. */
   readonly valuesFrom?: readonly string[] | undefined;
-  /** Whether to go on without the damaged values that none of those has. */
+  /** Whether to leave out the damaged values that no directory in `valuesFrom` can supply. */
   readonly omitDamaged?: boolean | undefined;
   readonly progress?: Progress;
 }
 
 interface SurvivingService extends Omit<SavedGroup, "bytes"> {
-  /** Number of entries that the disk has lost. */
+  /** Number of log entries that are missing from the disk. */
   readonly lost: number;
-  /** Why the member had discarded this state; "" if it had not. */
+  /** The reason why the member had discarded this service's state, or "" if it had not. */
   readonly discarded: string;
 }
 
-/** What a new cluster would begin with. */
+/** Describes the data that a recovered cluster would start with, so that the operator can confirm the recovery. */
 export interface Remains {
   readonly formerName: string;
   readonly clusterId: string;
   /** The other members of the old cluster, as far as this node knows. */
   readonly others: readonly string[];
-  /** Those of them with a known peer address. */
+  /** The other members whose peer address is known. */
   readonly peers: readonly Member[];
   readonly services: readonly SurvivingService[];
-  /** Whether no service has an entry or a snapshot, as after a first start that has not reached a leader. */
+  /** True if no service has a log entry or a snapshot, as happens when a node's first start never reached a leader. */
   readonly isEmpty: boolean;
-  /** Services with data that the new cluster does not have. */
+  /** Services that have data on this disk which the new cluster cannot take over. */
   readonly left: readonly string[];
   /** Names of the services that are etcd key spaces. */
   readonly keySpaces: readonly string[];
 }
 
 /**
- * Makes a stopped node the only member of a new cluster with all that its disk contains.
- *
- * @param confirm - Called before anything is changed, without an argument if an interrupted recovery is to be continued.
- * Returns whether to continue.
+ * Turns a stopped node into the only member of a new cluster, which starts with everything on that node's disk.
+ * @param confirm - Called before anything is changed, and returns whether to go ahead. It gets no argument if an
+ *   interrupted recovery is being resumed.
  * @returns The directory, below `dataDir`, to which the old data was moved; undefined if nothing was changed.
  * @throws ServerError, StorageError; HostError for data of another release.
  */
@@ -173,7 +186,7 @@ export async function recover(
   refuseIncompleteRestore(dataDir);
   if (isSwapping(dataDir)) return (await confirm()) ? swap(dataDir) : undefined;
   const kept = readKept(dataDir);
-  // Holds the lock of the directory until the end.
+  // The survivor holds the data directory's lock until it is closed at the end of this function.
   const survivor = await readRepaired(options);
   const saved = readSavedCluster(dataDir);
   const addressOf = (member: string) => formerAddress(member, survivor, saved?.members);
@@ -205,7 +218,8 @@ export async function recover(
     const fresh = freshDirectory(dataDir);
     await writeMember({ name, dataDir: fresh, founders: [name], clusterToken }, groups).catch(
       (error: unknown) => {
-        // On a full disk, the incomplete copy would take the space that the node needs with its old data.
+        // Remove the incomplete copy. On a full disk it would take up the space that the node needs to run with its old
+        // data.
         fs.rmSync(fresh, { recursive: true, force: true });
         throw error;
       },
@@ -226,7 +240,10 @@ export async function recover(
   }
 }
 
-/** Reads the directory that is recovered, with the values of other members in place of its damaged ones. */
+/**
+ * Reads the data directory to recover, and replaces its damaged values with good copies from the directories in
+ * `valuesFrom`.
+ */
 async function readRepaired({
   dataDir,
   valuesFrom = [],
@@ -235,7 +252,8 @@ async function readRepaired({
   const kindOf = await groupKinds(readKept(dataDir));
   const donors: Survivor[] = [];
   try {
-    // A donor may have damage of its own. Its copies are identified by their content, so no wrong one is taken.
+    // A donor directory may be damaged too. That is safe, because values are matched by their content, so a bad copy is
+    // never used.
     for (const directory of valuesFrom)
       donors.push(await readSurvivor(directory, kindOf, { omitsDamaged: true }));
     return await readSurvivor(dataDir, kindOf, { donors, omitsDamaged: omitDamaged });
@@ -249,7 +267,10 @@ function nothingToRecover(dataDir: string): ServerError {
   return new ServerError({ code: "settings", reason });
 }
 
-/** The peer address of a member of the old cluster; port 0, for the one in its settings, if it is not in the data. */
+/**
+ * Returns the peer address that a member had in the old cluster. If the data has no address, the port is 0, which means
+ * "use the port from the settings".
+ */
 function formerAddress(
   name: string,
   { groups }: Survivor,

@@ -1,6 +1,9 @@
 /**
- * Gives a data directory new content, which was written to a directory below it. Any step may be interrupted: the next
- * call continues. A node refuses a directory without the file FORMAT, so it is the first to go and the last to come.
+ * Replaces the content of a data directory with new content that was written to a subdirectory. The swap may be
+ * interrupted at any step, and the next call resumes it.
+ *
+ * A node refuses to start in a directory without the `FORMAT` file. So the old `FORMAT` is moved out first, and the new
+ * one is moved in last.
  */
 
 import fs from "node:fs";
@@ -11,23 +14,26 @@ import { syncDirectorySync } from "@quorate/storage";
 
 import { readSavedCluster } from "../members/saved-cluster.ts";
 
-/** The new content, until the old one has been moved. */
+/** Subdirectory that holds the new content until the old content has been moved away. */
 const WRITTEN = "recovering";
-/** The rest of the new content, while it is moved to its place. */
+/** Subdirectory that holds the remaining new content while it is being moved into place. */
 const MOVING = "recovered";
-/** The beginning of the name of the old content. */
+/** Prefix for the name of the subdirectory that keeps the old content. */
 const KEPT = "before-recovery-";
 const FORMAT = "FORMAT";
-/** New content with this file is complete. */
+/** This file is written last, so new content that includes it is complete. */
 const SAVED_LAST = "cluster.json";
 
-/** Whether a directory has files of a node, also damaged ones or those of an interrupted swap. */
+/** Whether a directory contains a node's files. Damaged files and the leftovers of an interrupted swap count too. */
 export function hasNodeData(dataDir: string): boolean {
   const names = [FORMAT, "identity.json", WRITTEN, MOVING];
   return names.some((name) => fs.existsSync(path.join(dataDir, name)));
 }
 
-/** What new content would replace. Incomplete new content of an earlier attempt does not count. */
+/**
+ * Lists the entries of `dataDir` that a swap would replace. Incomplete new content from an earlier attempt is not
+ * listed.
+ */
 export function occupantsOf(dataDir: string): readonly string[] {
   if (!fs.existsSync(dataDir)) return [];
   return contentOf(dataDir).filter((name) => name !== WRITTEN || isSwapping(dataDir));
@@ -37,7 +43,10 @@ function contentOf(directory: string): readonly string[] {
   return fs.readdirSync(directory).filter((name) => !/^(lock\..*|lost\+found)$/.test(name));
 }
 
-/** A new directory for the new content, which is complete when `saveCluster` was called for it. */
+/**
+ * Creates an empty subdirectory for the new content. The content counts as complete once `saveCluster` has been called
+ * for it.
+ */
 export function freshDirectory(dataDir: string): string {
   const fresh = path.join(dataDir, WRITTEN);
   for (const each of [fresh, path.join(dataDir, MOVING)]) {
@@ -63,7 +72,10 @@ export function isSwapping(dataDir: string): boolean {
   return !has(FORMAT) && (has(WRITTEN, SAVED_LAST) || has(MOVING));
 }
 
-/** @throws ServerError with the remedy, if the directory has neither all of its old content nor all of the new one. */
+/**
+ * Checks that no restore or recovery was interrupted in this directory.
+ * @throws ServerError, which tells the operator what to do, if neither the old nor the new content is complete.
+ */
 export function refuseIncomplete(dataDir: string): void {
   refuseIncompleteRestore(dataDir);
   if (!isIncomplete(dataDir)) return;
@@ -71,7 +83,11 @@ export function refuseIncomplete(dataDir: string): void {
   throw new ServerError({ code: "settings", reason });
 }
 
-/** @throws ServerError with the remedy, if the directory has a part of its new content, and had no old one. */
+/**
+ * Checks that no restore was interrupted in this directory.
+ * @throws ServerError, which tells the operator what to do, if the new content is incomplete and there was no old
+ *   content.
+ */
 export function refuseIncompleteRestore(dataDir: string): void {
   if (!isIncomplete(dataDir) || contentOf(dataDir).some((name) => name.startsWith(KEPT))) return;
   const reason = `quorate restore has not finished in ${dataDir}: empty the directory, and run it again`;
@@ -84,8 +100,7 @@ function isIncomplete(dataDir: string): boolean {
 }
 
 /**
- * Moves the old content to a directory below, and the new one to its place.
- *
+ * Moves the old content into a subdirectory, and then moves the new content into `dataDir`.
  * @returns The directory with the old content; undefined if there was none.
  */
 export function swap(

@@ -1,7 +1,9 @@
 /**
- * The format of a backup: a line of text, then frames. Each frame is the length of its body (four bytes, lowest
- * first), its kind, the body, and the CRC-32 of the whole file up to there, so that a missing or changed part is
- * found. Backups are kept for years: kinds and their meaning never change.
+ * The file format of a backup: a title line, followed by frames.
+ *
+ * A frame consists of its body's length (four bytes, little-endian), its kind, its body, and a CRC-32. The checksum
+ * covers the whole file up to that point, so a reader detects missing parts as well as changed ones. Backups are kept
+ * for years, so the frame kinds and their meaning must never change.
  */
 
 import { type FileHandle, open } from "node:fs/promises";
@@ -19,7 +21,7 @@ export interface Frame {
 const TITLE: Uint8Array = Buffer.from("quorate backup 1\n");
 const HEAD_BYTES = 5;
 const CHECKSUM_BYTES = 4;
-/** A piece is at most a megabyte. */
+/** Largest frame body that a reader accepts. This leaves ample room, since a snapshot piece is at most a megabyte. */
 const BODY_BYTES = 16 << 20;
 
 /** Encodes the frames of one backup, in order. */
@@ -27,7 +29,7 @@ export class FrameWriter {
   private checksum = crc32(TITLE);
   private isBegun = false;
 
-  /** The bytes of the next frame; the first ones begin with the title. */
+  /** Encodes the next frame. The first call also puts the file's title line in front of it. */
   write(kind: number, body: Uint8Array): Uint8Array {
     const frame = Buffer.alloc(HEAD_BYTES + body.length + CHECKSUM_BYTES);
     frame.writeUInt32LE(body.length);
@@ -52,7 +54,10 @@ export async function hasTitle(file: string): Promise<boolean> {
   }
 }
 
-/** Reads the frames of a file. @throws ServerError if it is no backup, or damaged. */
+/**
+ * Reads the frames of a backup file.
+ * @throws ServerError if the file is damaged or is not a backup.
+ */
 export async function* readFrames(file: string): AsyncGenerator<Frame, void> {
   const handle = await open(file);
   try {
@@ -76,7 +81,7 @@ export async function* readFrames(file: string): AsyncGenerator<Frame, void> {
   }
 }
 
-/** The next bytes; fewer at the end of the file. */
+/** Reads the next `length` bytes of the file, or fewer if the file ends first. */
 async function take(handle: FileHandle, length: number): Promise<Buffer> {
   const bytes = Buffer.alloc(length);
   let filled = 0;

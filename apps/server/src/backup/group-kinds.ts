@@ -1,4 +1,7 @@
-/** The state machines of all services, for data that no running service has loaded. */
+/**
+ * Creates the services' state machines for tools such as restore and recover, which read data while no service is
+ * running.
+ */
 
 import type { GroupKind } from "@quorate/host";
 import { type ServiceMachine } from "@quorate/service";
@@ -10,7 +13,7 @@ interface ServiceGroup extends GroupKind {
   readonly machine: ServiceMachine;
 }
 
-/** Returns a function with the name and an empty state machine of a group, by its id. */
+/** Returns a lookup function that maps a group's id to its name and an empty state machine. */
 export async function groupKinds(
   kept: KeptSettings = NOTHING_KEPT,
 ): Promise<(id: number) => ServiceGroup | undefined> {

@@ -1,4 +1,7 @@
-/** `/backup`: the state of all replicated services of the cluster, from any member, while clients use them. */
+/**
+ * The `/backup` operation streams the state of all replicated services. Any member can serve it, and clients can keep
+ * working meanwhile.
+ */
 
 import { randomBytes } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
@@ -76,14 +79,16 @@ export function backupOperation(
   );
 }
 
-/** Whether this node has never received the group's state, such as after its disk was replaced. */
+/** Whether this node has never received the group's state, for example because its disk was replaced. */
 function isEmpty(group: NodeGroup): boolean {
   return group.status().commitIndex === 0;
 }
 
 /**
- * At the level `linearizable`, the states contain every write that was acknowledged before the request. At `stale`, which is
- * for a last survivor, they contain every write that this member knows to be committed.
+ * Opens a snapshot of each group and adds it to `states`.
+ *
+ * With `linearizable`, the snapshots contain every write that was acknowledged before the request. `stale` is meant for
+ * the last surviving member: the snapshots then contain every write that this member knows to be committed.
  */
 async function openStates(
   groups: readonly NodeGroup[],
@@ -92,13 +97,13 @@ async function openStates(
 ): Promise<void> {
   const isLast = ({ name }: NodeGroup): boolean => servicesNamed([name])[0]?.isSavedLast === true;
   for (const part of [groups.filter((group) => !isLast(group)), groups.filter(isLast)]) {
-    // Each directly after its read, since a group may be in the middle of a large command later.
+    // Open each snapshot right after the group's read, because later the group may be in the middle of a large command.
     const open = (group: NodeGroup) => group.read(level).then(() => group.openState());
     const opened = await Promise.allSettled(part.map(open));
     for (const each of opened) if (each.status === "fulfilled") states.push(each.value);
     for (const each of opened) if (each.status === "rejected") throw each.reason;
   }
-  // The machine of an application writes its snapshot in the background.
+  // An application's state machine writes its snapshot in the background, so wait until it is ready.
   while (states.some(({ pieces }) => pieces.isReady === false)) {
     if (groups.some((group) => group.isStopped)) throw new HostError({ code: "stopped" });
     await pause(SNAPSHOT_POLL_MS);

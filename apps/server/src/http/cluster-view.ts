@@ -1,6 +1,6 @@
 /**
- * The state of the cluster as one node sees it: its own report and those of the other members.
- * Concurrent requests share one survey of the members.
+ * Collects the status of the whole cluster on one node: its own report, and the reports that it fetches from the other
+ * members. Concurrent requests share one round of fetches.
  */
 
 import type { NodeHistory } from "../status/history.ts";
@@ -8,9 +8,9 @@ import type { MemberReport, NodeReport } from "../status/report-schema.ts";
 import { type RequestOptions, fetchHistory, fetchStatus } from "./requests.ts";
 
 export interface SeenMember extends MemberReport {
-  /** Absent if the member did not answer. */
+  /** The member's status report. Absent if the member did not answer. */
   readonly report?: NodeReport;
-  /** The reason if there is no report. */
+  /** Explains why `report` is absent. */
   readonly reason?: string;
 }
 
@@ -28,7 +28,7 @@ export interface ClusterViewOptions {
   readonly request: RequestOptions;
 }
 
-/** Minimum interval between two surveys of the members. */
+/** Minimum interval between two rounds of status requests to the members. */
 const FRESH_MS = 300;
 
 export class ClusterView {
@@ -49,7 +49,7 @@ export class ClusterView {
     return this.latest;
   }
 
-  /** What the members that answer remember. */
+  /** Returns the recent history of metrics and events from every member that answers. */
   async histories(): Promise<readonly NodeHistory[]> {
     const { self, report, history, request } = this.options;
     const { members } = await report();

@@ -1,4 +1,6 @@
-/** The places at which a node serves HTTP: its HTTP port, the socket in its data directory, and its peer port. */
+/**
+ * A node serves HTTP in three places: on its HTTP port, on the Unix socket in its data directory, and on its peer port.
+ */
 
 import fs from "node:fs";
 
@@ -22,21 +24,24 @@ import { memberRoutes, type NodeRoutes, routes, type RoutesOptions } from "./rou
 
 export interface HttpPortsOptions extends NodeRoutes {
   readonly settings: CompleteSettings;
-  /** For clients. */
+  /** The TLS configuration for client connections. */
   readonly tls: PortTls | undefined;
   readonly services: ReadonlyMap<string, PreparedService>;
   readonly warnings: PeerWarnings;
 }
 
-/** Half of them from one address. Each session of the lock service needs one. */
+/**
+ * Maximum number of connections to an HTTP port; one address may hold half of them. The limit is high because each
+ * session of the lock service needs a connection.
+ */
 const CONNECTIONS = 24_000;
-/** Time to upload a snapshot of some gigabytes. */
+/** Time limit for a request. It is long enough to upload a snapshot of several gigabytes. */
 const REQUEST_MS = 600_000;
 
 export class HttpPorts {
   private readonly options: HttpPortsOptions;
   private readonly ports: HttpPort[] = [];
-  /** For an HTTP port that only members may use. */
+  /** Mutual TLS with the members' certificates. Set if only members may use the HTTP port. */
   private readonly hostTls: RenewableTls | undefined;
   private ofMembers: HttpConnections | undefined;
 
@@ -51,7 +56,8 @@ export class HttpPorts {
   async listen(): Promise<Readonly<Record<string, Address>>> {
     const { settings, tls, operations } = this.options;
     const { host, portOf, listeners } = settings;
-    // With the settings of an original, the ports for clients have addresses and certificates of their own.
+    // `listeners` is set when the node runs with another product's flags, such as etcd's. The client ports then have
+    // their own addresses and certificates, so this port must not show the services' data to everyone.
     const areViewsOpen = listeners === undefined;
     const port = this.create({ operations, areViewsOpen }, this.hostTls ?? tls);
     const bound: Record<string, Address> = {};
@@ -71,7 +77,9 @@ export class HttpPorts {
     return address;
   }
 
-  /** Serves a connection to the peer port, from which `first` has been read. */
+  /**
+   * Serves HTTP on a connection that arrived at the peer port. `first` holds the bytes that were already read from it.
+   */
   acceptMember(incoming: Incoming, first: Buffer): void {
     const { options } = this;
     const { warnings } = options;

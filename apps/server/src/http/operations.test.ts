@@ -27,13 +27,13 @@ const table = [
   }),
 ];
 
-/** For operators, and for the node at 127.0.0.1 that the body names. */
+/** An operation that operators may call, and also the node at 127.0.0.1 whose name is in the request body. */
 const own: Operation = {
   ...operation("/own", v.strictObject({ name: v.string() }), async ({ name }) => done({ name })),
   ownerIn: (body) => [(body as { readonly name: string }).name, "127.0.0.1"],
 };
 
-/** Serves the operations of `table`, which are all that works. Resolves to the address. */
+/** Starts a server on which only the operations in `table` work, and resolves to its address. */
 async function serve(
   t: TestContext,
   tls?: TlsOptions & { readonly ca: string },

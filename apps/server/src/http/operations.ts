@@ -1,7 +1,8 @@
 /**
- * Operations that change the cluster, as POST requests with a JSON body. They are for operators, and
- * never for pages of other sites: browsers send JSON across sites only with the server's consent,
- * which no answer here gives, and the router checks the origin.
+ * Serves the operations that change the cluster, as POST requests with a JSON body.
+ *
+ * Only operators may call them, and a web page from another site cannot. Browsers send JSON across sites only if the
+ * server consents with CORS headers, which these routes never send. The router also checks the origin.
  */
 
 import { type HttpResponse, json, readJson, type Route } from "@quorate/http";
@@ -11,7 +12,10 @@ import { denialOf, isCertified, type OperatorRules } from "../operators.ts";
 
 const BODY_BYTES = 64 << 10;
 
-/** @param operation - Or a view, which also gets the client. */
+/**
+ * Creates the route for an operation. The route checks the caller's rights before it runs the operation.
+ * @param operation - An operation or a view. A view also receives the client's request.
+ */
 export function operationRoute(
   operation: Omit<Operation, "run"> & View,
   rules: OperatorRules,

@@ -10,7 +10,7 @@ import { SITE } from "@quorate/web";
 
 export { PICTURED } from "@quorate/web";
 
-/** The pages of a node load no external resources, have no inline code and cannot be framed. */
+/** Security headers for the node's web pages: they may not load external resources, run inline code or be framed. */
 export const PAGE_HEADERS: Readonly<Record<string, string>> = {
   "Cache-Control": "no-store",
   "Content-Security-Policy":
@@ -31,22 +31,24 @@ const TYPES: Readonly<Record<string, string>> = {
 
 const DIRECTORY = fileURLToPath(SITE);
 
-/** The names of the files of the page. There are none if it was not built. */
+/** Lists the static files of the web page. The list is empty if the page has not been built. */
 export function pageFiles(): readonly string[] {
   if (!fs.existsSync(DIRECTORY)) return [];
   return fs.readdirSync(DIRECTORY).map((name) => name.replace(/\.gz$/, ""));
 }
 
-/** In the packed package, the files that only the page uses are compressed. */
+/**
+ * Reads one static file of the web page. In the published package, the files that only the page uses are stored
+ * gzipped.
+ */
 export function readPageFile(name: string): Buffer {
   const file = path.join(DIRECTORY, name);
   return fs.existsSync(file) ? fs.readFileSync(file) : gunzipSync(fs.readFileSync(`${file}.gz`));
 }
 
 /**
- * Routes for the files of the page. There are none if it was not built.
- *
- * @param base - The path of the page, with a slash at its end.
+ * Returns the routes for the lab's static files, or none if the page has not been built.
+ * @param base - The page's URL path, with a trailing slash.
  */
 export function labRoutes(base: string): readonly (readonly [string, Route])[] {
   const files = pageFiles().map((name) => [`${base}${name}`, fileRoute(name)] as const);
@@ -54,18 +56,18 @@ export function labRoutes(base: string): readonly (readonly [string, Route])[] {
   const moved = { status: 308, type: "text/plain", body: "", headers: { Location: base } };
   return [
     [base, fileRoute("index.html")],
-    // The page refers to its files relative to its own path.
+    // Redirect to the path with the trailing slash, because the page refers to its files by relative URLs.
     [base.slice(0, -1), { method: "GET", answer: () => moved }],
     ...files,
   ];
 }
 
-/** The status page, and the lab below `/lab/`, where the files of both are. */
+/** Returns the routes for the status page at `/` and the lab at `/lab/`. Both pages load their files from `/lab/`. */
 export function pageRoutes(): readonly (readonly [string, Route])[] {
   return [["/", fileRoute("status.html")], ...labRoutes("/lab/")];
 }
 
-/** The file is read on each request, so that the page takes no memory of a node. */
+/** Serves a static file. It is read again for each request, so that the page takes up none of the node's memory. */
 function fileRoute(name: string): Route {
   const type = TYPES[path.extname(name)] ?? "application/octet-stream";
   return {

@@ -1,4 +1,4 @@
-/** Requests to the HTTP port of a node, with a timeout and a limit for the response. */
+/** Sends requests to a node's HTTP port, with a timeout and a limit on the size of the response. */
 
 import type { IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
@@ -14,11 +14,11 @@ import { type NodeHistory, parseHistory } from "../status/history.ts";
 import { type NodeReport, parseReport } from "../status/report-schema.ts";
 
 export interface RequestOptions {
-  /** From the first sent byte to the last received one. */
+  /** Time limit for the whole request, from the first byte sent to the last byte received. */
   readonly timeoutMs: number;
-  /** Present if the nodes serve HTTPS. */
+  /** The client's TLS settings. Present if the nodes serve HTTPS. */
   readonly tls?: ClientTls | HostTls | undefined;
-  /** The file with the operator token, if not the default one. */
+  /** Path of the file that holds the operator token, if it is not in the default location. */
   readonly tokenFile?: string | undefined;
 }
 
@@ -26,14 +26,14 @@ export type StatusResult = { readonly type: "report"; readonly report: NodeRepor
 
 export type OperationResult =
   | { readonly type: "done"; readonly value: unknown }
-  /** `code` is for programs, `reason` for people. */
+  /** The node refused the operation. `code` is meant for programs, and `reason` for people. */
   | {
       readonly type: "refused";
       readonly status: number;
       readonly code: string;
       readonly reason: string;
     }
-  /** `sent`: the node may have received and executed the request. */
+  /** The node did not answer. If `sent` is true, it may still have received and executed the request. */
   | (NoAnswer & { readonly sent: boolean });
 
 const FOREIGN: NoAnswer = { type: "noAnswer", reason: "not a Quorate node", absent: false };
@@ -66,7 +66,10 @@ export async function fetchStatus(
   }
 }
 
-/** Gets the status of all members, as the node at `host:port` receives it; none without an answer. Never throws. */
+/**
+ * Asks the node at `host:port` for the status of all members. Returns an empty list if it does not answer, and never
+ * throws.
+ */
 export async function fetchMembers(
   endpoint: string,
   options: RequestOptions,
@@ -108,8 +111,10 @@ export async function callOperation(
 }
 
 /**
- * Requests an operation with a long response, which `read` consumes. `timeoutMs` is the longest pause in it. The value
- * of the result is that of `read`. Its errors are passed on.
+ * Requests an operation that has a long response, and streams the response to `read`. Here `timeoutMs` limits each
+ * pause in the stream, not the total time.
+ *
+ * The result's value is whatever `read` returns. If `read` throws, the error is passed on.
  */
 export async function download<T>(
   endpoint: string,
@@ -125,11 +130,11 @@ export async function download<T>(
       await clientFor(endpoint, options)
     ).open(endpoint, path, body, options.timeoutMs, headers);
   } catch (error) {
-    // A backup changes nothing, so another node can be asked.
+    // Report the request as not sent: a backup changes nothing, so the caller can safely try another node.
     return { ...noAnswer(error, options), sent: false };
   }
   if (response.statusCode === 200) return { type: "done", value: await read(response) };
-  // An unknown outcome (504) does not matter either.
+  // A backup changes nothing, so treat an unknown outcome (504) like an unavailable node (503).
   const status = response.statusCode === 504 ? 503 : (response.statusCode ?? 0);
   return refusalOf(status, parseJson(await text(response)));
 }
@@ -156,14 +161,17 @@ async function exchange(
   return { status: response.status, value };
 }
 
-/** Waits for the first look-up of the endpoint's name, because a command makes one request and its timeout is meant for the node. */
+/**
+ * Creates a client once the endpoint's host name has been resolved. A command makes only one request, and a slow DNS
+ * lookup should not use up the timeout that is meant for the node.
+ */
 async function clientFor(endpoint: string, { tls }: RequestOptions): Promise<JsonClient> {
   const host = parseAddress(endpoint)?.host;
   if (host !== undefined && isName(host)) await resolver.addressesOf(host);
   return new JsonClient(tls, { keepAlive: false, responseBytes: ANSWER_BYTES });
 }
 
-/** Undefined if the text is not JSON. */
+/** Parses JSON, and returns undefined if the text is not valid. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -21,20 +21,23 @@ export interface RoutesOptions {
   readonly history: Pick<History, "read">;
   readonly view: Pick<ClusterView, "look" | "histories">;
   readonly registry: Pick<NodeMetrics["registry"], "metrics" | "contentType">;
-  /** Increases when a service starts or fails, which changes the routes. */
+  /** A counter that increases whenever a service starts or fails. The routing table is rebuilt when it changes. */
   readonly serviceChanges: () => number;
   readonly operations: () => readonly Operation[];
   readonly views: () => readonly View[];
-  /** False if the port admits clients that the ports of the services may not. Views then also need an operator. */
+  /**
+   * Whether views are available without an operator's credentials. False if this port admits clients that the services'
+   * own ports might reject.
+   */
   readonly areViewsOpen: boolean;
   readonly rules: OperatorRules;
-  /** Names under which browsers may reach the port, besides addresses. */
+  /** The host names under which browsers may reach the port. IP addresses are always allowed. */
   readonly hostNames: () => readonly string[];
-  /** What services answer themselves. */
+  /** The routes that the services handle themselves. */
   readonly ofServices: () => readonly (readonly [string, Route])[];
 }
 
-/** The options that are the same at all ports. */
+/** The options that are the same for all of a node's HTTP ports. */
 export type NodeRoutes = Omit<RoutesOptions, "ofServices" | "views" | "areViewsOpen">;
 
 export function routes(options: RoutesOptions): HttpHandler {
@@ -53,7 +56,7 @@ export function routes(options: RoutesOptions): HttpHandler {
     ["/metrics", get(metrics)],
     ...pageRoutes(),
   ];
-  // Built again after such a change, not for each request.
+  // Cache the routing table, and rebuild it only after a service has started or failed.
   let known: ReadonlyMap<string, Route> = new Map();
   let knownServices = -1;
   return router({
@@ -72,7 +75,8 @@ export function routes(options: RoutesOptions): HttpHandler {
 function viewRoutes(options: RoutesOptions): readonly (readonly [string, Route])[] {
   const { reporter, views, areViewsOpen: isOpen, rules } = options;
   return views().map(({ path, run: answer }) => {
-    // The HTTP port opens before the services have read their users from the disk.
+    // Refuse views until the node is serving, because the HTTP port opens before the services have loaded their users
+    // from disk.
     const run: View["run"] = async (body, client) =>
       reporter.phase === "serving" ? answer(body, client) : notServing();
     return [path, operationRoute({ path, run, isOpen }, rules)];
@@ -80,8 +84,10 @@ function viewRoutes(options: RoutesOptions): readonly (readonly [string, Route])
 }
 
 /**
- * The routes that members use, for the peer port. They give no data of services. Its clients can act as members, so they
- * need no further credential to take the place of an unstarted one.
+ * The routes that other members call on the peer port. None of them reveals a service's data.
+ *
+ * Anyone who can connect to the peer port can already act as a member. So `/members/claim`, which takes over the slot
+ * of an unstarted member, needs no further credential here.
  */
 export function memberRoutes(options: NodeRoutes): HttpHandler {
   const { operations, rules, hostNames } = options;
@@ -106,7 +112,10 @@ function get(answer: Route["answer"]): Route {
   return { method: "GET", answer };
 }
 
-/** In etcd's format, so that probes for etcd work. A serializable check asks this node alone. */
+/**
+ * Answers a health check in etcd's format, so that probes written for etcd work. With `serializable=true`, only this
+ * node is checked.
+ */
 async function health(
   reporter: RoutesOptions["reporter"],
   parameters: URLSearchParams,
@@ -119,7 +128,8 @@ async function health(
   const alarm = [...reporter.alarms().values()].flat().find((name) => !excluded.includes(name));
   if (alarm !== undefined) reason ||= `ALARM ${alarm}`;
   const isHealthy = reason === "";
-  // They do not fail the check: a rolling restart that changes a setting would wait forever.
+  // Differences between the members' settings are reported but do not fail the check. Otherwise a rolling restart that
+  // changes a setting would wait forever.
   const { differences } = reporter;
   const body = {
     health: String(isHealthy),

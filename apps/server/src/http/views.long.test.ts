@@ -1,4 +1,7 @@
-/** What the HTTP port adds to the rights of the services. `access-table.long.test.ts` tries each view in each role. */
+/**
+ * Tests the access checks that the HTTP port adds to the services' own. `access-table.long.test.ts` tries each view in
+ * each role.
+ */
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -70,7 +73,7 @@ test("a page of another origin can neither request a view nor read one", async (
     send("POST", { ...json, origin: `http://${http}` }),
     send("POST", { ...json, ...origin }),
     send("OPTIONS", origin),
-    // Forms, scripts and images need no consent of the server.
+    // A page from another site can send these requests through forms, scripts and images without a CORS preflight.
     send("POST", { "content-type": "text/plain" }),
     send("GET", {}),
   ]);

@@ -1,9 +1,9 @@
 /**
- * The current members of a cluster, and changes of them. A change is made in each group that the node hosts, one
- * after the other. If it fails for some groups, it can be repeated: groups that already have the change are skipped.
+ * Lists and changes the members of a cluster. A change is applied to each of the node's groups in turn. If it fails for
+ * some groups, it is safe to repeat, because groups that already have the change are skipped.
  *
- * The protocols make changes safe, but allow some that stop the cluster. So a voter is removed only if enough others
- * are running to form a quorum, and a leader transfers leadership first.
+ * The consensus protocols keep every change safe, but they allow changes that make the cluster unavailable. So a voter
+ * is removed only if enough other voters are running to form a quorum, and a leader hands over its leadership first.
  */
 
 import { pause } from "@quorate/calls";
@@ -35,19 +35,24 @@ type AnyGroup = Pick<Group<unknown>, "name" | "status" | "members" | "reconfigur
 export interface ClusterMembersOptions {
   readonly self: string;
   readonly groups: () => readonly AnyGroup[];
-  /** Changes a group through its service; returns undefined if the service leaves that to the group. */
+  /**
+   * Lets a group's service make the membership change. Returns undefined if the group should be reconfigured directly.
+   */
   readonly reconfigure?: (
     group: string,
     changes: readonly MembershipChange[],
   ) => Promise<void> | undefined;
   /** Whether this node can serve. */
   readonly isHealthy: () => boolean;
-  /** The members by configuration: for those without an address in the log, and until the log lists any. */
+  /**
+   * The members from the node's settings. They supply the addresses that the log lacks, and the whole list until the
+   * log has one.
+   */
   readonly configured: readonly Member[];
   /** The ports that a member has announced. */
   readonly announced: (name: string) => Ports | undefined;
   readonly request: RequestOptions;
-  /** Whether the members answer these requests at their peer ports. */
+  /** Whether the members answer status requests on their peer ports instead of their HTTP ports. */
   readonly sharesPeerPort?: boolean | undefined;
   /** If false, a voter is removed even if too few others are running. Default true. */
   readonly checksRemovals?: boolean | undefined;
@@ -128,7 +133,9 @@ export class ClusterMembers {
     return made ? undefined : first;
   }
 
-  /** The reason why {@link change} would not remove a member now; undefined if it would. */
+  /**
+   * Returns the reason why {@link change} would refuse to remove a member right now, or undefined if it would succeed.
+   */
   async objectionTo(node: string): Promise<Refusal | undefined> {
     if (this.find(node) === undefined) {
       return { problem: "unknownMember", reason: `${node} is not a member` };
@@ -137,7 +144,7 @@ export class ClusterMembers {
   }
 
   /**
-   * Transfers the leadership of a member in all groups. Resolves to the new leaders, by group.
+   * Makes a member hand over its leadership in every group that it leads. Resolves to the new leaders by group name.
    * @throws HostError if no other member can lead, or the outcome is unknown.
    */
   async stepDown(node: string): Promise<ReadonlyMap<string, string>> {
@@ -194,7 +201,7 @@ export class ClusterMembers {
     return undefined;
   }
 
-  /** The reason of the first group or chain that cannot do without `node`. */
+  /** Returns a refusal if any group, or the blockchain, would lose its quorum without `node`. */
   private async dangerOf(node: string): Promise<Refusal | undefined> {
     const checks = this.options.groups().map((group) => this.checkRemoval(group, node));
     const dangers = await Promise.all([...checks, this.checkChain(node)]);
@@ -257,14 +264,18 @@ export class ClusterMembers {
   }
 }
 
-/** Transfers the leadership of `node`. @throws HostError */
+/**
+ * Transfers the group's leadership away from `node`, and resolves to the new leader.
+ * @throws HostError
+ */
 async function successorOf(node: string, group: AnyGroup): Promise<string> {
   try {
     return await group.transfer(undefined, TRANSFER_MS);
   } catch (error) {
     const data = error instanceof HostError ? error.data : undefined;
     if (data?.code !== "rejected" || data.definite) throw error;
-    // A follower may see the new leader before the response of the old one, and drops the request then.
+    // The outcome is unknown, but the transfer may have worked: a follower drops the request if it sees the new leader
+    // before the old leader's response. So wait for a new leader to appear.
     for (let waitedMs = 0; waitedMs < TRANSFER_MS; waitedMs += RETRY_MS) {
       const { leader } = group.status();
       if (leader !== undefined && leader !== node) return leader;
@@ -274,7 +285,9 @@ async function successorOf(node: string, group: AnyGroup): Promise<string> {
   }
 }
 
-/** Why members cannot be changed without a majority, and what to do. */
+/**
+ * Builds the error message for a membership change in a group that has no majority, including what the operator can do.
+ */
 function withoutQuorum(group: string, down: readonly string[]): string {
   const cause = down.length === 0 ? "" : `: no answer from ${down.join(", ")}`;
   return (
@@ -283,7 +296,7 @@ function withoutQuorum(group: string, down: readonly string[]): string {
   );
 }
 
-/** A member with the address `HOST:PEERPORT` in the log. */
+/** Builds a member from its name and the `HOST:PEERPORT` address that the log has for it. */
 function memberAt(name: string, address: string): Member | undefined {
   const place = memberAddress(address);
   return place && { name, ...place };

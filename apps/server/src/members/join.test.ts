@@ -79,7 +79,7 @@ class FakeMember {
     this.report = { ...this.report, members: [...this.report.members, ...members] };
   }
 
-  /** Joins through this member, after a first one that is down. */
+  /** Starts a join with two contacts: first an address that is down, and then this member. */
   join(name: string, onWait: (what: string) => void = () => {}, host: string = self.host) {
     const stop = new AbortController();
     const joining = join({

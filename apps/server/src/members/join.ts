@@ -1,8 +1,9 @@
 /**
- * Joins an existing cluster: asks its members over HTTP for the cluster's settings and members,
- * waits until this node has been added, and takes the place of a member that was added by address
- * only, if there is one. Only in such a place may it have the name of a removed member.
- * Before that, the node neither listens nor writes.
+ * Joins an existing cluster. The node asks the members over HTTP for the cluster's settings and member list, and waits
+ * until an operator has added it. Until then, it neither listens nor writes to its disk.
+ *
+ * An operator may have added a member by address only (an "unstarted member"). The node with that address then claims
+ * the slot. This is the only way to join under the name of a removed member.
  */
 
 import os from "node:os";
@@ -24,7 +25,7 @@ import type { SavedCluster } from "./saved-cluster.ts";
 export interface JoinOptions extends WaitOptions {
   /** This node, with its peer address. */
   readonly self: Member;
-  /** `HOST:PEERPORT` or `http://HOST:PORT` of members. */
+  /** The members to ask, each as `HOST:PEERPORT` or `http://HOST:PORT`. */
   readonly contacts: readonly string[];
   readonly request: RequestOptions;
   /** Whether the node may be a founder that has lost its disk. */
@@ -38,7 +39,7 @@ export interface JoinedCluster extends SavedCluster {
 const CLAIM_MS = 10_000;
 
 /**
- * Resolves once the node is a member; to undefined if the signal aborts before.
+ * Resolves to the cluster's description once the node is a member, or to undefined if the signal aborts first.
  * @throws ServerError if the cluster can never accept this node under its name.
  */
 export async function join(options: JoinOptions): Promise<JoinedCluster | undefined> {
@@ -102,7 +103,7 @@ async function proceed(
     { name: inLog, unstarted },
     { ...request, timeoutMs: CLAIM_MS },
   );
-  // The next report shows whether it succeeded.
+  // Wait in either case. The next status report shows whether the claim succeeded.
   return waiting(
     claimed.type === "done"
       ? "the cluster to accept it"
@@ -110,7 +111,9 @@ async function proceed(
   );
 }
 
-/** The name of an unstarted member with this node's address, if there is one. */
+/**
+ * Returns the name of the unstarted member (one that was added by address only) that has this node's address, if any.
+ */
 async function unstartedMemberFor(
   self: Member,
   members: readonly MemberReport[],
@@ -132,7 +135,10 @@ async function reaches(host: string, listen: string): Promise<boolean> {
   return own.some((each) => addresses.includes(each.address));
 }
 
-/** @throws ServerError if this release does not support the cluster's protocols. */
+/**
+ * Extracts the cluster's description from a member's status report.
+ * @throws ServerError if this release does not support the cluster's protocols.
+ */
 function clusterOf(report: NodeReport, self: Member): JoinedCluster {
   const engines = report.groups
     .filter(
@@ -170,7 +176,10 @@ function memberOf({ name, peer }: Pick<MemberReport, "name" | "peer">, report: N
   throw new ServerError({ code: "settings", reason });
 }
 
-/** The HTTP address of a member: the given one, or the one that follows from its peer port. */
+/**
+ * Returns the HTTP address of a contact. A URL is used as it is; for `HOST:PEERPORT`, the HTTP port is derived from the
+ * peer port.
+ */
 export function httpOf(contact: string): string {
   const address = parseAddress(contact);
   if (address === undefined) return contact.replace(/^https?:\/\//, "");

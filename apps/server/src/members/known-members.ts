@@ -1,6 +1,7 @@
 /**
- * The addresses of the members as a node last knew them (`addresses.json`), so that `recover` can ask them while it is
- * stopped, and so that it lists a member that is down with what that has announced.
+ * Keeps the members' last known addresses in `addresses.json`. `recover` uses them to contact the members while this
+ * node is stopped. The node also uses them to list a member that is down, with the URLs and alias that the member last
+ * announced.
  */
 
 import fs from "node:fs";
@@ -15,7 +16,7 @@ import { readJsonFile, writeJsonFile } from "../json-file.ts";
 
 export interface KnownMember {
   readonly name: string;
-  /** `host:port`. */
+  /** The member's peer address, as `host:port`. */
   readonly peer: string;
   readonly http: string;
   readonly clientUrls?: readonly string[] | undefined;
@@ -34,12 +35,15 @@ export const knownMembersSchema: v.GenericSchema<unknown, readonly KnownMember[]
   }),
 );
 
-/** @throws ServerError if the file is damaged. */
+/**
+ * Reads the saved members, or returns an empty list if there is no file.
+ * @throws ServerError if the file is damaged.
+ */
 export function readKnownMembers(dataDir: string): readonly KnownMember[] {
   return readJsonFile(path.join(dataDir, FILE), knownMembersSchema, "remove it") ?? [];
 }
 
-/** Adds what the members have announced. */
+/** Adds the client URLs and the alias that each member has announced to this node. */
 export function withAnnounced(
   members: readonly KnownMember[],
   { announced }: Node,
@@ -53,7 +57,11 @@ export function withAnnounced(
   });
 }
 
-/** The inverse of {@link withAnnounced}, before the node connects. @throws ServerError if the file is damaged. */
+/**
+ * Loads the saved client URLs and aliases into a node before it connects to its peers. This is the inverse of {@link
+ * withAnnounced}.
+ * @throws ServerError if the file is damaged.
+ */
 export function recallAnnounced(dataDir: string, { announced }: Node): void {
   for (const { name, clientUrls = [], alias = "" } of readKnownMembers(dataDir)) {
     announced.clientUrls.set(name, clientUrls);
@@ -61,7 +69,7 @@ export function recallAnnounced(dataDir: string, { announced }: Node): void {
   }
 }
 
-/** Writes the file durably, unless it has this content. */
+/** Saves the members durably. Does nothing if the file already has the same content. */
 export function saveKnownMembers(dataDir: string, members: readonly KnownMember[]): void {
   const file = path.join(dataDir, FILE);
   const before = fs.existsSync(file) ? parseJson(fs.readFileSync(file, "utf8")) : undefined;

@@ -1,4 +1,4 @@
-/** Members of a cluster and their addresses, as `--cluster n1=HOST:PEERPORT,…` lists them. */
+/** Parses and formats the member list of `--cluster n1=HOST:PEERPORT,…`, and works out the members' addresses. */
 
 import { givenName, type Ports } from "@quorate/host";
 import { formatAddress, parseAddress } from "@quorate/net";
@@ -7,14 +7,17 @@ import type { Parsed } from "@quorate/service/settings";
 
 import { PEER, portBaseOf, portIn } from "../ports.ts";
 
-/** Whether a node with this host listens on all addresses. Other machines cannot connect to it by this one. */
+/** Whether `host` is a wildcard address. A node can listen on a wildcard, but other machines cannot connect to it. */
 export function isAnyAddress(host: string): boolean {
   return host === "0.0.0.0" || host === "::";
 }
 
 export const NODE_NAME: RegExp = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/;
 
-/** `host:port` of one of a member's ports, given the ports that it has announced. */
+/**
+ * Returns `host:port` for one of a member's ports. A port that the member has announced takes precedence over the
+ * default one in its block.
+ */
 export function addressOf(member: Member, port: NamedPort, announced: Ports = {}): string {
   const { host, port: peer } = member;
   if (port.name === PEER.name && peer !== 0) return formatAddress(member);
@@ -22,7 +25,7 @@ export function addressOf(member: Member, port: NamedPort, announced: Ports = {}
   return formatAddress({ host, port: announced[port.name] ?? inBlock });
 }
 
-/** Reads `n1=HOST:PEERPORT,n2=…`. */
+/** Parses a member list of the form `n1=HOST:PEERPORT,n2=…`. */
 export function parseCluster(text: string): Parsed<readonly Member[]> {
   const members: Member[] = [];
   for (const part of text.split(",").map((each) => each.trim())) {
@@ -42,12 +45,15 @@ export function parseCluster(text: string): Parsed<readonly Member[]> {
   return { value: members };
 }
 
-/** The text that {@link parseCluster} reads. */
+/** Formats a member list in the form that {@link parseCluster} reads. */
 export function formatCluster(members: readonly Member[]): string {
   return members.map((member) => `${member.name}=${formatAddress(member)}`).join(",");
 }
 
-/** Nodes `n1`, `n2`, … on one machine. With `portBase` 0, their ports are chosen by the system. */
+/**
+ * Creates the members `n1`, `n2`, … for a cluster on one machine. If `portBase` is 0, the operating system chooses
+ * their ports.
+ */
 export function localMembers(count: number, host: string, portBase: number): readonly Member[] {
   return Array.from({ length: count }, (_, index) => ({
     name: `n${index + 1}`,

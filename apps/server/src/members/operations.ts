@@ -1,4 +1,7 @@
-/** Operations on the members: `/members/add`, `promote`, `step-down`, `remove`, `update`, `claim`. */
+/**
+ * The HTTP operations below `/members/` that change a cluster's membership: `add`, `promote`, `step-down`, `remove`,
+ * `update` and `claim`.
+ */
 
 import type { MembershipChange } from "@quorate/consensus";
 import { givenName, isUnstartedMember } from "@quorate/host";
@@ -11,12 +14,14 @@ import type { ClusterMembers, Refusal } from "./cluster-members.ts";
 import { isAnyAddress, NODE_NAME } from "./members.ts";
 
 const name = v.pipe(v.string(), v.regex(NODE_NAME, "must be a node's name"));
-/** The name of a node in the log. */
+/**
+ * Validates a node's name as the log records it. That name has a suffix if a removed member used the same name before.
+ */
 const nameInLog = v.pipe(
   v.string(),
   v.check((text) => NODE_NAME.test(givenName(text)), "must be a node's name"),
 );
-/** The name of a node or of an unstarted member. */
+/** Validates the name of any member, including an unstarted one that was added by address only. */
 const anyName = v.pipe(
   v.string(),
   v.regex(/^~?[A-Za-z0-9_.-]{1,63}(\+\d+)?$/, "must be a member's name"),
@@ -36,10 +41,10 @@ const claim = v.strictObject({
 });
 
 /**
- * `claim` is for a node that starts at the address of an unstarted member.
- *
- * @param isClaimOpen - Whether `claim` needs no credential, as after `member add` in an etcd without certificates. It
- *   only names a member that an operator has added, and cannot change its address.
+ * Creates the membership operations. A node calls `claim` when it starts at the address of an unstarted member, to take
+ * over that member's slot.
+ * @param isClaimOpen - Whether `claim` needs no credential, as after `member add` in an etcd cluster without
+ *   certificates. A claim only gives a name to a member that an operator has added, and cannot change its address.
  */
 export function memberOperations(
   members: ClusterMembers,
@@ -55,7 +60,7 @@ export function memberOperations(
     });
     return done({ members: list });
   };
-  /** Returns an error if another member than `node` has this address. */
+  /** Returns a refusal if a member other than `node` already has the address `at`. */
   const taken = (at: string, node: string): OperationOutcome | undefined => {
     const found = members.list().find((member) => {
       return member.name !== node && member.port !== 0 && formatAddress(member) === at;
@@ -91,7 +96,7 @@ export function memberOperations(
       "/members/update",
       v.strictObject({ name: anyName, address }),
       async ({ name: node, address: at }) => {
-        // The note after the old address is kept.
+        // An address in the log may end with a `#note` suffix. Carry it over to the new address.
         const [, note] = members.find(node)?.address.split("#") ?? [];
         const noted = note === undefined ? at : `${at}#${note}`;
         return taken(at, node) ?? change({ type: "describe", node, address: noted });
@@ -101,7 +106,10 @@ export function memberOperations(
   ];
 }
 
-/** The operation by which a node takes the place of an unstarted member at its address. That node may request it, too. */
+/**
+ * Creates the operation with which a node takes over the slot of the unstarted member at its address. Besides
+ * operators, the node itself may call it.
+ */
 function claimOperation(
   members: ClusterMembers,
   change: (...changes: readonly MembershipChange[]) => Promise<OperationOutcome>,
@@ -125,7 +133,10 @@ function claimOperation(
   };
 }
 
-/** @param leaders - The new leaders, by group. */
+/**
+ * Builds the response to a step-down request.
+ * @param leaders - The new leaders by group name.
+ */
 function steppedDown(node: string, leaders: ReadonlyMap<string, string>): OperationOutcome {
   if (leaders.size > 0) return done({ leaders: Object.fromEntries(leaders) });
   return refused(409, "notLeader", `${node} leads no group`);

@@ -1,4 +1,4 @@
-/** Repeats the steps of a node that joins a cluster until they succeed. */
+/** The retry loop of a node that is joining a cluster: it repeats an attempt until it succeeds. */
 
 import { pause } from "@quorate/calls";
 
@@ -14,7 +14,7 @@ export type Attempt<T> =
 
 const RETRY_MS = 500;
 
-/** Resolves to the value of the first attempt that succeeds; to undefined if the signal aborts before. */
+/** Resolves to the value of the first attempt that succeeds, or to undefined if the signal aborts first. */
 export async function persist<T>(
   attempt: () => Promise<Attempt<T>>,
   { onWait, signal }: WaitOptions,

@@ -1,4 +1,4 @@
-/** The place of a node in an existing cluster, which it gets before it starts. */
+/** Runs before a node starts, and makes it join or rejoin an existing cluster if its settings ask for that. */
 
 import { HostError, setAsideIfRejected } from "@quorate/host";
 import { ServerError } from "@quorate/service/settings";
@@ -19,8 +19,9 @@ const ASK_MS = 1500;
 const CLUSTER_FILES = ["cluster.json", "kept-settings.json", "addresses.json"];
 
 /**
- * The settings with which a node starts. With `join`, waits until the cluster has accepted it.
- * @returns Undefined if the signal aborts before.
+ * Returns the final settings with which a node starts. If the node has to join a cluster, this waits until the cluster
+ * has accepted it.
+ * @returns Undefined if the signal aborts first.
  * @throws ServerError if the cluster can never accept the node
  */
 export async function findPlace(
@@ -50,7 +51,10 @@ function canRejoin({ rejoin, services }: CompleteSettings): boolean {
   return rejoin && servicesNamed(services).some(({ groupId }) => groupId > 0);
 }
 
-/** Sets rejected data aside. If the node is empty then, and its cluster is not that of its settings, it has to join. */
+/**
+ * Prepares a start with `--rejoin`, and moves a rejected data directory aside. If the node then has no data, and the
+ * other members belong to a different cluster than its settings describe, the returned settings make it join theirs.
+ */
 async function readyToRejoin(
   settings: CompleteSettings,
   request: JoinOptions["request"],
@@ -59,14 +63,18 @@ async function readyToRejoin(
   const { dataDir, membership } = settings;
   const aside = await setAsideIfRejected(dataDir, CLUSTER_FILES);
   if (aside !== undefined) onWait(`a new copy of its data; the rejected one is now in ${aside}`);
-  // A node with the listeners of etcd or ZooKeeper has no HTTP port to ask, and its command has found the cluster.
+  // A node that runs with etcd's or ZooKeeper's flags cannot ask the others' HTTP ports, and its command has already
+  // found the cluster.
   if (membership === "joining" || settings.listeners !== undefined) return settings;
   if ((await DataDirectory.identityOf(dataDir)) !== undefined) return settings;
   const contacts = await membersOfOtherCluster(settings, request);
   return contacts.length === 0 ? settings : { ...settings, join: contacts, membership: "joining" };
 }
 
-/** Turns the rejection of a directory into a temporary error if the next start, with `rejoin`, will mend it. */
+/**
+ * Converts a "data directory rejected" error into a temporary one if `--rejoin` is set, because the next start will
+ * repair the problem.
+ */
 export function withoutLostData(settings: CompleteSettings, error: unknown): unknown {
   const cause = error instanceof ServerError ? error.cause : error;
   if (!(cause instanceof HostError) || cause.data.code !== "directoryRejected") return error;

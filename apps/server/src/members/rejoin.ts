@@ -1,9 +1,11 @@
 /**
- * What `--rejoin` needs besides the node itself, which replaces a lost disk over the connections between the members.
+ * Finds the right cluster for a node that starts with `--rejoin`. The replacement of the lost disk itself happens in
+ * `Node`, over the peer connections.
  *
- * Those connections require the id of the cluster. It usually follows from the settings, but after `quorate restore`
- * or `recover` the cluster has another token and perhaps other founders, which were stored only on the lost disk. So a
- * node without data asks the other members over HTTP, and joins their cluster if it is not that of its settings.
+ * Those connections require the cluster's id, which usually follows from the settings. But after `quorate restore` or
+ * `recover`, the cluster has a new token and perhaps new founders, and the node knew these only from the lost disk. So
+ * a node without data asks the other members over HTTP, and joins their cluster if it differs from the one in its
+ * settings.
  */
 
 import { pause } from "@quorate/calls";
@@ -14,10 +16,13 @@ import { fetchStatus, type RequestOptions } from "../http/requests.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import { httpOf } from "./join.ts";
 
-/** Interval at which an empty node asks again. */
+/** How often a running node without log entries asks the other members again. */
 const WATCH_MS = 2000;
 
-/** Returns the addresses of the members that have data of a cluster with another id than the settings yield. */
+/**
+ * Returns the addresses of the members that hold data under a cluster id other than the one that follows from this
+ * node's settings.
+ */
 export async function membersOfOtherCluster(
   { name, cluster, founders, clusterToken }: CompleteSettings,
   request: RequestOptions,
@@ -40,9 +45,9 @@ export async function membersOfOtherCluster(
 }
 
 /**
- * Keeps asking for as long as a running node has no entries, because the others may have been unreachable at its start.
- *
- * @throws HostError `directoryRejected` if they belong to another cluster, which the next start then joins.
+ * Keeps asking the other members for their cluster id while this node has no log entries, because they may have been
+ * unreachable when it started.
+ * @throws HostError `directoryRejected` if they belong to another cluster. The next start then joins that cluster.
  */
 export async function watchForOtherCluster(
   node: Node,

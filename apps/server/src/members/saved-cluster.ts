@@ -1,8 +1,9 @@
 /**
- * Data about the cluster in the data directory of a node (`cluster.json`). A node saves it when it
- * joins, so that it can restart without `--join`. Founders need no such file, since their settings
- * contain the members, except for those of a cluster that continues another one's data. The current
- * members are in the log; this file is only needed to reach them.
+ * Reads and writes `cluster.json` in a node's data directory. A node saves the file when it joins a cluster, so that it
+ * can restart without `--join`.
+ *
+ * Founders do not need the file, because their settings list the members, unless the cluster was restored or recovered.
+ * The current membership is in the log, and this file only serves to reach the members.
  */
 
 import { rmSync } from "node:fs";
@@ -50,7 +51,10 @@ const schema = v.object({
   ),
 });
 
-/** Undefined if there is no such file. @throws ServerError if the file is damaged. */
+/**
+ * Reads `cluster.json`, or returns undefined if it does not exist.
+ * @throws ServerError if the file is damaged.
+ */
 export function readSavedCluster(
   dataDir: string,
   remedy: string = "remove it and start the node with --join",
@@ -70,7 +74,7 @@ export function saveCluster(dataDir: string, cluster: SavedCluster): void {
   });
 }
 
-/** For a node that the cluster has removed. */
+/** Deletes `cluster.json`. Used when the cluster has removed this node. */
 export function forgetCluster(dataDir: string): void {
   rmSync(path.join(dataDir, FILE), { force: true });
 }

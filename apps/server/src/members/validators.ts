@@ -1,10 +1,16 @@
-/** A member that is removed stays a validator of a chain, which needs a part of all validators to run. */
+/**
+ * Checks whether a blockchain can do without a member. A removed member remains one of the chain's validators, and the
+ * chain stops if too few of its validators are running.
+ */
 
 import type { NodeReport } from "../status/report-schema.ts";
 
 type Stats = Pick<NodeReport, "name" | "stats">;
 
-/** Why a chain cannot go on without `node`; undefined if it can. @param running - The reports of the members that answer. */
+/**
+ * Returns the reason why a chain would stop without `node`, or undefined if it can continue.
+ * @param running - The status reports of the members that answered.
+ */
 export function chainNeeds(node: string, running: readonly Stats[]): string | undefined {
   const own = running.find(({ name }) => name === node)?.stats ?? {};
   for (const [service, { ownPower = 0, neededPower = 0 }] of Object.entries(own)) {

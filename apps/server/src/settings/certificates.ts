@@ -1,6 +1,6 @@
 /**
- * Reads certificates and keys from files and validates them. With an invalid certificate, the other end would
- * otherwise close connections without a reason.
+ * Reads certificates and keys from files, and validates them at once. Otherwise an invalid certificate would only show
+ * when the other end closes connections without saying why.
  */
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
@@ -21,8 +21,8 @@ export interface NamedFile {
 const BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 /**
- * Reads the certificates of authorities: one or more, in PEM.
- * @throws ServerError that names the file and the error.
+ * Reads one or more CA certificates from a PEM file.
+ * @throws ServerError that names the file and the problem.
  */
 export function readAuthorities(file: NamedFile): string {
   const text = readText(file.path, file.source);
@@ -30,7 +30,10 @@ export function readAuthorities(file: NamedFile): string {
   return text;
 }
 
-/** Reads lists in PEM, or one in DER. @throws ServerError with the file and its error. */
+/**
+ * Reads certificate revocation lists: several in PEM, or a single one in DER.
+ * @throws ServerError that names the file and the problem.
+ */
 export function readRevocationLists(file: NamedFile): RevocationLists {
   const content = readText(file.path, file.source, "latin1");
   const base64 = Buffer.from(content, "latin1").toString("base64");
@@ -45,11 +48,10 @@ export function readRevocationLists(file: NamedFile): RevocationLists {
 }
 
 /**
- * Reads a certificate, followed by intermediate ones if there are any, and its private key.
- *
- * @param name - The node for which the certificate must be issued, if it is a peer certificate.
- * @throws ServerError that names the file and the error: no PEM, a key of another certificate, or a certificate that
- * is expired, not valid yet, or of another node.
+ * Reads a certificate, any intermediate certificates that follow it, and its private key.
+ * @param name - For a peer certificate, the name of the node to which it must be issued.
+ * @throws ServerError that names the file and the problem: the file is not PEM, the key belongs to another certificate,
+ *   or the certificate is expired, not yet valid, or issued to another node.
  */
 export function readIdentity(
   certFile: NamedFile,
@@ -68,12 +70,12 @@ export function readIdentity(
     throw wrong(certFile, `is valid only from ${own.validFrom} (or this machine's clock is wrong)`);
   }
   try {
-    // OpenSSL refuses weak keys and signatures. Without authorities, since loading the usual ones takes time.
+    // Let OpenSSL reject weak keys and signatures now. The CA list is empty because loading the default one is slow.
     createSecureContext({ cert, key, ca: [] });
   } catch (error) {
     throw wrong(certFile, `cannot be used: ${reasonOf(error)}`);
   }
-  // The check that the other nodes make.
+  // The other nodes make this same check on the name, so fail early.
   if (name !== undefined && !isIssuedTo(own, name)) {
     const names = own.subjectAltName ?? "no name";
     throw wrong(certFile, `is for ${names}, but must be for DNS:${name} (subjectAltName)`);
@@ -81,7 +83,10 @@ export function readIdentity(
   return { cert, key };
 }
 
-/** The certificates in a text. @throws Error if one cannot be read. */
+/**
+ * Parses all certificates in a PEM text.
+ * @throws Error if a certificate cannot be read.
+ */
 export function certificatesIn(pem: string): readonly X509Certificate[] {
   return (pem.match(BLOCK) ?? []).map((block) => new X509Certificate(block));
 }

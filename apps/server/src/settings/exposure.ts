@@ -1,4 +1,7 @@
-/** What other machines can do at the ports of a node, and what has to be allowed explicitly. */
+/**
+ * Checks what other machines can do at a node's ports, and requires an explicit flag for any access without TLS or
+ * certificates.
+ */
 
 import type { PeerTls } from "@quorate/host";
 import { isLoopback } from "@quorate/net";
@@ -24,9 +27,8 @@ export interface Exposure extends Pick<
 }
 
 /**
- * Refuses to serve other machines without certificates, unless a flag says so.
- *
- * @param source - Of the address to listen on, for the message.
+ * Refuses to serve other machines without certificates, unless a flag allows it.
+ * @param source - Where the listen address was configured, for the error message.
  * @throws ServerError that names the missing flags.
  */
 export function checkExposure(exposure: Exposure, source: string): void {
@@ -56,13 +58,16 @@ function missingForClients({ clientTls, allowAnonymous }: Exposure): string {
     : clientCertificates;
 }
 
-/** A cluster of one node has no connections between nodes. */
+/**
+ * Whether the node lacks peer certificates although it needs them. A single-node cluster has no peer connections, and
+ * so needs none.
+ */
 function needsPeerTls({ peerTls, listeners, membership, cluster }: Exposure): boolean {
   const isChecked = peerTls !== undefined || listeners?.peerTls?.requestCert === true;
   return !isChecked && (membership !== "founder" || cluster.length > 1);
 }
 
-/** What every host that reaches the node may do, for a warning at each start. */
+/** Describes what any host that can reach the node is allowed to do. The node logs these as warnings at each start. */
 export function openDoors(exposure: Exposure): readonly string[] {
   const { host, clientTls, hostTls, listeners } = exposure;
   const isForMembers = hostTls !== undefined && listeners?.sharesPeerPort !== true;

@@ -1,6 +1,9 @@
 /**
- * Settings that stay with the data (`kept-settings.json`), since a start without them would expose or misplace it. A
- * node saves them when it starts. A node that joins gets them from a member, and a restored one from the backup.
+ * Some settings are stored with the data, in `kept-settings.json`, because a start without them would expose the data
+ * or assign it to the wrong group.
+ *
+ * A node saves them when it starts. A joining node gets them from a member, and a restored node gets them from the
+ * backup.
  */
 
 import path from "node:path";
@@ -14,9 +17,12 @@ import { readJsonFile, writeJsonFile } from "../json-file.ts";
 import { kebab } from "./table.ts";
 
 export interface KeptSettings {
-  /** The lists of named groups. The position of a name selects the group with its data. */
+  /**
+   * For each setting that lists named groups, the list of names. A name's position in the list determines which group
+   * holds its data.
+   */
   readonly [setting: string]: readonly string[];
-  /** Flags that restrict the clients of a service. */
+  /** The flags that restrict clients' access to a service. */
   readonly accessFlags: readonly string[];
 }
 
@@ -31,7 +37,7 @@ interface ServiceSettings {
 const FILE = "kept-settings.json";
 const schema = v.objectWithRest({ accessFlags: v.array(v.string()) }, v.array(v.string()));
 
-/** The kept settings of a node with these groups, which must be in the order of their ids. */
+/** Derives the kept settings from a node's groups, which must be sorted by id. */
 export function keptOf(
   groups: readonly { readonly name: string }[],
   accessFlags: readonly string[],
@@ -49,22 +55,25 @@ export function keptFile(dataDir: string): string {
   return path.join(dataDir, FILE);
 }
 
-/** @throws ServerError if the file is damaged. */
+/**
+ * Reads the kept settings, which are empty if the file does not exist.
+ * @throws ServerError if the file is damaged.
+ */
 export function readKept(dataDir: string): KeptSettings {
   const remedy = "remove it and start the node with the settings of the other members";
   return readJsonFile(keptFile(dataDir), schema, remedy) ?? NOTHING_KEPT;
 }
 
-/** Writes the file durably, if they have changed. The directory must exist. */
+/** Saves the kept settings durably if they have changed. The directory must exist. */
 export function saveKept(dataDir: string, kept: KeptSettings): void {
   if (!isDeepStrictEqual(kept, readKept(dataDir))) writeJsonFile(keptFile(dataDir), kept);
 }
 
 /**
- * Merges the settings of a node with the kept ones. Its own may append named groups and add access flags.
- *
- * @param source - Of `kept`, for messages.
- * @throws ServerError if they contradict each other.
+ * Merges a node's settings with the kept ones. The node's settings may append named groups and add access flags, but
+ * may not remove any.
+ * @param source - Where `kept` came from, for error messages.
+ * @throws ServerError if the two contradict each other.
  */
 export function withKept<S extends ServiceSettings>(
   settings: S,
@@ -78,9 +87,9 @@ export function withKept<S extends ServiceSettings>(
     if (namedGroups === undefined) continue;
     const { setting } = namedGroups;
     const former = kept[setting] ?? [];
-    // The setting of named groups is a list of names.
+    // The cast is safe because a setting for named groups is always a list of names.
     const own = Reflect.get(ofService.get(name)!, setting) as readonly string[];
-    // Without the service the node's own names get no data.
+    // If the node does not run the service, its own list creates no groups, so keep the saved list.
     const list = settings.services.includes(name) && own.length > 0 ? own : former;
     if (former.some((each, index) => list[index] !== each)) {
       const reason = `--${kebab(setting)} is ${list.join(",")}, but must begin with those of ${source}: ${former.join(",")}`;
@@ -92,7 +101,10 @@ export function withKept<S extends ServiceSettings>(
   return { ...settings, ofService, kept: { ...lists, accessFlags } };
 }
 
-/** The kept flags and those of the node. @throws ServerError if a service of the node lacks its kept flag. */
+/**
+ * Returns the kept access flags together with those in the node's settings.
+ * @throws ServerError if a kept flag is missing for a service that the node runs.
+ */
 function accessFlagsOf(
   { services, ofService }: ServiceSettings,
   kept: KeptSettings,

@@ -1,4 +1,4 @@
-/** All settings of a node, validated, with the certificates from their files. */
+/** Resolves and validates all settings of a node, and loads the certificates from their files. */
 
 import { isIP } from "node:net";
 
@@ -29,28 +29,31 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   /** The members that are known at the start, this node included. */
   readonly cluster: readonly Member[];
   readonly founders: readonly Member[];
-  /** `joining`: settings that all nodes must share are still to be requested from the cluster. */
+  /**
+   * How the node came into its cluster. While it is `joining`, it still has to fetch the settings that all members
+   * share.
+   */
   readonly membership: "founder" | "joined" | "joining";
-  /** Settings of the whole cluster that were given explicitly. */
+  /** The cluster-wide settings that the user gave explicitly, as opposed to defaults. */
   readonly given: Partial<
     Pick<NodeSettings, "cluster" | "clusterToken" | "consensus" | "services">
   >;
-  /** Returns the port to listen on, or 0. */
+  /** Returns the number on which a port should listen, or 0 for any free port. */
   readonly portOf: (port: NamedPort) => number;
   /** The settings of each service, by its name. */
   readonly ofService: ReadonlyMap<string, object>;
   readonly kept: KeptSettings;
-  /** The cluster that has just accepted the node, which saves it at its start. */
+  /** The cluster that has just accepted this node. The node saves it to disk when it starts. */
   readonly joinedCluster?: SavedCluster;
   /** The files with certificates, keys and revocation lists. A running node reads its settings again when one changes. */
   readonly certificateFiles: readonly string[];
-  /** What members compare besides the settings of their services. */
+  /** Further settings that members compare with each other, in addition to those of their services. */
   readonly compared?: readonly SharedSetting[];
-  /** As in `NodeOptions`. */
+  /** Passed on to the host as the `addressOf` option of `NodeOptions`. */
   readonly addressOf?: NodeOptions["addressOf"];
-  /** As in `ClusterMembersOptions`. */
+  /** If false, a voter may be removed even if too few others are running. See `ClusterMembersOptions`. */
   readonly checksRemovals?: boolean;
-  /** The removed members, for the status of a node that runs before it has been added. */
+  /** The names of removed members. A node that runs before it has been added shows them in its status. */
   readonly removed?: readonly string[] | undefined;
 }
 
@@ -68,7 +71,8 @@ const CERTIFICATE_FILES: readonly FileSetting[] = [
 ];
 
 /**
- * @param ofOriginal - What the settings of etcd or ZooKeeper can say, and those of a node cannot.
+ * Resolves and validates a node's settings from flags, environment variables and the configuration file.
+ * @param ofOriginal - Settings that etcd's or ZooKeeper's configuration can express, but Quorate's own flags cannot.
  * @throws ServerError that names the first invalid setting.
  */
 export function nodeSettings(
@@ -122,7 +126,7 @@ export function nodeSettings(
   checkExposure(settings, sourceOf("host"));
   const complete = saved === undefined ? settings : joined(settings, saved);
   if (complete.listeners === undefined) {
-    // The data of a restored node may contain none.
+    // A restored node's data may lack the founders' addresses, so check those too.
     const founders = continues(saved, name) ? complete.cluster : [];
     checkAddresses(isFounder ? cluster : founders, alone);
     if (!given("host")) checkReach(complete);
@@ -136,7 +140,10 @@ function checkAddresses(members: readonly Member[], { name, host, port }: Member
   throw new ServerError({ code: "settings", reason });
 }
 
-/** The others could not connect to the default host. With a proxy in front of it, `--host 127.0.0.1` says so. */
+/**
+ * Fails if the node is listed at an external IP address but would listen only on the default host, where the others
+ * cannot reach it. A node behind a proxy can confirm this setup with `--host 127.0.0.1`.
+ */
 function checkReach({ name, cluster, host }: CompleteSettings): void {
   const own = cluster.find((member) => member.name === name)?.host ?? "";
   if (isIP(own) === 0 || isLoopback(own)) return;
@@ -145,7 +152,7 @@ function checkReach({ name, cluster, host }: CompleteSettings): void {
 }
 
 /**
- * The settings of a member of an existing cluster.
+ * Combines a node's settings with those of the existing cluster of which it is a member.
  * @throws ServerError if the node's settings contradict those of the cluster.
  */
 export function joined(settings: CompleteSettings, saved: SavedCluster): CompleteSettings {
@@ -153,14 +160,16 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
   const name = nameIn(saved, settings.name);
   const { clusterToken, consensus } = saved;
   const isFounder = continues(saved, name);
-  // The current protocol of each group is in its data, so flags have no effect on it. The settings of a founder may
-  // still have the token of an earlier cluster with the same data.
+  // `--consensus` is not checked, because each group's data records its current protocol and the flag has no effect. A
+  // founder may have a different token, because its settings may still describe the old cluster from which the data
+  // came.
   if (given.clusterToken !== undefined && given.clusterToken !== clusterToken && !isFounder) {
     const reason = `--cluster-token is ${given.clusterToken}, but the cluster's is ${clusterToken}: leave it out`;
     throw new ServerError({ code: "settings", reason });
   }
   const alone = { name, host, port: portOf(PEER) };
-  // As for other founders, addresses are those in the settings, if there are any.
+  // The founder of a restored or recovered cluster takes the addresses from `--cluster` if that is given, like any
+  // other founder.
   const told = isFounder ? (given.cluster ?? []) : [];
   const present = (member: Member): Member => {
     const unset = member.name === name && member.port === 0 ? alone : member;
@@ -182,19 +191,21 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
   };
 }
 
-/** Whether the node has founded a cluster that continues the data of another one: restored, or recovered. */
+/** Whether the node is a founder of a cluster that was restored or recovered from another cluster's data. */
 function continues(saved: SavedCluster | undefined, name: string): boolean {
   return saved?.founders.some((founder) => founder.name === nameIn(saved, name)) === true;
 }
 
-/** The name of this node in the log, which is another one if a removed member had its name. */
+/**
+ * Returns this node's name in the log. It differs from the configured name if a removed member had that name before.
+ */
 function nameIn({ members }: SavedCluster, name: string): string {
   return members.find((member) => givenName(member.name) === name)?.name ?? name;
 }
 
 /**
- * The explicitly configured ports, or those of the block that begins at `--port-base` or the peer
- * address.
+ * Returns a function that gives each port's number. An explicit setting wins. Otherwise the port lies in the block that
+ * follows from `--port-base` or from the node's peer address.
  */
 function readPorts({ values, given }: ResolvedNode, sources: Sources): (port: NamedPort) => number {
   const { values: own } = resolveSettings(portTable, sources);
@@ -205,7 +216,7 @@ function readPorts({ values, given }: ResolvedNode, sources: Sources): (port: Na
   return (port) => own[portSetting(port.name)] ?? portIn(portBase, port);
 }
 
-/** The chosen services that run on a single node only, with their settings. */
+/** Returns the services among `names` that, with the given settings, can only run on a single node. */
 export function servicesForOneNode(names: readonly string[], sources: Sources): readonly string[] {
   return servicesNamed(names)
     .filter(

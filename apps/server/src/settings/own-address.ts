@@ -1,6 +1,6 @@
 /**
- * Finds mistakes in a node's own address that let it start, although no other member can reach it. They are only warnings,
- * because a proxy or a mapped port can make the same settings right.
+ * Finds mistakes in a node's own address that let it start but keep the other members from reaching it. These are only
+ * warnings, because the same settings can be correct behind a proxy or a port mapping.
  */
 
 import { isIP } from "node:net";
@@ -29,7 +29,10 @@ export async function addressWarnings({
   return warnings.filter((warning) => warning !== undefined);
 }
 
-/** Debian and Ubuntu give the machine's own name the address 127.0.1.1 in `/etc/hosts`. */
+/**
+ * Warns if a host name resolves to a loopback address. This is common on Debian and Ubuntu, which map the machine's own
+ * name to 127.0.1.1 in `/etc/hosts`.
+ */
 async function loopbackName(host: string): Promise<string | undefined> {
   if (isLoopback(host) || !isName(host)) return undefined;
   // A server listens on the first address of a name.

@@ -31,7 +31,7 @@ function withFile<T>(text: string, run: (file: string) => T): T {
   }
 }
 
-/** Resolves some of the settings of nodes. */
+/** Resolves only the named node settings. */
 function resolve<K extends keyof NodeSettings>(names: readonly K[], sources: Sources) {
   const rows = names.map((name) => [name, nodeTable[name]]);
   const table = Object.fromEntries(rows) as unknown as SettingTable<Pick<NodeSettings, K>>;
@@ -176,7 +176,7 @@ test("a node that has joined keeps the settings of the cluster, whatever its fla
     consensus,
   };
   saveCluster(dataDir, book);
-  // The group may have moved to another protocol since, which is in its data.
+  // `--consensus` is ignored, because the group may have moved to another protocol since, and its data records which.
   for (const more of [{}, { join: "127.0.0.1:7001" }, { consensus: "etcd=raft" }]) {
     const settings = read(more);
     assert.equal(settings.membership, "joined");
@@ -221,7 +221,7 @@ test("a node that listens on all addresses needs one that others can connect to"
   assert.match(refusedNode({ host: "0.0.0.0", insecure: true }), wanted);
   const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-settings-"));
   t.after(() => fs.rmSync(dataDir, { recursive: true }));
-  // As `quorate restore` without --cluster.
+  // Save the cluster as `quorate restore` does when it runs without `--cluster`.
   const founders = [{ name: "n1", host: "127.0.0.1", port: 0 }];
   const rest = { clusterToken: "t", services: ["etcd"], consensus: new Map() };
   saveCluster(dataDir, { founders, members: founders, ...rest });

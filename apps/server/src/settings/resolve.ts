@@ -1,6 +1,6 @@
 /**
- * Finds the value of each setting: in flags, then variables, then the configuration file, then its
- * default. The error for an invalid value contains its source and the allowed values.
+ * Finds the value of each setting. Flags come first, then environment variables, then the configuration file, and
+ * finally the default. The error for an invalid value names its source and the allowed values.
  */
 
 import fs from "node:fs";
@@ -12,12 +12,12 @@ import { kebab, settingTable, variableOf } from "./table.ts";
 
 /** The sources of settings. */
 export interface Sources {
-  /** Flags by the name of the setting: a text, or true for a switch. */
+  /** The command-line flags by setting name. Each value is a string, or true for a switch. */
   readonly flags: object;
   readonly environment?: Readonly<Partial<Record<string, string>>>;
   /** Path of the configuration file. */
   readonly file?: string | undefined;
-  /** Flags that the way of starting implies. All other sources override them. */
+  /** Flags that are implied by the way in which the node is started. Every other source overrides them. */
   readonly presets?: Readonly<Record<string, unknown>>;
 }
 
@@ -33,8 +33,8 @@ export interface Resolved<T> {
 }
 
 /**
- * Finds and checks the settings of a table; `fallbacks` override its defaults.
- * @throws ServerError for the first invalid or missing one.
+ * Resolves and validates the settings of a table. `fallbacks` override the table's defaults.
+ * @throws ServerError for the first setting that is invalid or missing.
  */
 export function resolveSettings<T extends object>(
   table: SettingTable<T>,
@@ -45,7 +45,7 @@ export function resolveSettings<T extends object>(
   const config = path === "" ? {} : readConfig(path);
   const sources = new Map<keyof T, string>();
   const values: Partial<T> = {};
-  // The type of `Object.keys` is too general.
+  // The cast is needed because `Object.keys` returns plain strings.
   for (const name of Object.keys(table) as (keyof T & string)[]) {
     const preset =
       name in presets ? { source: `--${kebab(name)}`, value: presets[name] } : undefined;
@@ -58,7 +58,7 @@ export function resolveSettings<T extends object>(
     }
   }
   return {
-    // The loop has set all settings.
+    // The cast is safe because the loop has assigned every setting.
     values: values as T,
     sourceOf: (name) => sources.get(name) ?? `--${kebab(String(name))} (by default)`,
     given: (name) => sources.has(name),
@@ -97,7 +97,7 @@ function check<T>({ allowed, parse }: Setting<T>, { source, value }: Found): T {
 }
 
 function defaultOf<T>(name: string, setting: Setting<T>): T {
-  // The default can be `undefined`.
+  // Test whether the property exists, because a default may be `undefined`.
   if ("fallback" in setting) return setting.fallback;
   const places = `--${kebab(name)}, ${variableOf(name)} or "${name}" in the configuration file`;
   throw new ServerError({ code: "usage", reason: `${places} is missing: ${setting.allowed}` });
@@ -116,11 +116,14 @@ function readConfig(path: string): Readonly<Record<string, unknown>> {
     throw new ServerError({ code: "settings", reason });
   }
   checkNames(value, path);
-  // Checked above: an object, with keys that are settings.
+  // The cast is safe: the checks above showed that this is an object whose keys are settings.
   return value as Readonly<Record<string, unknown>>;
 }
 
-/** @throws ServerError for the first key that is no setting. */
+/**
+ * Checks that every key is the name of a setting.
+ * @throws ServerError for the first unknown key.
+ */
 export function checkNames(values: object, source: string): void {
   const key = Object.keys(values).find((name) => !Object.hasOwn(settingTable, name));
   if (key === undefined) return;
@@ -131,7 +134,10 @@ export function checkNames(values: object, source: string): void {
   });
 }
 
-/** @throws ServerError that contains `what` and the path. */
+/**
+ * Reads a text file.
+ * @throws ServerError with `what` and the path in its message, if the file cannot be read.
+ */
 export function readText(path: string, what: string, encoding: BufferEncoding = "utf8"): string {
   try {
     return fs.readFileSync(path, encoding);

@@ -1,4 +1,4 @@
-/** The settings of a node that its peers compare with theirs. */
+/** Collects the settings that a node sends in its handshake, so that its peers can compare them with their own. */
 
 import { createHash } from "node:crypto";
 
@@ -9,7 +9,7 @@ import { servicesNamed } from "../catalogue.ts";
 import type { CompleteSettings } from "./node-settings.ts";
 import { kebab } from "./table.ts";
 
-/** Longer values are replaced by a hash, since all must fit into a handshake. */
+/** Values longer than this are replaced by a hash, because all settings must fit into one handshake. */
 const VALUE_LENGTH = 64;
 
 /** The settings of the node itself that restrict its clients. */
@@ -43,7 +43,10 @@ export function sharedSettings(
   return shared;
 }
 
-/** A member that lacks one of these lets clients in that the others reject. Paths may differ, so only their presence counts. */
+/**
+ * Lists the settings that restrict clients, because a member that lacks one would admit clients that the others reject.
+ * File paths may differ between members, so only their presence is compared.
+ */
 function accessOf(settings: Partial<AccessSettings>): readonly SharedSetting[] {
   const { clientTls, trustedCaFile, clientCrlFile, operators = [] } = settings;
   const presence = (value: unknown): string => (value ? "set" : "");

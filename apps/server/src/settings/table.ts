@@ -94,7 +94,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   host: {
     argument: "<host>",
     description: "address to listen on",
-    // One colon means that there is a port; more than one, an IPv6 address.
+    // A single colon means that a port was given, which is not allowed. Several colons mean an IPv6 address.
     ...text(
       "a host name or an IP address, without a port",
       (host) => /^[A-Za-z0-9.:_%-]+$/.test(host) && host.split(":").length !== 2,
@@ -113,7 +113,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
     description:
       "the initial members of a new cluster, with their peer addresses: n1=HOST:PEERPORT,n2=…",
     allowed: "a comma-separated list of NAME=HOST:PEERPORT without duplicates",
-    // Replaced by this node alone, see `nodeSettings`.
+    // `nodeSettings` replaces the empty list with a cluster that consists of this node alone.
     fallback: [],
     parse: (value) => parseCluster(String(value)),
     isPerNode: true,
@@ -230,7 +230,10 @@ type AnyTable = Readonly<Record<string, Setting<unknown>>>;
 /** `--http-port`, `--peer-port` and one flag for each port of a service, by setting name. */
 export const portTable: SettingTable<PortSettings> = tableOf(ports);
 
-/** The settings of every node, then those of each service, with their ports. */
+/**
+ * The settings grouped for display: first those that every node has, then each service's. Each section includes its
+ * ports.
+ */
 export const sections: ReadonlyMap<string, AnyTable> = new Map<string, AnyTable>([
   ["every node", { ...nodeTable, ...tableOf(NODE_PORTS) }],
   ...catalogue.map((each) => [each.name, { ...tableOf(each.ports), ...each.settings }] as const),
@@ -256,7 +259,7 @@ function tableOf(some: readonly NamedPort[]): SettingTable<PortSettings> {
   );
 }
 
-/** A setting as help and the reference page show it: its flag, and its description with the default. */
+/** Formats a setting for the help text and the reference page: its flag, and its description with the default value. */
 export function helpOf(
   name: string,
   { argument, description, fallback }: Setting<unknown>,
@@ -267,17 +270,17 @@ export function helpOf(
   return [flag, isPlain ? `${description} (default: ${usual})` : description];
 }
 
-/** `serf-rpc` → `serfRpcPort`. */
+/** Returns the name of a port's setting: `serf-rpc` → `serfRpcPort`. */
 export function portSetting(name: string): string {
   return `${name.replaceAll(/-([a-z])/g, (_, letter: string) => letter.toUpperCase())}Port`;
 }
 
-/** `electionMs` → `election-ms`. */
+/** Converts a setting's name to its flag: `electionMs` → `election-ms`. */
 export function kebab(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
-/** `electionMs` → `QUORATE_ELECTION_MS`. */
+/** Converts a setting's name to its environment variable: `electionMs` → `QUORATE_ELECTION_MS`. */
 export function variableOf(name: string): string {
   return `QUORATE_${kebab(name).replaceAll("-", "_").toUpperCase()}`;
 }

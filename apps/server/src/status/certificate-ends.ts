@@ -1,4 +1,6 @@
-/** Warns before the certificates of a node expire, since its connections to members and clients end then. */
+/**
+ * Warns before a node's certificates expire, because the node would then lose its connections to members and clients.
+ */
 
 import type { X509Certificate } from "node:crypto";
 
@@ -13,14 +15,17 @@ type Certificates = Pick<CompleteSettings, "clientTls" | "peerTls" | "hostTls">;
 
 const DAY_MS = 86_400_000;
 const WARNING_MS = 30 * DAY_MS;
-/** Certificates with a short life are usually renewed when a third of it is left. */
+/**
+ * Warn only when less than this share of a certificate's lifetime is left. Short-lived certificates are usually renewed
+ * with a third left, so they cause no false alarms.
+ */
 const WARNING_SHARE = 0.2;
 
 export class CertificateEnds {
   private readonly node: Pick<Node, "logger">;
-  /** The certificate that expires first, by the name of its use. */
+  /** The certificate that expires first for each use: `clients` or `peers`. */
   private readonly first = new Map<string, X509Certificate>();
-  /** Monotonic time of the last warning, by the same name. */
+  /** Monotonic time of the last warning for each use. */
   private readonly warnedMs = new Map<string, number>();
 
   constructor(node: Pick<Node, "logger" | "metrics">) {
@@ -40,7 +45,10 @@ export class CertificateEnds {
     );
   }
 
-  /** Replaces the certificates that are given. */
+  /**
+   * Starts to watch the given certificates in place of the previous ones. A use without a new certificate keeps its old
+   * one.
+   */
   set({ clientTls, peerTls, hostTls }: Partial<Certificates>): void {
     for (const [use, tls] of Object.entries({ clients: clientTls, peers: hostTls ?? peerTls })) {
       const chain = certificatesIn(String(tls?.cert));
@@ -48,7 +56,7 @@ export class CertificateEnds {
       const issuers = certificatesIn(String(tls?.ca)).filter((authority) => {
         return chain.some((each) => each.checkIssued(authority));
       });
-      // A renewed authority may be listed beside its predecessor.
+      // Only the issuer that expires last counts, because a renewed CA may be listed beside its predecessor.
       const all = [...chain, ...byEnd(issuers).slice(-1)];
       this.first.set(use, byEnd(all)[0]!);
       this.warnedMs.delete(use);
@@ -66,7 +74,7 @@ export class CertificateEnds {
     });
   }
 
-  /** Logs each certificate near its end, at most once a day. */
+  /** Logs a warning for each certificate that is about to expire, at most once a day. */
   warn(): void {
     for (const { use, subject, leftMs, isNearEnd } of this.report()) {
       if (!isNearEnd || performance.now() - (this.warnedMs.get(use) ?? -DAY_MS) < DAY_MS) continue;

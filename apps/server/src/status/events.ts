@@ -1,8 +1,10 @@
-/** Describes the events of a node that explain what happened to a cluster, for its status page. */
+/**
+ * Turns a node's events into sentences for the status page, which uses them to explain what happened to the cluster.
+ */
 
 import type { NodeEvent } from "@quorate/host";
 
-/** The fields of all notes below. */
+/** The union of the fields that the sentences below read from the protocols' notes (their log events). */
 interface Note {
   readonly term: number;
   readonly reason: string;
@@ -44,8 +46,8 @@ const SENTENCES: Readonly<Record<string, (note: Note) => string>> = {
   well: () => "disk and event loop are fast again",
 };
 
-/** Undefined for events that explain nothing by themselves. */
+/** Returns the sentence for an event, or undefined if the event is not worth showing. */
 export function describe({ note }: NodeEvent): string | undefined {
-  // Each type of note has the fields that its sentence uses.
+  // The cast is safe because each type of note has the fields that its sentence uses.
   return SENTENCES[note.type]?.(note as unknown as Note);
 }

@@ -1,4 +1,7 @@
-/** The memory of a node: its last events, and stats of the last fifteen minutes, for the status page. */
+/**
+ * Keeps a node's recent history for the status page: its latest events, and samples of its metrics from the last
+ * fifteen minutes.
+ */
 
 import type { Group, Node, NodeEvent } from "@quorate/host";
 import { memoryBytes } from "@quorate/net";
@@ -7,31 +10,31 @@ import * as v from "valibot";
 import { describe } from "./events.ts";
 
 const INTERVAL_MS = 5000;
-/** Fifteen minutes. */
+/** Number of samples to keep, which covers fifteen minutes. */
 const SAMPLES = 180;
 const EVENTS = 100;
 
 export interface Sample {
-  /** Milliseconds since 1970. */
+  /** When the sample was taken, in milliseconds since 1970. */
   readonly atMs: number;
   /** Entries per second that the state machines of this node have applied. */
   readonly entries: number;
-  /** Median and 99th percentile of writes that clients sent to this node; null without any. */
+  /** Median and 99th percentile latency of the writes that clients sent to this node. Null if there were no writes. */
   readonly medianMs: number | null;
   readonly p99Ms: number | null;
-  /** Mean duration of a durable write of the log; null without any. */
+  /** Mean duration of a durable write to the log. Null if there were no writes. */
   readonly syncMs: number | null;
   readonly residentBytes: number;
 }
 
 interface PastEvent {
   readonly atMs: number;
-  /** "" for the node itself. */
+  /** The group that the event concerns, or "" if it concerns the whole node. */
   readonly group: string;
   readonly text: string;
 }
 
-/** Samples and events, the latest at the end. */
+/** A node's samples and events, oldest first. */
 export interface NodeHistory {
   readonly name: string;
   /** The memory that the node may use. */
@@ -58,7 +61,7 @@ const historySchema: v.GenericSchema<unknown, NodeHistory> = v.object({
   events: v.array(v.object({ atMs: finiteNumber, group: text, text })),
 });
 
-/** Undefined if it is not the history of a node. */
+/** Validates a history that another node sent. Returns undefined if the value has the wrong shape. */
 export function parseHistory(value: unknown): NodeHistory | undefined {
   const result = v.safeParse(historySchema, value);
   return result.success ? result.output : undefined;
@@ -72,7 +75,7 @@ interface Totals {
   readonly syncSeconds: number;
 }
 
-/** What the history observes of a node. */
+/** The parts of a node that the history reads. */
 interface Observed extends Pick<Node, "name"> {
   readonly groups: readonly (Pick<Group<unknown>, "appliedIndex"> & {
     readonly latencies: Pick<Group<unknown>["latencies"], "take">;
@@ -101,9 +104,10 @@ export class History {
     clearInterval(this.timer);
   }
 
-  /** Remembers an event, if it explains something. */
+  /** Records a protocol event, if the status page has a sentence for it. */
   note(event: NodeEvent): void {
-    // A snapshot skips entries, so the next rate begins after it.
+    // Installing a snapshot makes the applied index jump. Start a new measurement, so that the jump does not show as
+    // throughput.
     if (event.note.type === "restored") this.last = undefined;
     const sentence = describe(event);
     if (sentence !== undefined) this.add(event.group, sentence);
@@ -114,7 +118,7 @@ export class History {
     return { name: node.name, memoryBytes: memoryBytes(), samples, events };
   }
 
-  /** Remembers an event in words. `group`: "" for the node itself. */
+  /** Records an event that is already described by a sentence. Pass "" as `group` if it concerns the whole node. */
   add(group: string, sentence: string): void {
     this.events.push({ atMs: Date.now(), group, text: sentence });
     if (this.events.length > EVENTS) this.events.shift();
@@ -130,7 +134,7 @@ export class History {
     const syncs = now.syncs - last.syncs;
     this.samples.push({
       atMs: now.atMs,
-      // A group that is closed takes its entries with it.
+      // The total of applied entries drops when a group is closed, so keep the rate from going negative.
       entries: Math.max(0, (now.entries - last.entries) / ((now.atMs - last.atMs) / 1000)),
       medianMs: latencies[Math.floor(latencies.length / 2)] ?? null,
       p99Ms: latencies[Math.floor(latencies.length * 0.99)] ?? null,

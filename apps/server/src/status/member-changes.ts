@@ -1,4 +1,4 @@
-/** What a change of the configuration did, for the history of the leader. */
+/** Describes a membership change in words, for the event history that the leader keeps. */
 
 import type { Member } from "@quorate/host";
 

@@ -1,9 +1,9 @@
-/** The report of a node at `/status`, and the schema with which others read it. */
+/** The report that a node serves at `/status`, and the schema that its readers use to validate it. */
 
 import type { StateSize } from "@quorate/service";
 import * as v from "valibot";
 
-/** The reason of a node that still reads its log. Its report may lack entries and members. */
+/** The `reason` that a node reports while it is still reading its log. Such a report may lack entries and members. */
 export const STARTING = "the node is starting";
 
 const count = v.pipe(v.number(), v.finite());
@@ -21,24 +21,27 @@ const groupSchema = v.object({
   learners: v.array(text),
   /** Learners that become voters once they have caught up. */
   promotable: v.optional(v.array(text), []),
-  /** The protocol that replicates it; "" in reports of older nodes. */
+  /** The consensus protocol that replicates the group. It is "" in reports from older releases. */
   engine: v.optional(text, ""),
   /** Increases by one with each switch to another protocol. */
   generation: v.optional(count, 1),
-  /** The cluster version in its log, and the latest that the node's release supports. */
+  /** The cluster version recorded in the group's log, and the highest version that this node's release supports. */
   version: v.optional(count, 1),
   supportedVersion: v.optional(count, 1),
-  /** Why the node serves no client of it: its state differs from that of other members. */
+  /** Set if the node refuses this group's clients because its state differs from the other members'. */
   fault: v.optional(text, ""),
-  /** Bytes so far of a snapshot that is arriving. */
+  /** Bytes received so far, while a snapshot is arriving. */
   receivedBytes: v.optional(count),
-  /** Its damaged values: how many were found and repaired since the start, and those of which no member has a good copy. */
+  /**
+   * Counts of the group's damaged values: those found and repaired since the start, and those of which no member has a
+   * good copy.
+   */
   damage: v.optional(
     v.object({ found: count, repaired: count, unavailable: count, labels: v.array(text) }),
   ),
   /** Stats of the service. */
   stats: v.record(v.string(), count),
-  /** Size of its state on this node, and the limits. */
+  /** Size of the group's state on this node, and its quotas. */
   size: v.optional(
     v.object({
       bytes: count,
@@ -48,7 +51,7 @@ const groupSchema = v.object({
       fileBytes: v.optional(count),
     }),
   ),
-  /** The alarms because of which this node rejects writes. */
+  /** The active alarms that make this node reject writes. */
   alarms: v.optional(v.array(text)),
 });
 
@@ -63,9 +66,9 @@ const reportSchema = v.object({
   name: text,
   version: text,
   clusterId: text,
-  /** Used by nodes that join the cluster. */
+  /** The cluster token, which joining nodes read from here. */
   clusterToken: v.optional(text, ""),
-  /** Flags that a node needs to join, since they restrict clients. */
+  /** The flags that restrict clients' access. A joining node must be started with them too. */
   accessFlags: v.optional(v.array(text), []),
   founders: v.optional(v.array(v.object({ name: text, peer: text })), []),
   /** Removed members; their names cannot be reused. */
@@ -74,28 +77,31 @@ const reportSchema = v.object({
   /** Whether the node can serve, as reported at `/health` apart from alarms. */
   healthy: v.boolean(),
   reason: text,
-  /** Why each service that has failed does not serve, by its name. */
+  /** For each failed service, the reason why it is not serving. */
   failures: v.optional(v.record(v.string(), text), {}),
   uptimeMs: count,
   members: v.array(memberSchema),
   /** Whether there is a connection to each other member. */
   peers: v.record(v.string(), v.boolean()),
-  /** The last error of each of those connections that is down. */
+  /** The last error for each peer connection that is down. */
   linkErrors: v.optional(v.record(v.string(), text), {}),
   /** The members that the node has ever been connected to. */
   met: v.optional(v.array(text), []),
   /** The settings that members compare: flag → value. */
   settings: v.optional(v.record(v.string(), text), {}),
-  /** One sentence for each of them in which a peer differs. */
+  /** One sentence for each compared setting in which a peer differs from this node. */
   differences: v.optional(v.array(text), []),
-  /** Median of the last round trips to each connected member. */
+  /** Median of the recent round-trip times to each connected member. */
   roundTripsMs: v.optional(v.record(v.string(), count), {}),
-  /** The members with a wrong clock, and the time by which it is ahead of the others; negative if behind. */
+  /** For each member with a wrong clock, how far that clock is ahead of the others. Negative if it is behind. */
   wrongClocksMs: v.optional(v.record(v.string(), count), {}),
   electionMs: v.optional(count),
-  /** Durations of the last durable writes of the log. */
+  /** Durations of the recent durable writes to the log. */
   syncs: v.optional(v.object({ medianMs: count, p99Ms: count })),
-  /** Absent if the scrub is off. `ageMs` is the time since it last finished, and absent before its first pass. */
+  /**
+   * The state of the scrub, which checks files for damage in the background. Absent if the scrub is off. `ageMs` is the
+   * time since the last pass finished, and is absent before the first one.
+   */
   scrub: v.optional(
     v.object({ ageMs: v.optional(count), foundFiles: count, damagedFiles: v.array(text) }),
   ),
@@ -109,9 +115,9 @@ const reportSchema = v.object({
     }),
   ),
   groups: v.array(groupSchema),
-  /** The members' states by gossip: name → state. */
+  /** Each member's state according to gossip, by member name. */
   gossip: v.optional(v.record(v.string(), text), {}),
-  /** Stats of the services without a replicated log, by their names. */
+  /** Stats of the services that have no replicated log, by service name. */
   stats: v.optional(v.record(v.string(), v.record(v.string(), count)), {}),
   counters: v.record(v.string(), count),
 });
@@ -148,26 +154,26 @@ export interface GroupReport {
 
 export interface MemberReport {
   readonly name: string;
-  /** Addresses, `host:port`. */
+  /** The member's peer address. Like the addresses below, it has the form `host:port`. */
   readonly peer: string;
   readonly http: string;
   readonly services: Readonly<Record<string, string>>;
 }
 
-/** Of a node's certificate and those that have issued it, the one that expires first. */
+/** Describes the certificate that expires first among a node's own certificate and its issuers. */
 export interface CertificateReport {
-  /** `clients` or `peers`. */
+  /** What the certificate is used for: `clients` or `peers`. */
   readonly use: string;
   readonly subject: string;
-  /** Negative if it has expired. */
+  /** Time until the certificate expires. Negative if it has already expired. */
   readonly leftMs: number;
-  /** Whether it should have been renewed. */
+  /** Whether the certificate is overdue for renewal. */
   readonly isNearEnd: boolean;
 }
 
 /** The disk space and memory of a node. */
 export interface ResourceReport {
-  /** Free space on the disk of the data directory, if the file system tells. */
+  /** Free space on the data directory's disk. Absent if the file system does not report it. */
   readonly diskFreeBytes?: number | undefined;
   /** What is about to run out. Each text completes the sentence "The node has …". */
   readonly shortages: { readonly disk?: string | undefined; readonly memory?: string | undefined };
@@ -211,7 +217,7 @@ export interface NodeReport {
   readonly counters: Readonly<Record<string, number>>;
 }
 
-/** Checks a report; undefined if it is not one. */
+/** Validates a status report. Returns undefined if the value has the wrong shape. */
 export function parseReport(value: unknown): NodeReport | undefined {
   const result = v.safeParse(reportSchema, value);
   return result.success ? result.output : undefined;

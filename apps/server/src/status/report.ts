@@ -1,4 +1,4 @@
-/** The report of a node at `/status`, and the reason at `/health` while it cannot serve. */
+/** Builds a node's report for `/status`, and the reason that `/health` gives while the node cannot serve. */
 
 import type { Node, NodeGroup } from "@quorate/host";
 import { formatAddress, memoryBytes } from "@quorate/net";
@@ -17,9 +17,7 @@ import { RecentSyncs } from "./syncs.ts";
 
 export type Phase = "starting" | "serving" | "stopping" | "failed";
 
-/**
- * Counters from the node's metrics that the status contains, too. Readers compute rates from them.
- */
+/** The metrics counters that also appear in the status report. Readers of the report compute rates from them. */
 const COUNTERS = {
   logRecords: "quorate_log_records_total",
   logBytes: "quorate_log_bytes_total",
@@ -66,7 +64,10 @@ export class Reporter {
     observeSizes(node, () => this.sizes());
   }
 
-  /** Why each service that has failed does not serve, by its name. The node is healthy while another one runs. */
+  /**
+   * For each failed service, the reason why it is not serving. The node stays healthy as long as some other service
+   * runs.
+   */
   get failures(): Readonly<Record<string, string>> {
     return this.supervisor.failures;
   }
@@ -85,7 +86,10 @@ export class Reporter {
     return faults.find((fault) => fault !== "") ?? "";
   }
 
-  /** The same, confirmed by the leaders of all groups, and by the progress of other services. */
+  /**
+   * Like {@link reason}, but also asks each group's leader to confirm that this node is up to date, and checks that the
+   * other services are making progress.
+   */
   async confirmedReason(): Promise<string> {
     if (this.reason !== "") return this.reason;
     const groups = this.runningGroups;
@@ -95,7 +99,7 @@ export class Reporter {
     return [...faults, ...stalls].find((fault) => fault !== "") ?? "";
   }
 
-  /** The alarms because of which this node rejects writes, by the name of the group. */
+  /** The active alarms that make this node reject writes, by group name. */
   alarms(): ReadonlyMap<string, readonly string[]> {
     return new Map([...this.services.values()].flatMap(({ alarms }) => alarms?.() ?? []));
   }
@@ -131,7 +135,8 @@ export class Reporter {
       uptimeMs: Math.round(performance.now() - this.startedMs),
       members: members.list().map((member) => this.memberReport(member)),
       peers: Object.fromEntries(node.peers),
-      // Readers reject a report with a longer text, and an error can quote a peer or list many addresses.
+      // Truncate each error, because it can quote a peer or list many addresses, and readers reject a report with a
+      // longer text.
       linkErrors: Object.fromEntries(
         Array.from(node.linkProblems, ([peer, error]) => [peer, error.slice(0, 1000)]),
       ),
@@ -172,7 +177,7 @@ export class Reporter {
     };
   }
 
-  /** By the name of the group. */
+  /** Returns the size of each group's state, by group name. */
   private sizes(): ReadonlyMap<string, StateSize> {
     return new Map(
       this.node.groups.flatMap(({ id, name }) => {
@@ -188,7 +193,8 @@ export class Reporter {
     return this.node.groups.map((group) => {
       const status = group.status();
       const service = this.services.get(status.name);
-      // Counts such as the revision would go back in time while a restarted member replays its log.
+      // Omit the stats until the group has caught up. Counts such as the revision would go backwards while a restarted
+      // member replays its log.
       const stats = (status.hasCaughtUp ? service?.stats() : undefined) ?? {};
       const size = sizes.get(status.name);
       const { promotable } = group.log.configuration;

@@ -15,21 +15,21 @@ import type { ResourceReport } from "./report-schema.ts";
 const MIB = 2 ** 20;
 /** Free space that the write-ahead log needs, whatever the size of the state (docs/operating/sizing.md). */
 const BASE_BYTES = 512 * MIB;
-/** A node needs four times its state on disk, so this many times the state must be free beside it. */
+/** A node needs four times its state's size on disk, so three more copies must fit into the free space. */
 const SPARE_COPIES = 3;
-/** Part of the memory limit from which a node counts as short of memory. */
+/** A node counts as short of memory when it uses more than this share of its limit. */
 const MEMORY_SHARE = 0.85;
-/** Interval at which a lasting shortage is logged again. */
+/** How often a continuing shortage is logged again. */
 const REPEAT_MS = 600_000;
 
 export class Resources {
   private readonly node: Pick<Node, "logger">;
   private readonly dataDir: string;
   private readonly sizes: () => Iterable<StateSize>;
-  /** Undefined before the first measurement, and on file systems that do not tell. */
+  /** Free disk space. Undefined before the first measurement, and on file systems that do not report it. */
   private freeBytes: number | undefined;
   private isMeasuring = false;
-  /** When each present shortage was last logged, by `performance.now`. */
+  /** When each shortage was last logged, as a `performance.now` time. */
   private readonly warnedAt = new Map<string, number>();
 
   /** @param sizes - Returns the size of each group's state. */
@@ -76,7 +76,10 @@ export class Resources {
     this.warn("memory", memory, "raise the limit or delete data, before the system kills the node");
   }
 
-  /** The file of values can be much larger than the state, and `defrag` or a snapshot writes a second one. */
+  /**
+   * The free disk space that the node needs. The file of values counts because it can be much larger than the state,
+   * and `defrag` or a snapshot writes a second one.
+   */
   private get neededBytes(): number {
     let needed = BASE_BYTES;
     for (const { bytes, fileBytes = 0 } of this.sizes()) {
@@ -94,14 +97,17 @@ export class Resources {
   }
 }
 
-/** The resident size would mislead, because it includes the cached file of values, which the system takes back when needed. */
+/**
+ * Returns the memory that the operating system cannot reclaim. The resident size would be misleading, because it
+ * includes cached pages of the value file, which the system frees on demand.
+ */
 function usedMemoryBytes(): number {
   try {
     const [, kilobytes] =
       /^RssAnon:\s+(\d+)/m.exec(fs.readFileSync("/proc/self/status", "utf8")) ?? [];
     if (kilobytes !== undefined) return Number(kilobytes) * 1024;
   } catch {
-    // Other systems have no such file, and get the estimate below.
+    // Only Linux has this file. Other systems use the estimate below.
   }
   const { heapTotal, external } = process.memoryUsage();
   return heapTotal + external;

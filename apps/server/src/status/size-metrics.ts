@@ -15,7 +15,10 @@ const GAUGES: readonly (readonly [string, string, (size: StateSize) => number])[
   ],
 ];
 
-/** @param sizes - By the name of the group. */
+/**
+ * Registers the gauges for the groups' sizes and quotas.
+ * @param sizes - Returns the size of each group's state, by group name.
+ */
 export function observeSizes(
   { metrics: { registry } }: Node,
   sizes: () => ReadonlyMap<string, StateSize>,

@@ -1,6 +1,6 @@
 const KEPT = 200;
 
-/** The durations of the last durable writes of the log. */
+/** Remembers how long the most recent durable writes to the log took. */
 export class RecentSyncs {
   private readonly durationsMs: number[] = [];
   private count = 0;

@@ -1,6 +1,6 @@
 /**
- * One service of a node, through its failures. A service that throws or cannot start is closed, and started again from the
- * disk after a pause that grows with each failure. The rest of the node goes on.
+ * Runs one service and restarts it when it fails. A service that throws or cannot start is closed, and is started again
+ * from its data on disk after a pause that grows with each failure. The rest of the node keeps running.
  */
 
 import { pause } from "@quorate/calls";
@@ -14,20 +14,25 @@ export interface SupervisedOptions {
   readonly definition: Service;
   readonly node: Pick<Node, "suspend" | "resume">;
   readonly logger: Logger;
-  /** Creates one run of the service, which reports its failure to `fail`. */
+  /** Creates a new instance of the service. The instance calls `fail` if it fails. */
   readonly prepare: (fail: (error: unknown) => void) => Promise<PreparedService>;
   /** Resolves when the node has started. */
   readonly started: Promise<void>;
   readonly onServing: (addresses: Readonly<Record<string, Address>>) => void;
-  /** @param pauseMs - Time until the next start; undefined if there is none. */
+  /**
+   * Called when the service has failed.
+   * @param pauseMs - Time until the restart, or undefined if the service stays stopped.
+   */
   readonly onFailed: (error: unknown, pauseMs: number | undefined) => void;
 }
 
 const FIRST_PAUSE_MS = 250;
-/** The longest pause. After a run of this length the pauses begin anew. */
+/**
+ * The longest pause before a restart. If the service then runs for this long, the pause is reset to the shortest one.
+ */
 const MAX_PAUSE_MS = 60_000;
 
-/** The time from `prepare` to a failure or the stop. */
+/** One run of the service, which lasts from `prepare` until it fails or stops. */
 interface Run {
   readonly startedMs: number;
   service?: PreparedService;
@@ -36,15 +41,15 @@ interface Run {
 
 export class SupervisedService {
   readonly definition: Service;
-  /** The ids of its processes. */
+  /** The ids of the service's protocol processes (its groups) on the node. */
   readonly ids: readonly number[];
-  /** The last error, until the service serves again. */
+  /** The service's last error. It is cleared when the service serves again. */
   failure: { readonly error: unknown } | undefined;
   failureCount = 0;
   private readonly options: SupervisedOptions;
   private readonly stopping = new AbortController();
   private run: Run = { startedMs: 0 };
-  /** The step of a start that is in progress. A run that fails is closed after it. */
+  /** The startup step that is in progress. A failed service is closed only after this step has finished. */
   private starting: Promise<unknown> = Promise.resolve();
   private restarting: Promise<void> = Promise.resolve();
   private pauseMs = FIRST_PAUSE_MS;
@@ -56,12 +61,15 @@ export class SupervisedService {
     this.ids = Array.from({ length: groupId === 0 ? 0 : groupCount }, (_, at) => groupId + at);
   }
 
-  /** Undefined before {@link prepare}, and from a failure to the next start. */
+  /** The running service. Undefined before {@link prepare}, and between a failure and the next start. */
   get service(): PreparedService | undefined {
     return this.run.hasFailed ? undefined : this.run.service;
   }
 
-  /** Creates the service. @throws for wrong settings, which no restart mends */
+  /**
+   * Creates the service.
+   * @throws if its settings are wrong, which a restart would not fix.
+   */
   async prepare(): Promise<void> {
     const run: Run = { startedMs: performance.now() };
     this.run = run;
@@ -71,7 +79,10 @@ export class SupervisedService {
     if (this.stopping.signal.aborted) await run.service.close(0);
   }
 
-  /** Lets the service serve for the first time. @throws ListenError or ServerError, which no restart mends */
+  /**
+   * Opens the service's ports for the first time. Most errors lead to a restart.
+   * @throws ListenError or ServerError, which a restart would not fix.
+   */
   async listen(): Promise<void> {
     const listening = this.serve();
     this.starting = listening.catch(() => {});
@@ -95,11 +106,15 @@ export class SupervisedService {
     this.restarting = this.restart(isPermanent);
   }
 
-  /** @param usersClosed - The service serves until then. */
+  /**
+   * Closes the service for good.
+   * @param usersClosed - Resolves when the services that depend on this one have closed. It keeps serving until then.
+   */
   async close(graceMs: number, usersClosed: Promise<unknown>): Promise<void> {
     this.stopping.abort();
     await usersClosed;
-    // A restart that waits for its service to serve ends when that is closed.
+    // Close the service before awaiting the restart. A restart that is waiting for the service to serve only ends when
+    // the service is closed.
     await this.service?.close(graceMs);
     await this.restarting;
   }
@@ -125,7 +140,7 @@ export class SupervisedService {
     this.pauseMs = Math.min(2 * this.pauseMs, MAX_PAUSE_MS);
     await started;
     if (signal.aborted) return;
-    // After this turn, so that a failure finds it in `starting`.
+    // Defer the start until `starting` has been assigned, so that a failure during the start can wait for it.
     this.starting = Promise.resolve()
       .then(() => this.startAgain())
       .catch((error: unknown) => this.fail(error));
@@ -137,7 +152,7 @@ export class SupervisedService {
     await this.prepare();
     if (!signal.aborted) await this.options.node.resume(this.ids);
     if (!signal.aborted) await this.serve();
-    // It may have opened a port after it was closed.
+    // Close the service again, because it may have opened a port after the node closed it.
     if (signal.aborted) await this.run.service?.close(0);
   }
 }

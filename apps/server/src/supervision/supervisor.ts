@@ -1,4 +1,4 @@
-/** The services of a node: which of them run, and which have failed. */
+/** Supervises all services of a node, and tracks which of them are running and which have failed. */
 
 import type { Node } from "@quorate/host";
 import type { Address } from "@quorate/net";
@@ -20,15 +20,15 @@ export type Supervision = Pick<ServiceHost, "uses" | "fail" | "clock">;
 export interface SupervisorOptions {
   readonly node: Node;
   readonly definitions: readonly Service[];
-  /** Creates one run of a service. */
+  /** Creates a new instance of a service, at the first start and at each restart. */
   readonly prepare: (definition: Service, supervision: Supervision) => Promise<PreparedService>;
-  /** A service has opened these ports, for the first time or again. */
+  /** Called when a service has opened its ports, at the first start and after each restart. */
   readonly onServing: (addresses: Readonly<Record<string, Address>>) => void;
-  /** For the history of the node. */
+  /** Adds an event about a service to the node's history. */
   readonly onEvent: (service: string, text: string) => void;
 }
 
-/** The limit of the schema of reports is 1,000. */
+/** Failure reasons are cut to this length, because the report's schema allows at most 1,000 characters. */
 const REASON_LENGTH = 900;
 
 export class Supervisor {
@@ -38,7 +38,7 @@ export class Supervisor {
   changes = 0;
   private readonly options: SupervisorOptions;
   private readonly all = new Map<string, SupervisedService>();
-  /** The services that use each one. */
+  /** For each service, the other services that depend on it. */
   private readonly users = new Map<string, Set<SupervisedService>>();
   private hasStarted = false;
   private onStarted: () => void = () => {};
@@ -65,7 +65,7 @@ export class Supervisor {
     );
   }
 
-  /** Why each service that has failed does not serve, by its name. */
+  /** For each failed service, the reason why it is not serving. */
   get failures(): Readonly<Record<string, string>> {
     const pairs = [...this.all].flatMap(([name, { failure }]) => {
       return failure ? [[name, reasonOf(failure.error).slice(0, REASON_LENGTH)] as const] : [];
@@ -73,7 +73,7 @@ export class Supervisor {
     return Object.fromEntries(pairs);
   }
 
-  /** Updates the stats of the services in threads. Resolves to their metrics. */
+  /** Fetches fresh stats from the services that run in worker threads, and resolves to their metrics. */
   async refresh(): Promise<string> {
     const all = Array.from(this.services.values(), async ({ refresh }) => refresh?.() ?? "");
     return (await Promise.all(all)).join("");
@@ -89,12 +89,15 @@ export class Supervisor {
     return { contentType: registry.contentType, metrics };
   }
 
-  /** The service that has the process with this id. */
+  /** Returns the service that owns the protocol process with this id. */
   ownerOf(id: number): SupervisedService | undefined {
     return [...this.all.values()].find(({ ids }) => ids.includes(id));
   }
 
-  /** Fails the service of a process that has thrown. Returns false if the node must stop: without such a service, or with a full disk. */
+  /**
+   * Handles an error thrown by a protocol process by failing the service that owns it. Returns false if the whole node
+   * must stop, because no service owns the process or the disk is full.
+   */
   onThrown(id: number, error: unknown): boolean {
     if (error instanceof StorageError && error.code === "diskFull") return false;
     const service = this.ownerOf(id);
@@ -102,13 +105,19 @@ export class Supervisor {
     return service !== undefined;
   }
 
-  /** @throws for wrong settings */
+  /**
+   * Creates a service for its first run.
+   * @throws if its settings are wrong.
+   */
   async prepare({ name }: Service): Promise<void> {
     await this.all.get(name)!.prepare();
     this.update();
   }
 
-  /** @throws ListenError, ServerError */
+  /**
+   * Opens a service's ports for the first time.
+   * @throws ListenError, ServerError
+   */
   listen({ name }: Service): Promise<void> {
     return this.all.get(name)!.listen();
   }
@@ -117,7 +126,10 @@ export class Supervisor {
     this.all.get(name)?.fail(error);
   }
 
-  /** Ends the start of the node, and allows restarts. @throws the error of the first service if all have failed */
+  /**
+   * Marks the node's start as finished, which allows failed services to restart.
+   * @throws the first service's error if all services have failed.
+   */
   endStart(): void {
     const failures = Array.from(this.all.values(), ({ failure }) => failure);
     if (failures.length > 0 && !failures.includes(undefined)) throw failures[0]!.error;
@@ -127,7 +139,8 @@ export class Supervisor {
 
   async close(graceMs: number): Promise<void> {
     const closed = new Map<SupervisedService, Promise<void>>();
-    // A service serves until the running calls of its users have ended, which come after it.
+    // Go through the services in reverse start order. A service keeps serving until the services that depend on it,
+    // which started later, have finished their calls.
     for (const [name, service] of [...this.all].toReversed()) {
       const users = [...this.users.get(name)!].map((user) => closed.get(user) ?? Promise.resolve());
       closed.set(service, service.close(graceMs, Promise.allSettled(users)));
@@ -161,7 +174,8 @@ export class Supervisor {
         this.update();
         const next = pauseMs === undefined ? "stays stopped" : `starts again in ${pauseMs} ms`;
         const text = `${name} has failed and ${next}: ${reasonOf(error)}`;
-        // Otherwise the start of the node ends with this error.
+        // If the only service fails during startup, the node's start throws this error, so logging it would report it
+        // twice.
         if (this.hasStarted || this.all.size > 1) logger.error({ err: error }, text);
         onEvent(name, `has failed: ${this.failures[name]}`);
         for (const user of this.users.get(name)!) user.fail(usedHasFailed(name));

@@ -1,4 +1,4 @@
-/** What a node asks of the thread of a service. */
+/** The types of the messages between a node's main thread and a service's worker thread. */
 
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
@@ -11,21 +11,21 @@ import type { LogLevel } from "@quorate/net/logging";
 import type { OperationOutcome, StateSize, ThreadHost } from "@quorate/service";
 import { ServerError } from "@quorate/service/settings";
 
-/** The errors that keep their class between the threads. */
+/** The error classes that are preserved when an error crosses from one thread to the other. */
 export const ERRORS: readonly (new (...parameters: never[]) => Error)[] = [
   HostError,
   ListenError,
   ServerError,
 ];
 
-/** The `workerData` of the thread. */
+/** Everything that the worker thread needs to start. It is passed as `workerData`. */
 export interface ThreadPlan {
   readonly node: string;
   readonly logLevel: LogLevel;
   readonly service: string;
   readonly settings: object;
   readonly ports: Readonly<Record<string, Address>>;
-  /** File descriptors for the connections to these ports. */
+  /** How many file descriptors the thread may use for connections to its ports. */
   readonly descriptors: number;
   readonly tls: PlainTls | undefined;
   readonly host: Pick<ThreadHost, "founders" | "clusterToken" | "dataDir" | "group" | "version">;
@@ -37,19 +37,19 @@ export interface PlainTls {
   readonly revoked: string | undefined;
 }
 
-/** What the status and the metrics of the node show of the service. */
+/** The service's stats, which the node includes in its status and its metrics. */
 export interface ThreadStats {
   readonly stats: Readonly<Record<string, number>>;
   readonly stall: string;
   readonly size: StateSize | undefined;
-  /** In the text format of Prometheus. */
+  /** The thread's metrics in the Prometheus text format. */
   readonly metrics: string;
 }
 
 interface Request {
-  /** Of its route. */
+  /** The path of the route that matched the request. */
   readonly path: string;
-  /** Of its stream in the tunnel. */
+  /** The id of the tunnel stream that carries the request's bytes. */
   readonly id: number;
   readonly request: Pick<IncomingMessage, "method" | "url" | "headers">;
 }
@@ -60,7 +60,7 @@ interface Upgrade extends Request {
 }
 
 export interface ServiceMethods {
-  /** Resolves to the paths of its operations, routes and upgrades. */
+  /** Creates the service, and resolves to the paths of its operations, routes and WebSocket upgrades. */
   prepare(): Promise<{
     readonly operations: readonly { readonly path: string; readonly isOpen: boolean }[];
     readonly routes: readonly { readonly path: string; readonly method: Route["method"] }[];

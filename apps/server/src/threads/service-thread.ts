@@ -1,6 +1,6 @@
 /**
- * A service in a worker thread, as its node sees it. However long it computes, the node's event loop goes on. When it throws or
- * exceeds its heap, only the thread ends.
+ * The main thread's proxy for a service that runs in a worker thread. However long the service computes, the node's
+ * event loop keeps running. If the service throws or runs out of heap, only its thread ends.
  */
 
 import { getHeapStatistics } from "node:v8";
@@ -29,27 +29,33 @@ import {
 } from "./messages.ts";
 import { Tunnel } from "./tunnel.ts";
 
-/** The part of the memory of the process that the heap of one thread may take. */
+/** The share of the process's memory that one thread's heap may use. */
 const HEAP_SHARE = 1 / 4;
-/** With more room for new objects a busy thread takes more memory, but no less processor time. */
+/** Size of the heap's young generation. A larger one makes a busy thread use more memory without saving CPU time. */
 const YOUNG_MB = 24;
 /** How long to wait for a busy thread to send its stats. After that, the previous ones are reported. */
 const STATS_MS = 250;
-/** Time for a busy thread to close its service, besides that for running calls. */
+/** Extra time that a busy thread gets to close its service, on top of the grace period for running calls. */
 const CLOSE_MS = 3000;
 /** A thread that has not answered for this long fails `/health`. */
 const STALLED_MS = 30_000;
 
-/** The running threads that this thread has started. */
+/** The channels to all running service threads that were started from this thread. */
 const threads = new Set<Channel>();
 
 /** A service whose stats have to be fetched from its worker thread. */
 export interface RunningService extends PreparedService {
-  /** Updates what `stats`, `stall`, `size` and the group of the service return. Resolves to its metrics, in the format of Prometheus. */
+  /**
+   * Fetches fresh values for `stats`, `stall`, `size` and the status of the service's group. Resolves to the service's
+   * metrics in the Prometheus text format.
+   */
   readonly refresh?: () => Promise<string>;
 }
 
-/** @throws what `prepare` of the service throws */
+/**
+ * Starts a worker thread and creates the service in it.
+ * @throws whatever the service's `prepare` throws.
+ */
 export function prepareThread(
   definition: Service,
   host: ServiceHost,
@@ -58,7 +64,7 @@ export function prepareThread(
   return new ServiceThread(definition, host, settings).prepare();
 }
 
-/** Lets the threads of all services stand still while the 32-bit number in `gate` is 1, for tests. */
+/** Freezes all service threads for as long as the 32-bit number in `gate` is 1. Used by tests. */
 export async function pauseServiceThreads(gate: SharedArrayBuffer): Promise<void> {
   await Promise.allSettled(Array.from(threads, (channel) => channel.pause(gate)));
 }
@@ -84,7 +90,7 @@ class ServiceThread {
     const plan = planOf(definition, host, settings);
     this.worker = new Worker(new URL("./service-worker.js", import.meta.url), {
       workerData: plan,
-      // Options of the program, such as loaders, are not for the service.
+      // Do not pass the program's Node options, such as loaders, on to the service's thread.
       execArgv: [],
       resourceLimits: {
         maxOldGenerationSizeMb: heapBytes / 2 ** 20,
@@ -200,7 +206,7 @@ class ServiceThread {
     try {
       await within(graceMs + CLOSE_MS, this.far.call("close", graceMs));
     } catch (error) {
-      // A thread that has ended has closed everything.
+      // Ignore the error if the thread has exited, because everything in it is closed then.
       if (this.worker.threadId !== -1) throw error;
     } finally {
       this.isClosed = true;
@@ -208,7 +214,10 @@ class ServiceThread {
     }
   }
 
-  /** The thread outlives its service until the node has stopped its processes, which transfer their leadership first. */
+  /**
+   * Terminates the thread once the service is closed and the node has stopped the thread's processes. Those processes
+   * outlive the service, because they first transfer their leadership.
+   */
   private async end(): Promise<void> {
     if (this.isClosed && this.processes.size === 0) await this.terminate();
   }
@@ -218,7 +227,7 @@ function planOf({ name, ports }: Service, host: ServiceHost, settings: object): 
   const { node, tls, founders, clusterToken, dataDir, group, version } = host;
   return {
     node: node.name,
-    // The logger was created with one of these levels.
+    // The cast is safe because the logger was created with a `LogLevel`.
     logLevel: node.logger.level as LogLevel,
     service: name,
     settings,
@@ -240,7 +249,7 @@ function explained(error: NodeJS.ErrnoException): Error {
   return new Error(`its heap is exhausted: ${advice}`, { cause: error });
 }
 
-/** Waits for `work`, but no longer than this. */
+/** Waits for `work`, but for at most `ms` milliseconds. */
 async function within(ms: number, work: Promise<unknown>): Promise<void> {
   const done = new AbortController();
   await Promise.race([work, pause(ms, { signal: done.signal })]).finally(() => done.abort());

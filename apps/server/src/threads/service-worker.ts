@@ -1,4 +1,7 @@
-/** The thread of a service with `hasThread`. `service-thread.ts` is its other end. */
+/**
+ * The entry point of the worker thread in which a service with `hasThread` runs. `service-thread.ts` is its counterpart
+ * in the main thread.
+ */
 
 import type { IncomingMessage } from "node:http";
 import { parentPort, workerData } from "node:worker_threads";
@@ -13,7 +16,7 @@ import { load, servicesNamed } from "../catalogue.ts";
 import { ERRORS, type PlainTls, type ServiceMethods, type ThreadPlan } from "./messages.ts";
 import { Tunnel } from "./tunnel.ts";
 
-// The node passes nothing else.
+// The cast is safe because the node always passes a `ThreadPlan`.
 const plan = workerData as ThreadPlan;
 const channel = new Channel({ port: parentPort!, errors: ERRORS, onError: (e) => node.fail(e) });
 const logger = createLogger(plan.node, plan.logLevel);
@@ -36,7 +39,7 @@ channel.serve<ServiceMethods>({
       fail: node.fail,
     };
     const { prepare } = await load(servicesNamed([plan.service])[0]!);
-    // A service with `hasThread` uses no more of its host.
+    // The cast is safe because a service with `hasThread` only uses the `ThreadHost` part of its host.
     service = await prepare(host as unknown as ServiceHost, plan.settings);
     const { operations = [], routes, upgrades } = service;
     return {
@@ -55,14 +58,14 @@ channel.serve<ServiceMethods>({
   }),
   operate: (path, body) => service.operations!.find((each) => each.path === path)!.run(body),
   answer: async ({ path, id, request }) => {
-    // Routes read no more of a request than this and its body.
+    // This is not a real `IncomingMessage`, but routes only read the method, the URL, the headers and the body.
     const incoming = Object.assign(tunnel.open(id), request) as unknown as IncomingMessage;
     return service.routes!.get(path)!.answer(incoming);
   },
   upgrade: ({ path, id, request, remote, head }) => {
     const socket = tunnel.socket(id, remote);
     try {
-      // WebSocket servers read no more of a request.
+      // The cast is safe because WebSocket servers only read the method, the URL and the headers.
       service.upgrades!.get(path)!(request as IncomingMessage, socket, Buffer.from(head));
       socket.resume();
     } catch (error) {

@@ -1,4 +1,7 @@
-/** Streams of bytes between two threads, since a socket cannot be passed to another one. Each thread has one `Tunnel`. */
+/**
+ * Carries byte streams between two threads, because a socket cannot be passed to another thread. Each of the two
+ * threads has one `Tunnel`.
+ */
 
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
@@ -6,9 +9,12 @@ import { Duplex } from "node:stream";
 import type { Channel, Far } from "@quorate/host";
 
 interface TunnelMethods {
-  /** The bytes of several writes, one behind the other. */
+  /**
+   * Delivers a batch of writes. `bytes` holds them back to back, and `ids` and `lengths` give each write's stream and
+   * size.
+   */
   streamData(ids: readonly number[], lengths: readonly number[], bytes: Uint8Array): void;
-  /** Resolves when the stream takes more. */
+  /** Resolves when the stream's reader is ready for more data. */
   streamReady(id: number): Promise<void> | undefined;
   streamEnd(id: number): void;
   streamAbort(id: number): void;
@@ -20,13 +26,16 @@ interface End {
   onRead?: () => void;
 }
 
-/** A writer waits for the reader after this many bytes. */
+/** The flow control window: after this many bytes, a writer waits for the reader. */
 const WINDOW_BYTES = 128 << 10;
 
 export class Tunnel {
   private readonly far: Far<TunnelMethods>;
   private readonly ends = new Map<number, End>();
-  /** The writes of this turn. They travel together, since a message to a thread costs more than one of a socket. */
+  /**
+   * The writes from this turn of the event loop. They are sent as one batch, because a message to another thread costs
+   * more than a write to a socket.
+   */
   private readonly writes: (readonly [id: number, bytes: Buffer])[] = [];
 
   constructor(channel: Channel) {
@@ -51,7 +60,7 @@ export class Tunnel {
     });
   }
 
-  /** One end of a stream. The other thread opens the other end with the same id. */
+  /** Opens one end of a stream. The other thread opens the other end with the same id. */
   open(id: number): Duplex {
     const { far, ends } = this;
     let unconfirmed = 0;
@@ -92,7 +101,7 @@ export class Tunnel {
     return stream;
   }
 
-  /** Connects a socket with one end of a stream. */
+  /** Pipes a socket to and from a new stream with this id. */
   connect(id: number, socket: Socket): void {
     const stream = this.open(id);
     socket.pipe(stream).pipe(socket);
@@ -101,9 +110,12 @@ export class Tunnel {
     socket.once("close", () => (socket.readableEnded ? stream.resume() : stream.destroy()));
   }
 
-  /** The other end of {@link connect}, with those properties of a socket that WebSocket servers use. */
+  /**
+   * Opens the other end of a stream from {@link connect}. The result has just enough of a socket's properties for a
+   * WebSocket server.
+   */
   socket(id: number, remote: Pick<Socket, "remoteAddress" | "remotePort">): Socket {
-    // The port of the node has switched on keepalive.
+    // `setKeepAlive` does nothing here, because the node's port has already enabled keepalive on the real socket.
     const socket = Object.assign(this.open(id), remote, {
       bytesRead: 0,
       setKeepAlive: () => socket,
@@ -120,7 +132,8 @@ export class Tunnel {
     const writes = this.writes.splice(0);
     if (writes.length === 0) return;
     const lengths = writes.map(([, { length }]) => length);
-    // Not from the pool: a message contains the whole buffer of a view.
+    // Do not allocate from Node's buffer pool, because posting a view to another thread copies the whole underlying
+    // buffer.
     const bytes = Buffer.allocUnsafeSlow(lengths.reduce((sum, length) => sum + length));
     let at = 0;
     for (const [, part] of writes) at += part.copy(bytes, at);

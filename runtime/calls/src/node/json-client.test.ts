@@ -6,7 +6,7 @@ import { Worker } from "node:worker_threads";
 
 import { JsonClient } from "./json-client.ts";
 
-/** Listens, and never accepts a connection. */
+/** Source code of a worker that listens on a port but never accepts a connection. */
 const ABSENT = `
   const { parentPort } = require("node:worker_threads");
   const server = require("node:net").createServer();
@@ -22,7 +22,7 @@ test(
     const worker = new Worker(ABSENT, { eval: true });
     t.after(() => worker.terminate());
     const [port] = (await once(worker, "message")) as [number];
-    // The operating system accepts a few connections for the backlog, and then none.
+    // Fill the listen backlog. The operating system completes a few connections on its own, and then no more.
     const sockets = Array.from({ length: 8 }, () => {
       return net.connect({ host: "127.0.0.1", port }).on("error", () => {});
     });

@@ -1,4 +1,4 @@
-/** Requests with JSON bodies to the HTTP ports of nodes. */
+/** A small HTTP client that sends JSON requests to the nodes' HTTP ports. */
 
 import http from "node:http";
 import https from "node:https";
@@ -17,9 +17,12 @@ export interface TextResponse {
 }
 
 export interface JsonClientOptions {
-  /** False for a connection per request. The failure to connect then proves that nothing was sent. Default true. */
+  /**
+   * If false, each request opens its own connection, so a failure to connect proves that nothing was sent. Default
+   * true.
+   */
   readonly keepAlive?: boolean;
-  /** The longest response of `send`. Default: no limit. */
+  /** The largest response that `send` accepts. Default: no limit. */
   readonly responseBytes?: number;
 }
 
@@ -48,8 +51,9 @@ export class JsonClient {
   }
 
   /**
-   * Sends a POST, or a GET without a body, to the node at `host:port` or `unix:path`.
-   * @throws Error with the code `ETIMEDOUT` without a whole response within `waitMs`. The node may have received the request.
+   * Sends a POST to the node at `host:port` or `unix:path`, or a GET if there is no body.
+   * @throws Error with the code `ETIMEDOUT` if the whole response does not arrive within `waitMs`. The node may still
+   *   have received the request.
    */
   send(
     endpoint: string,
@@ -81,7 +85,10 @@ export class JsonClient {
     });
   }
 
-  /** As {@link send}, for a long response that the caller reads. `idleMs` is the longest pause in it. */
+  /**
+   * Works like {@link send}, but returns the response as a stream for the caller to read. `idleMs` limits each pause in
+   * the stream.
+   */
   open(
     endpoint: string,
     path: string,
@@ -123,7 +130,7 @@ export class JsonClient {
   }
 }
 
-/** A machine that is down does not answer at all. */
+/** Sets a time limit on connecting, because a machine that is down does not even refuse the connection. */
 function limitConnecting(request: http.ClientRequest, attempt: Attempt): void {
   const endLimit = attempt.limit(CONNECT_MS, (slowLookup) => {
     const error = new Error(`no connection within ${CONNECT_MS} ms`);

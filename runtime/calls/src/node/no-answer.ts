@@ -1,4 +1,7 @@
-/** Explains the errors of connections to nodes. */
+/**
+ * Translates connection errors into explanations for the user, and decides whether the request may have reached the
+ * node.
+ */
 
 import {
   CLOSED_WITHOUT_ANSWER,
@@ -46,19 +49,26 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
   if (code === "ECONNREFUSED") return because("connection refused", true);
   if (code === "ENOENT") return because("no such socket", true);
   if (code === "ENOTFOUND") return because("unknown host", true);
-  // A server looks at the client's certificate only afterwards, so that cannot be the reason.
+  // The server closed the connection during the TLS handshake. It only checks the client's certificate after that, so
+  // the certificate cannot be the cause.
   if (hasLeftHandshake(error)) return because(LEFT_HANDSHAKE, false);
   if (code === "ECONNRESET")
     return because(CLOSED_WITHOUT_ANSWER[tls === undefined ? "plain" : "tls"], false);
   return because(error instanceof Error ? connectFault(error) : String(error), UNSENT.has(code));
 }
 
-/** Whether the node may have received a request that failed with this error. None is sent before the handshake is complete. */
+/**
+ * Whether the node may have received a request that failed with this error. No request is sent before the TLS handshake
+ * is complete.
+ */
 export function mayBeSent(error: unknown): boolean {
   return !UNSENT.has(codeOf(error)) && tlsFault(error) === undefined;
 }
 
-/** The failure of an attempt to connect. It is always final if the server uses another protocol. */
+/**
+ * Converts an error from connecting into a `NodeFailure`. If the server speaks another protocol, the failure is always
+ * final.
+ */
 export function notConnected(
   endpoint: string,
   error: unknown,
@@ -68,7 +78,7 @@ export function notConnected(
   const { reason, absent } = noAnswer(error, attempt);
   if (codeOf(error) === "EPROTONOSUPPORT")
     return new NodeFailure("absent", reason, { isFinal: true });
-  // The answer of the name server may still arrive in time for a later attempt.
+  // A slow DNS lookup is never final, because its answer may arrive in time for a later attempt.
   if (codeOf(error) === SLOW_LOOKUP) return new NodeFailure("absent", reason);
   if (absent) return new NodeFailure("absent", reason, { isFinal });
   return new NodeFailure("rejected", `no node answers at ${endpoint} (${reason})`, { isFinal });
