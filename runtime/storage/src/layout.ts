@@ -27,15 +27,15 @@ const MAGIC = { segment: 0x4c41_5751, checkpoint: 0x504b_4351 } as const;
 /** The header of a file. */
 export interface Header {
   readonly type: "segment" | "checkpoint";
-  /** Seed of the checksums of its frames. */
+  /** The seed for the checksums of the file's frames. */
   readonly seed: number;
   /** The group of a checkpoint; 0 in a segment. */
   readonly group: number;
-  /** Preallocated bytes of a segment, sequence of a checkpoint. */
+  /** For a segment, its preallocated size in bytes. For a checkpoint, its sequence number. */
   readonly argument: number;
 }
 
-/** Encodes a header; other versions are for tests. */
+/** Encodes a file header. Only tests pass a different `version`. */
 export function encodeHeader(header: Header, version: number = FORMAT_VERSION): Uint8Array {
   const bytes = new Uint8Array(HEADER_BYTES);
   const view = new DataView(bytes.buffer);
@@ -109,7 +109,7 @@ export interface Listing {
   readonly unfinished: readonly string[];
 }
 
-/** Sorts the names of a directory. */
+/** Classifies the file names in a log's directory as segments, checkpoints and unfinished files. */
 export function sortNames(names: readonly string[]): Listing {
   const segments: number[] = [];
   const unfinished: string[] = [];

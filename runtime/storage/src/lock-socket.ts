@@ -1,10 +1,11 @@
 /**
- * A socket on which the holder of a data directory's lock listens. It shows whether the holder lives where a pid cannot: a
- * process in another container does not see the holder's pid, and without `/proc` nobody can tell whether a pid has been
- * given to another program. The kernel refuses connections once the holder has ended, and accepts them while it is paused.
+ * A socket on which the holder of a data directory's lock listens. It shows whether the holder is alive in cases where
+ * a pid cannot. A process in another container does not see the holder's pid, and without `/proc` nobody can tell
+ * whether a pid has been reused. The kernel refuses connections once the holder has exited, and accepts them while it
+ * is merely paused.
  *
- * It is a Unix socket in the data directory, or a named pipe on Windows. On a file system without sockets there is none,
- * and the lock relies on the pid.
+ * The socket is a Unix socket in the data directory, or a named pipe on Windows. If the file system does not support
+ * sockets, the lock relies on the pid alone.
  */
 
 import { createHash, randomUUID } from "node:crypto";
@@ -16,7 +17,10 @@ import path from "node:path";
 
 import { errnoOf } from "./errors.ts";
 
-/** `abandoned` proves that the process which made the socket has ended. With `unknown` there may never have been one. */
+/**
+ * What probing a lock's socket has found. `abandoned` proves that the process that created the socket has exited. With
+ * `unknown`, the socket may never have existed.
+ */
 export type SocketState = "listening" | "abandoned" | "unknown";
 
 /** The longest path of a Unix socket that all systems accept. */
@@ -55,7 +59,7 @@ export async function probe(directory: string, name: string): Promise<SocketStat
     return "listening";
   } catch (error) {
     const code = errnoOf(error);
-    // The queue of a paused process is full.
+    // EAGAIN means that the socket's backlog is full, so its process is alive but paused.
     if (code === "EAGAIN") return "listening";
     // The file of a Unix socket outlives its process, whereas a pipe disappears with it.
     const ended = process.platform === "win32" ? "ENOENT" : "ECONNREFUSED";
@@ -66,7 +70,10 @@ export async function probe(directory: string, name: string): Promise<SocketStat
   }
 }
 
-/** If the path is too long for a socket, it leads through a descriptor of the directory or through a temporary link. */
+/**
+ * Returns a usable path to the socket. If the direct path is too long for a socket, the result goes through a file
+ * descriptor of the directory, or through a temporary symlink.
+ */
 function pathTo(directory: string, name: string): SocketPath | undefined {
   try {
     const real = fs.realpathSync.native(directory);
@@ -81,7 +88,7 @@ function pathTo(directory: string, name: string): SocketPath | undefined {
       return { path: `/proc/self/fd/${descriptor}/${name}`, close: () => fs.closeSync(descriptor) };
     }
     const link = path.join(tmpdir(), `quorate-${randomUUID().slice(0, 8)}`);
-    // Node would cut a longer path without an error.
+    // Give up if even this path is too long, because Node would silently truncate it.
     if (Buffer.byteLength(path.join(link, name)) > PATH_BYTES) return undefined;
     fs.symlinkSync(real, link);
     return { path: path.join(link, name), close: () => fs.rmSync(link, { force: true }) };

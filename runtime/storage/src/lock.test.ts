@@ -11,7 +11,7 @@ import type { Processes } from "./lock.ts";
 
 const OWNER = { clusterId: "c1", nodeId: "n1" };
 
-/** A system without `/proc`, on which some program has every pid. */
+/** Simulates a system without `/proc`, on which every pid belongs to some running program. */
 function withoutStartTimes(pid: number): Processes {
   return { self: () => ({ pid, started: "0", boot: "0" }), alive: () => true };
 }

@@ -1,14 +1,15 @@
 /**
- * Locks a data directory against a second process, in the manner of Dekker's algorithm: each
- * process first raises its flag, then looks for others. The flag is an empty file named after the
- * process (pid, start time, boot). Of two processes that start together, at least one sees the
- * other, so they never both continue; sometimes neither does.
+ * Locks a data directory against a second process, in the manner of Dekker's algorithm: each process first raises its
+ * flag, and then looks for other flags. If two processes start together, at least one sees the other. So they never
+ * both continue, although sometimes neither does.
  *
- * If a process has ended, or another process has its pid now, the start time in the name shows it,
- * and any process may remove the flag. An empty file cannot be half-written.
+ * The flag is an empty file, which cannot be half-written. Its name holds the process's pid, start time and boot id.
+ * The start time reveals whether the process has exited or its pid was reused, and any process may then remove the
+ * flag.
  *
- * A process in another container has no pid here, and systems without `/proc` provide no start time. So each process
- * also listens on a socket beside its flag, which decides in those cases. The lock works on one machine: not on a network file system.
+ * A process in another container has no pid here, and systems without `/proc` provide no start time. For those cases,
+ * each process also listens on a socket beside its flag. The lock works on one machine only, not on a network file
+ * system.
  */
 
 import fs from "node:fs";
@@ -33,13 +34,13 @@ export interface Processes {
   alive(identity: ProcessIdentity): boolean;
 }
 
-/** The name of a socket is that of its flag with this ending. */
+/** A lock's socket is named like its flag file, plus this suffix. */
 const SOCKET = ".socket";
 
 /** Locks held by this process, for systems without start times. */
 const held = new Set<string>();
 
-/** Whether a name in a data directory is that of a lock. */
+/** Whether a file name in a data directory belongs to a lock's flag or socket. */
 export function isLockName(name: string): boolean {
   return parseName(name.endsWith(SOCKET) ? name.slice(0, -SOCKET.length) : name) !== undefined;
 }
@@ -65,7 +66,7 @@ async function isRunning(
   const hasStartTime = owner.started !== "0";
   if (hasStartTime && processes.alive(owner)) return true;
   const socket = await probe(directory, nameOf(owner) + SOCKET);
-  // A bare pid may belong to another program by now, so it counts only if there is no socket to ask.
+  // A pid without a start time may belong to another program by now, so it decides only if there is no socket to probe.
   return socket === "unknown" ? !hasStartTime && processes.alive(owner) : socket === "listening";
 }
 
@@ -86,7 +87,7 @@ export class DirectoryLock {
       throw new StorageError({ code: "locked", path: directory, pid: self.pid });
     }
     if (namesake === "abandoned") await removeStale(files, path + SOCKET);
-    // Before the flag, which other containers would take for stale without it.
+    // Listen before raising the flag. Processes in other containers would take a flag without a socket for stale.
     const closeSocket = await listenIn(directory, name + SOCKET);
     try {
       await raise(files, path, self);
@@ -145,7 +146,9 @@ async function raise(files: Files, path: string, self: ProcessIdentity): Promise
   }
 }
 
-/** Two processes that start together may both find it. */
+/**
+ * Removes a stale flag or socket. It may be gone already, because two processes that start together can both find it.
+ */
 async function removeStale(files: Files, path: string): Promise<void> {
   try {
     await files.unlink(path);

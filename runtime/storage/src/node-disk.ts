@@ -26,8 +26,8 @@ const ONE_CALL: boolean = process.platform === "linux";
 export const nodeDisk: Disk = diskWith(true);
 
 /**
- * The same without syncs, for tests: a process that is killed loses nothing, since the operating system has the data, but a power
- * failure loses the last writes.
+ * The local disk without fsync, for tests. A killed process loses nothing, because the operating system has the data,
+ * but a power failure loses the last writes.
  */
 export const unsyncedDisk: Disk = diskWith(false);
 
@@ -59,7 +59,7 @@ function diskWith(isSynced: boolean): Disk {
   };
 }
 
-/** Deno reports some successes with `undefined`. */
+/** Wraps a callback so that success is always reported as `null`. Deno reports some successes as `undefined`. */
 function orNull<Result extends unknown[]>(
   done: (error: Error | null, ...result: Result) => void,
 ): typeof done {
@@ -82,12 +82,15 @@ function flagsOf(mode: OpenMode, isSynced: boolean): number {
   return ONE_CALL && isSynced ? O_RDWR | O_DSYNC : O_RDWR;
 }
 
-/** There is one write at a time, so its state is in fields, and a batch needs no closure. */
+/**
+ * An open file on the local disk. There is only one write at a time, so its state is kept in fields, and writing a
+ * batch needs no closure.
+ */
 class NodeFile implements DiskFile {
   private readonly descriptor: number;
   private readonly isSynced: boolean;
   private from: Uint8Array = new Uint8Array(0);
-  /** Bytes of `from` written so far, and the total. */
+  /** Bytes of the current write that are done so far. `length` is its total size. */
   private written = 0;
   private length = 0;
   private position = 0;

@@ -86,7 +86,7 @@ test("records in a lost sector are identified by a later inventory", async () =>
   const { offset: end = 0 } = frames(whole).at(-1) ?? {};
   let refused = 0;
   let bridged = 0;
-  // The last sectors contain the last marks. Without those, the damage counts as a torn tail.
+  // Skip the last sectors, which contain the last marks. Without those marks, the damage would count as a torn tail.
   for (let sector = SECTOR_BYTES; sector + SECTOR_BYTES < end; sector += SECTOR_BYTES) {
     const zeroed = whole.slice();
     zeroed.fill(sector % (2 * SECTOR_BYTES) === 0 ? 0 : 0xee, sector, sector + SECTOR_BYTES);
@@ -102,7 +102,7 @@ test("records in a lost sector are identified by a later inventory", async () =>
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
       assert.equal(error.code, "corruptRecord");
-      // No inventory covers the last pages yet.
+      // Recovery may refuse only near the end, because no inventory covers the last pages yet.
       assert.ok(end - sector < 3 * 4096, `${sector} of ${end}`);
       refused++;
     }
@@ -211,7 +211,7 @@ test("damage to a record without a placeholder is an error, unless a checkpoint 
   assert.match(error.message, /record 2.*is still needed.*nothing was modified/);
 });
 
-/** The same disk with some unreadable bytes in a file. */
+/** Wraps `disk` so that the bytes from `from` to `to` of one file cannot be read. */
 function unreadable(disk: SimulatedDisk, path: string, from: number, to: number): Disk {
   return {
     open: (name, mode, done) =>

@@ -55,7 +55,7 @@ export interface Recovered {
   readonly listing: Listing;
   /** The last manifest, if there is one. */
   readonly manifest: Manifest | undefined;
-  /** Placeholders that the log must write again. */
+  /** The placeholders that the log has not repeated in an inventory frame yet. */
   readonly inventory: Inventory;
   /** Number of damaged records that were replaced by their placeholders. */
   readonly lost: number;
@@ -70,7 +70,7 @@ export class Recovery {
   private readonly cursor: FrameCursor = new FrameCursor();
   private readonly inventory: Inventory = new Inventory();
   private lost = 0;
-  /** What the visitor threw at a record of the log. */
+  /** The first error that the visitor threw on a record. It is rethrown once the whole log has been checked. */
   private refusal: { readonly error: unknown } | undefined;
   /** Paths of the current segment and of the later ones. */
   private paths: readonly string[] = [];
@@ -78,13 +78,13 @@ export class Recovery {
   private seed: number | undefined;
   /** The next expected sequence number. */
   private next = 1;
-  /** In a log that is open: the sequence number of the first record that is not read. */
+  /** When replaying a log that is in use, the sequence number at which to stop. Undefined in a normal recovery. */
   private end: number | undefined;
   /** Start and end of the last mark in the current segment. */
   private markStart = 0;
   private markEnd = 0;
   private sealed = false;
-  /** The content after an invalid frame in the last segment, with the offset of that frame. */
+  /** Caches what was found after an invalid frame in the last segment, by that frame's offset. */
   private behind: { readonly offset: number; readonly found: Behind } | undefined;
 
   constructor(files: Files, directory: string, visitor: Visitor) {
@@ -119,7 +119,7 @@ export class Recovery {
   async replay(groups: ReadonlySet<number>, end: number): Promise<void> {
     const listing = sortNames(await this.files.list(this.directory));
     this.end = end;
-    // So that a damaged record which such a checkpoint replaces is no error.
+    // Register all groups' checkpoints, so that a damaged record is no error if any checkpoint replaces it.
     for (const { group, sequence } of listing.checkpoints) {
       this.retention.group(group).checkpoint = sequence;
     }
@@ -173,7 +173,7 @@ export class Recovery {
       }
       const { marked, garbageEnd } = await this.lookBehind(window, offset);
       if (marked >= this.next || this.checkpointsBeyond()) throw this.corrupt(path, offset);
-      // An unreadable part may not be torn.
+      // Do not treat an unreadable part as a torn tail, because it may hold durable records.
       const { unreadable } = window;
       if (unreadable !== undefined && unreadable.offset + BLOCK_BYTES > offset)
         throw unreadable.error;
@@ -184,7 +184,10 @@ export class Recovery {
     }
   }
 
-  /** The header and size of a segment were durable before it was renamed. */
+  /**
+   * Reads a segment's header, and returns its preallocated size. Any defect is damage, because header and size were
+   * durable before the segment got its name.
+   */
   private async readHeader(window: FileWindow): Promise<number> {
     await window.load(0, HEADER_BYTES);
     const { path } = window.file;
@@ -260,8 +263,8 @@ export class Recovery {
   }
 
   /**
-   * Without the checkpoint before them, a visitor may fail on valid records. A missing checkpoint is detected at the
-   * end of the log, so an error of the visitor is kept until then.
+   * Passes a record to the visitor, and defers any error until the end of the log. If a checkpoint is missing, the
+   * visitor may fail on valid records, and the missing checkpoint is the better error to report.
    */
   private visit(group: number, record: Uint8Array): void {
     if (this.refusal !== undefined) return;
@@ -299,7 +302,8 @@ export class Recovery {
     const found = await findNext(window, offset, seed, this.next, durable);
     if (found === undefined && isLast) throw this.corrupt(path, offset);
     const end = found?.sequence ?? durable;
-    // A valid frame that was not accepted is an error, wherever it is.
+    // The frame at the expected position has valid checksums but was not accepted. That is corruption, not a gap to
+    // skip.
     if (found?.whole === true && found.offset === offset && end === this.next) {
       throw this.corrupt(path, offset);
     }
@@ -313,7 +317,10 @@ export class Recovery {
     return found.offset + found.size;
   }
 
-  /** Visits the placeholder of the next record. */
+  /**
+   * Passes the next record's placeholder to the visitor, in place of the lost record. Fails if a needed record has no
+   * placeholder.
+   */
   private substitute(path: string, offset: number, identity: Identity | undefined): void {
     if (identity === undefined) throw this.corrupt(path, offset);
     const { group, placeholder } = identity;
@@ -336,7 +343,10 @@ export class Recovery {
     return this.behind.found;
   }
 
-  /** Whether a finished checkpoint, which implies a durable log, began after the end of the log. */
+  /**
+   * Whether a finished checkpoint began after the recovered end of the log. The log was durable up to that checkpoint,
+   * so records must be missing.
+   */
   private checkpointsBeyond(): boolean {
     for (const { checkpoint } of this.retention.groups.values()) {
       if (checkpoint > this.next) return true;
@@ -344,7 +354,7 @@ export class Recovery {
     return false;
   }
 
-  /** Checks that the files in the manifest exist; without a manifest, that none is missing. */
+  /** Checks that the files that the manifest lists exist. Without a manifest, the log must start at record 1. */
   private checkClaims(first: number): void {
     const claimed = this.manifest?.first ?? 1;
     if (first > claimed) throw this.missing(claimed);
@@ -365,7 +375,7 @@ export class Recovery {
   }
 }
 
-/** The last record in an inventory. */
+/** Returns the sequence number of the last record that an inventory covers. */
 function lastOf(payload: Uint8Array): number {
   return readInventory(payload, 0, 0, new Map());
 }

@@ -9,20 +9,20 @@ import { readUint53, writeUint53 } from "./frame.ts";
 /** A segment file of the log. */
 export interface Segment {
   readonly path: string;
-  /** Sequence number of its first record. */
+  /** Sequence number of the segment's first record. */
   readonly first: number;
   /**
-   * For each group in the segment, the sequence number of its last record or a higher one. Known
-   * when the segment is full.
+   * For each group with records in this segment, an upper bound on the sequence number of its last one. Filled in when
+   * the segment is full.
    */
   readonly lastOf: Map<number, number>;
 }
 
-/** The log's state of a group. */
+/** What the log tracks about one group. */
 export interface GroupState {
-  /** Bytes appended since its last checkpoint began. */
+  /** Bytes that the group has appended since its last checkpoint began. */
   bytes: number;
-  /** Sequence number of its last record, 0 if none. */
+  /** Sequence number of the group's last record, or 0 if it has none. */
   last: number;
   /** Sequence number of the last finished checkpoint, 0 if there is none. */
   checkpoint: number;
@@ -30,16 +30,16 @@ export interface GroupState {
 
 /** The content of a manifest. */
 export interface Manifest {
-  /** The log is complete from this record on, or from an earlier one. */
+  /** All records from this sequence number on must exist. Earlier segments may have been deleted. */
   readonly first: number;
-  /** For each group, the checkpoint that must exist, or a later one. */
+  /** For each group, the sequence number of a checkpoint that must exist unless a later one does. */
   readonly checkpoints: ReadonlyMap<number, number>;
 }
 
 /** Tracks groups and segments. */
 export class Retention {
   readonly groups: Map<number, GroupState> = new Map<number, GroupState>();
-  /** Oldest first; the last one is being written. */
+  /** The log's segments, oldest first. The last one is being written. */
   readonly segments: Segment[] = [];
 
   /** The state of a group, created on first use. */
@@ -52,7 +52,7 @@ export class Retention {
     return state;
   }
 
-  /** Adds a segment, which completes the record of the one before it. */
+  /** Adds a new segment, and records which groups have records in the previous one, which is now full. */
   addSegment(path: string, first: number): void {
     const full = this.segments.at(-1);
     if (full !== undefined) {

@@ -97,7 +97,8 @@ test("zeros-before-large-batches: segments for large batches are not filled firs
     await again.wal.close();
     return writes;
   };
-  // Writes of 1 MiB of zeros or of the last byte, and one of the header.
+  // Count the writes that prepare a segment: the header, plus either 1 MiB of zeros at a time or, if it is sparse, only
+  // its last byte.
   assert.deepEqual([await fills(30_000), await fills(100_000)], [4, 2]);
 });
 
@@ -150,7 +151,7 @@ test("torn-tail-or-damage: a torn tail is truncated; other damage is repaired or
     model.accept(torn.recovered);
     assert.equal(model.all.length, 4);
     await torn.wal.close();
-    // The middle of the first record.
+    // Now flip a bit in the middle of the first record.
     model.all = [...all];
     if (placeholders) {
       const bridged = await open(flipped(150));

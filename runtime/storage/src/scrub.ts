@@ -1,6 +1,7 @@
 /**
- * Verifies the files of a log that is open. Recovery reads them only at a start, when it is too late to write a damaged
- * checkpoint again from the state in memory. Nothing here changes a file.
+ * Scrubbing: verifies the log's files in the background while it is in use. Otherwise damage would be found only by
+ * recovery at the next start, when it is too late to rewrite a checkpoint from the state in memory. Nothing here
+ * changes a file.
  */
 
 import { join } from "node:path";
@@ -23,10 +24,12 @@ export interface ScrubbedLog {
   readonly durable: () => number;
 }
 
-/** A file that recovery would need, with the function that reads it and throws at its first damage. */
+/**
+ * The files that recovery would need, by path. Each has a function that reads the file and throws at the first damage.
+ */
 type Checks = ReadonlyMap<string, (pace: Pace) => Promise<void>>;
 
-/** See `Wal.scrub`. */
+/** Reads the files that recovery would need, and returns the paths of the damaged ones. See `Wal.scrub`. */
 export async function scrubLog(
   log: ScrubbedLog,
   pace: Pace,
@@ -41,7 +44,7 @@ export async function scrubLog(
       damaged.push(path);
     }
   }
-  // The log goes on while it is read, and deletes files that are no longer needed.
+  // Report only files that are still needed, because the log may have deleted others while they were being read.
   const needed = checksOf(log);
   return damaged.filter((path) => needed.has(path));
 }

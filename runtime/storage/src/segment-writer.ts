@@ -1,10 +1,12 @@
 /**
- * The current segment and the next one. A segment is created under a temporary name, filled with
- * zeros and synced *before* it is renamed, so that later writes change no metadata, and its header
- * is never torn. It is renamed only when all records before its first sequence number are durable.
+ * Manages the segment file that is being written, and prepares the next one.
  *
- * The zeros double the bytes that are written. So while batches are large, and the metadata is a small part of
- * each sync, a segment is a sparse file instead, which reads as zeros, too.
+ * A segment is created under a temporary name, filled with zeros and synced *before* it is renamed. That way later
+ * writes change no file metadata, and its header is never torn. It is renamed only when all records before its first
+ * sequence number are durable.
+ *
+ * The zeros double the bytes written. While batches are large, metadata is only a small part of each sync, so the next
+ * segment is created as a sparse file instead, which also reads as zeros.
  */
 
 import { join } from "node:path";
@@ -15,10 +17,10 @@ import { frameBytes, SEAL, writeFrame } from "./frame.ts";
 import { encodeHeader, HEADER_BYTES, PREPARED_NAME, segmentName } from "./layout.ts";
 
 const ZEROS_BYTES = 1024 * 1024;
-/** Larger files are synced in parts: one large flush would delay the syncs of the log. */
+/** Files larger than this are synced in parts, because one large flush would delay the log's own syncs. */
 export const FLUSH_BYTES: number = 4 * 1024 * 1024;
 
-/** From this average size of batches on, segments are sparse. */
+/** If the average batch is larger than this, the next segment is created as a sparse file. */
 const LARGE_BATCH_BYTES = 32 * 1024;
 
 /** Settings for new segments. */
@@ -86,11 +88,11 @@ export class SegmentWriter {
   offset: number;
   /** Whether the current segment takes no further records, because it is damaged. */
   isAbandoned = false;
-  /** Batches in the current segment, and their bytes, in this run. */
+  /** Number of batches written to the current segment since the log was opened. `batchBytes` is their total size. */
   private batches = 0;
   private batchBytes = 0;
   private prepared: Promise<OpenSegment> | undefined;
-  /** The write of the previous segment's seal. */
+  /** Resolves when the previous segment's seal, the frame that ends it, is durable. */
   private sealing: Promise<void> = Promise.resolve();
 
   constructor(settings: SegmentSettings, current: OpenSegment, first: number, offset: number) {
@@ -105,8 +107,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Whether a batch fits into the current segment. The first batch always does, since a segment may
-   * exceed its preallocated size, and so does a mark without records.
+   * Whether a batch may go into the current segment. A segment's first batch always may, because a segment can grow
+   * beyond its preallocated size. So may a batch that has only a mark and no records.
    */
   fits(batch: Batch): boolean {
     if (batch.records === 0 || batch.first === this.first) return true;
@@ -148,7 +150,9 @@ export class SegmentWriter {
     }
   }
 
-  /** Each segment is twice as large as the one before, so that a log with few records stays small. */
+  /**
+   * Starts preparing the next segment. Sizes double up to `segmentBytes`, so that a log with few records stays small.
+   */
   private prepare(): Promise<OpenSegment> {
     const capacity = Math.min(this.settings.segmentBytes, this.current.capacity * 2);
     const isSparse = this.batchBytes > this.batches * LARGE_BATCH_BYTES;
@@ -158,7 +162,7 @@ export class SegmentWriter {
   }
 }
 
-/** Records at the end of a segment that the next one exists. */
+/** Ends a segment with a seal frame, which records that the next segment exists, and closes the file. */
 async function seal(file: OpenFile, offset: number, seed: number, first: number): Promise<void> {
   const bytes = new Uint8Array(frameBytes(0));
   writeFrame(bytes, new DataView(bytes.buffer), 0, seed, SEAL, 0, first);

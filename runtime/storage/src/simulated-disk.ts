@@ -15,7 +15,7 @@ import { type Disk, type DiskFile, type Done, type Got, type OpenMode } from "./
 
 const SECTOR_BYTES = 512;
 
-/** An operation before it runs, for hooks. */
+/** Describes an operation that is about to run, for the `fault` hook. */
 export interface DiskOperation {
   readonly type:
     | "open"
@@ -35,14 +35,14 @@ export interface DiskOperation {
   readonly index: number;
 }
 
-/** The decision of a hook: success, an error with this system code, or a crash during the operation. */
+/** What the `fault` hook decides: `undefined` for success, a system error code, or a crash during the operation. */
 export type DiskFault = undefined | "crash" | `E${string}`;
 
 interface Node {
   /** The content that the running system reads. */
   bytes: Uint8Array;
   size: number;
-  /** The content on the medium. */
+  /** The content on the physical medium, which survives a power cut. */
   durable: Uint8Array;
   durableSize: number;
   /** Sectors written since the last sync. */
@@ -54,7 +54,10 @@ interface Entries {
   readonly durable: Map<string, Node>;
 }
 
-/** The disk. After a crash it never calls back; `restart` returns the disk with the surviving data. */
+/**
+ * An in-memory disk with injectable faults. After a crash it never calls back, and `restart` returns a new disk with
+ * the surviving data.
+ */
 export class SimulatedDisk implements Disk {
   /** Called before every operation. */
   fault: (operation: DiskOperation) => DiskFault = () => undefined;
@@ -106,7 +109,7 @@ export class SimulatedDisk implements Disk {
     return node?.bytes.subarray(0, node.size);
   }
 
-  /** Replaces a file durably, without the process. */
+  /** Replaces a file instantly and durably, bypassing the fault hook, as if done while the process was down. */
   overwrite(path: string, content: Uint8Array): void {
     const entries = this.entries(path);
     const node = emptyNode();
@@ -118,7 +121,7 @@ export class SimulatedDisk implements Disk {
     entries?.durable.set(basename(path), node);
   }
 
-  /** Removes a file durably, without the process. */
+  /** Removes a file instantly and durably, bypassing the fault hook, as if done while the process was down. */
   remove(path: string): void {
     this.entries(path)?.current.delete(basename(path));
     this.entries(path)?.durable.delete(basename(path));

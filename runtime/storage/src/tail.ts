@@ -15,7 +15,7 @@ export interface Tail {
   readonly capacity: number;
   /** Offset of the next batch. */
   readonly offset: number;
-  /** Offset of the last mark. All records before it are durable. */
+  /** Offset of the last mark, a frame that proves that all records before it were durable. */
   readonly markStart: number;
   /** Whether no record follows that mark. */
   readonly endsWithMark: boolean;
@@ -23,7 +23,7 @@ export interface Tail {
   readonly garbageEnd: number;
 }
 
-/** The content after the last valid frame. */
+/** What a segment contains after its last valid frame. */
 export interface Behind {
   /** Sequence number of the last mark or seal, before which all records were durable; -1 if there is none. */
   readonly marked: number;
@@ -77,7 +77,7 @@ export async function repairTail(
   return tail.offset + mark.length;
 }
 
-/** The bytes up to the last one that is not zero. */
+/** Returns the length of `bytes` without its trailing zeros. */
 function usedBytes(bytes: Uint8Array): number {
   if (Buffer.compare(bytes, ZEROS.subarray(0, bytes.length)) === 0) return 0;
   let end = bytes.length;

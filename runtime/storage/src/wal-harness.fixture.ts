@@ -14,7 +14,7 @@ export const DIRECTORY = "/wal";
 const COMPACT = 0xffff_ffff;
 const PLACEHOLDER = 0xffff_fffe;
 
-/** Operations of the log's host. */
+/** One step that a test performs on the log, as its host would. */
 export type Step =
   | { readonly type: "append"; readonly group: number; readonly bytes: number }
   | { readonly type: "flush" }
@@ -82,7 +82,10 @@ export class Model {
     return this.all.filter((each) => each.group === group);
   }
 
-  /** Records that replace all earlier ones of a group: the same records, or one with their number. */
+  /**
+   * Yields the records of a group's checkpoint: either the same records again, or with `compact` a single record that
+   * lists their ids.
+   */
   *checkpoint(group: number, compact: boolean): Generator<Uint8Array> {
     const mine = this.of(group);
     if (compact) {

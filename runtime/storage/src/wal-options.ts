@@ -10,35 +10,41 @@ export type StartTimer = (delayMs: number, callback: () => void) => () => void;
 export interface WalOptions {
   /** Directory of the files. Created if its parent exists. */
   readonly directory: string;
-  /** All records up to this position are durable. Called once per batch, with increasing positions. */
+  /** Called when all records up to `position` are durable. It is called once per batch, with increasing positions. */
   onDurable(position: number): void;
   /** Called at most once, after a permanent failure: no further record becomes durable. */
   onFailure(error: StorageError): void;
-  /** A batch has become durable after this many ms. */
+  /** Called after each durable write, with its duration and size. */
   onSync?(durationMs: number, bytes: number): void;
-  /** A checkpoint was abandoned, since it does not fit on the disk. The log continues. */
+  /** Called when a checkpoint was abandoned because it does not fit on the disk. The log keeps working. */
   onCheckpointTooLarge?(): void;
-  /** Maximum bytes to preallocate per segment; default 64 MiB. The first has at most 4 MiB, each further one twice as many as the last. */
+  /**
+   * Maximum bytes to preallocate per segment; default 64 MiB. The first segment has at most 4 MiB, and each further one
+   * is twice as large as the last.
+   */
   readonly segmentBytes?: number;
   /** Maximum size of a batch; default 4 MiB. A single record may be longer. */
   readonly batchBytes?: number;
   /** Bytes of a checkpoint written per turn of the event loop; default 1 MiB. */
   readonly sliceBytes?: number;
-  /** Pause in ms between these slices, omitted while the log grows quickly; default 10. */
+  /** Pause in ms between the slices of a checkpoint; default 10. It is skipped while the log grows quickly. */
   readonly slicePauseMs?: number;
-  /** Idle time in ms after which a mark is written, so that damage of the last batch can be detected; default 100. */
+  /**
+   * After this many idle ms, the log writes a mark, a frame that confirms the last batch. Recovery can then tell damage
+   * to that batch from a torn write. Default 100.
+   */
   readonly idleMarkMs?: number;
   /** Whether a missing log is an error (`missingSegment`). Default false. */
   readonly mustExist?: boolean;
-  /** Default: the local disk. */
+  /** The file system to use. Default: the local disk. */
   readonly disk?: Disk;
-  /** Default: `setTimeout`, which does not keep the process alive. */
+  /** Starts the log's timers. Default: a `setTimeout` that does not keep the process alive. */
   readonly startTimer?: StartTimer;
 }
 
 /** Increasing counters for metrics. Bytes are as on disk. */
 export interface WalStatistics {
-  /** Durable records, the log's own included. */
+  /** Number of durable records, including the log's own manifests. */
   records: number;
   /** Durable bytes in the log. */
   bytes: number;
@@ -46,14 +52,14 @@ export interface WalStatistics {
   batches: number;
   /** Number of durable writes to the log: batches and marks. */
   syncs: number;
-  /** Time that they took together. */
+  /** Total duration of those durable writes. */
   syncMs: number;
   segmentsCreated: number;
   segmentsDeleted: number;
-  /** Finished checkpoints, and bytes written for finished and abandoned ones. */
+  /** Number of finished checkpoints. `checkpointBytes` also counts the bytes written for abandoned ones. */
   checkpoints: number;
   checkpointBytes: number;
-  /** Time from beginning to end of all finished checkpoints together. */
+  /** Total duration of all finished checkpoints. */
   checkpointMs: number;
   /** Damaged records that were replaced by their placeholders when the log was opened. */
   recordsLost: number;

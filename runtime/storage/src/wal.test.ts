@@ -189,7 +189,10 @@ test("a checkpoint is written in slices, one per turn of the event loop", async 
   assert.ok(!disk.names(DIRECTORY).some((name) => name.startsWith("checkpoint")));
 });
 
-/** Opens a log with a checkpoint of 30 slices in its first pause. Pauses end only when the test calls them. */
+/**
+ * Opens a log and starts a checkpoint of 30 slices, which stops at its first pause. A pause ends only when the test
+ * calls its callback.
+ */
 async function pausedCheckpoint(disk: SimulatedDisk): Promise<[Wal, Set<() => void>]> {
   const slicePauseMs = 7;
   const pauses = new Set<() => void>();

@@ -53,7 +53,7 @@ export class Wal {
   private readonly idleMarkMs: number;
   private readonly startTimer: StartTimer;
   private readonly retention: Retention;
-  /** Placeholders that will be written again later. */
+  /** Placeholders that will be written a second time, further on in the log, in case a whole sector is lost. */
   private readonly inventory: Inventory;
   private readonly segments: SegmentWriter;
   private readonly checkpointer: Checkpointer;
@@ -61,9 +61,12 @@ export class Wal {
   private next: number;
   /** Sequence number of the last durable record. */
   private durable: number;
-  /** Sequence number of the last record that is followed by a mark on disk. */
+  /** Sequence number of the last record that is followed on disk by a mark, the frame that confirms it as durable. */
   private marked: number;
-  /** The batch that is being filled, complete ones, the one that is being written, and empty ones. */
+  /**
+   * The batch that new records go into. Full batches wait in `cut`, `writing` is on its way to the disk, and `spare`
+   * holds empty ones for reuse.
+   */
   private filling: Batch = new Batch();
   private readonly cut: Batch[] = [];
   private writing: Batch | undefined;
@@ -181,7 +184,7 @@ export class Wal {
     return this.retention.holders;
   }
 
-  /** Number of files with records, without checkpoints. */
+  /** Number of segment files, not counting checkpoints. */
   get segmentCount(): number {
     return this.retention.segments.length;
   }
@@ -193,12 +196,11 @@ export class Wal {
 
   /**
    * Copies a record into the next batch, which `flush` writes.
-   *
    * @param group - A 32-bit unsigned integer below 0xFFFFFFFF.
-   * @param placeholder - Recovered in place of this record if its bytes are damaged. Without a
-   * placeholder, or with one beyond 65,535 bytes, the log cannot be opened then.
+   * @param placeholder - What recovery returns instead of this record if its bytes are damaged. If there is no
+   *   placeholder, or it exceeds 65,535 bytes, such damage prevents the log from opening.
    * @returns The record's position. Positions increase, with gaps.
-   * @throws StorageError the earlier failure; `closed`; `recordTooLarge` beyond 64 MiB.
+   * @throws StorageError if the log has failed earlier or is `closed`, and `recordTooLarge` beyond 64 MiB.
    */
   append(group: number, record: Uint8Array, placeholder: Uint8Array = NOTHING): number {
     this.refuseIfOver();
@@ -224,12 +226,12 @@ export class Wal {
   }
 
   /**
-   * Replaces all earlier records of the group by these, in the background. They are read in slices
-   * over several turns of the event loop, so they must not change in the meantime. Recovery must
-   * give the same state from either, since after a crash or `close` the earlier records may still
-   * be there. A newer checkpoint of the same group replaces one that has not begun.
+   * Writes a checkpoint in the background: `records` replace all of the group's earlier records. They are read in
+   * slices over several turns of the event loop, so they must not change in the meantime.
    *
-   * @throws StorageError the earlier failure; `closed`.
+   * The checkpoint and the earlier records must recover to the same state, because a crash or `close` may leave either.
+   * A newer checkpoint of the same group replaces one that has not begun.
+   * @throws StorageError if the log has failed earlier or is `closed`.
    */
   checkpoint(group: number, records: CheckpointRecords): void {
     this.refuseIfOver();
@@ -281,7 +283,7 @@ export class Wal {
    */
   async beginSegment(): Promise<void> {
     this.segments.isAbandoned = true;
-    // Only a record moves the log to the next segment, and a manifest is one that changes nothing.
+    // The log moves to the next segment only when it writes a record, so append a manifest, which changes nothing.
     while (this.segments.isAbandoned) {
       this.refuseIfOver();
       await this.durableBelow(this.appendManifest() + 1);
@@ -449,7 +451,10 @@ export class Wal {
     for (const waiter of this.waiters.splice(0)) waiter();
   }
 
-  /** Makes a failure final. An error that is no fault of the disk is a bug and stops the process. */
+  /**
+   * Puts the log into its permanent failed state. An error other than a `StorageError` is a bug, and also crashes the
+   * process.
+   */
   private fail(error: unknown): void {
     if (!(error instanceof StorageError)) {
       setImmediate(() => {
@@ -485,7 +490,7 @@ async function begin(options: WalOptions, files: Files): Promise<Omit<Recovered,
   return { seed, next: 1, retention, inventory, tail, manifest: undefined, lost: 0 };
 }
 
-/** The placeholder, if it fits into a frame's header. */
+/** Returns the placeholder if it fits into a frame's header, and an empty one otherwise. */
 function shortEnough(placeholder: Uint8Array): Uint8Array {
   return placeholder.length > MAX_PLACEHOLDER_BYTES ? NOTHING : placeholder;
 }

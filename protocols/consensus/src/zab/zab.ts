@@ -6,16 +6,16 @@
  * phases. The names below are the paper's, with ours in brackets.
  *
  * 1. Discovery. Followers send their accepted epochs in CEPOCH (`followerInfo`). With a quorum of them, the leader
- *   proposes a later epoch in NEWEPOCH (`leaderInfo`). A follower accepts it with ACK-E (`ackEpoch`), and from then on
- *   ignores earlier leaders. Unlike in the paper, a leader that learns of a newer history resigns instead of adopting
- *   it.
+ *    proposes a later epoch in NEWEPOCH (`leaderInfo`). A follower accepts it with ACK-E (`ackEpoch`), and from then on
+ *    ignores earlier leaders. Unlike in the paper, a leader that learns of a newer history resigns instead of adopting
+ *    it.
  *
  * 2. Synchronisation. The leader brings each follower's history in line with its own (`sync`), and sends NEWLEADER
- *   (`newLeader`). A follower persists the history and answers ACK-LD (`ack` with `synced`). With a quorum of these,
- *   the leader is established, commits its history, and sends COMMIT-LD (`upToDate`).
+ *    (`newLeader`). A follower persists the history and answers ACK-LD (`ack` with `synced`). With a quorum of these,
+ *    the leader is established, commits its history, and sends COMMIT-LD (`upToDate`).
  *
  * 3. Broadcast. The leader sends PROPOSE (`propose`), followers persist the entries and send ACK (`ack`), and the
- *   leader sends COMMIT (`commit`) for what a quorum holds.
+ *    leader sends COMMIT (`commit`) for what a quorum holds.
  *
  * This class dispatches events and makes the decisions that need a quorum. Its parts are {@link Election}, {@link
  * FollowerSession}, {@link ZabLeadership} with a {@link LeaderSession} for each member, and {@link History}, the
