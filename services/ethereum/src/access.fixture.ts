@@ -1,4 +1,7 @@
-/** The rights over HTTP and WebSocket. A chain is public, and a transaction is authorized by its signature. */
+/**
+ * The expected access rights for each RPC method over HTTP and WebSocket. Anyone may call them, because a chain is
+ * public and a transaction is authorized by its own signature.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -42,7 +45,7 @@ export const access: AccessTable = tableOf(
   "proof-of-authority",
   `${PUBLIC} hardhat_metadata hardhat_setBalance`,
 );
-/** Any client may use all accounts and set the state. */
+/** On a development chain, any client may also send from every account and change the state directly. */
 export const developmentChain: AccessTable = tableOf("dev", `${PUBLIC} ${DEVELOPMENT}`);
 
 type Send = (request: object) => Promise<string>;

@@ -1,6 +1,7 @@
 /**
- * What the page needs to show a protocol, besides its subject for the lab. `V` is the displayed part of a node's
- * state. All members are methods or data, so that displays of different protocols can be in one table.
+ * A display is everything that the web app needs to show one simulated protocol: its picture, its buttons, its tasks
+ * and its wording. `V` is the view, the part of a node's state that is shown. All members are methods or plain data, so
+ * that displays with different view types fit into one table.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -20,14 +21,14 @@ export interface Messages {
   isReply(message: unknown): boolean;
 }
 
-/** How a node looks. Each tone has a shape and a colour. */
+/** The look of a node's role. Each tone has its own shape and colour. */
 export type Tone = "leading" | "trying" | "following";
 
 export interface Face {
   readonly tone: Tone;
-  /** The role, below the node. */
+  /** The name of the node's role, shown below the node. */
   readonly role: string;
-  /** A second line inside the node. */
+  /** A second line of text inside the node, such as "term 3". */
   readonly detail: string;
 }
 
@@ -37,28 +38,34 @@ export interface Headline {
   readonly tone: "good" | "waiting" | "bad";
 }
 
-/** A button for an operation of a client. */
+/** A button that sends a client operation, such as a write. */
 export interface Operation {
   readonly label: string;
   readonly key: string;
   readonly hint: string;
-  /** Whether a request of the subject's clients to `node`, one of `nodes`, is such an operation. */
+  /**
+   * Whether a generated client request to `node` is the kind of operation that this button sends. `nodes` is the whole
+   * cluster.
+   */
   accepts(request: unknown, node: NodeId, nodes: readonly NodeId[]): boolean;
-  /** Time advances to the first moment at which this holds, and stops: the reader could not hit it by hand. */
+  /**
+   * After the operation, playback skips to the first moment at which this returns true, and pauses. Use it for moments
+   * that are too brief for the reader to hit by hand.
+   */
   stopsAt?(frame: Frame): boolean;
 }
 
-/** A button that performs actions. Without any, it is disabled. */
+/** A button that performs simulator actions. It is disabled if `actions` is empty. */
 export interface ActionButton {
   readonly label: string;
   readonly key: string;
   readonly hint?: string;
   readonly actions: readonly Action[];
-  /** Time advances to the first moment at which this holds, before the actions are performed. */
+  /** Delays the actions: playback first skips to the earliest moment at which this returns true. */
   isDue?(frame: Frame): boolean;
 }
 
-/** A new run, as far as a display may act on it: see `Session`. */
+/** The part of a `Session` that a display may use to set up a new run. */
 interface Opening {
   readonly recording: { readonly nodes: readonly NodeId[] };
   seek(ms: number): void;
@@ -71,9 +78,12 @@ interface Opening {
 export interface Goal<V> {
   readonly title: string;
   readonly task: string;
-  /** Shown when the goal is reached. */
+  /** The explanation that is shown once the goal is reached. */
   readonly lesson: string;
-  /** Whether the state of a moment fulfils the task. Goals are reached one after the other. */
+  /**
+   * Whether the task is done at the frame's time. Goals count only in order, and `sinceMs` is when the previous one was
+   * reached.
+   */
   isReached(frame: Frame<V>, sinceMs: number): boolean;
 }
 
@@ -81,18 +91,18 @@ export interface PanelProps<V> {
   readonly frame: Frame<V>;
 }
 
-/** A drawing of the cluster. */
+/** The props of a stage, the component that draws a protocol's cluster. */
 export interface StageProps {
   readonly frame: Frame;
   readonly display: Display;
-  /** The size of its box in pixels. */
+  /** The size of the stage's box in pixels. */
   readonly width: number;
   readonly height: number;
   readonly selected?: NodeId | undefined;
-  /** Without these functions, it is only a picture. */
+  /** These callbacks make the picture interactive. They are absent where it is only shown. */
   readonly onSelect?: ((node: NodeId) => void) | undefined;
   readonly onLink?: (from: NodeId, to: NodeId) => void;
-  /** Sends a node the request that the words spell out: see `Workload.ask`. */
+  /** Sends a node a specific client request, given as words that `Workload.ask` parses. */
   readonly onAsk?: (node: NodeId, words: readonly string[]) => void;
   readonly onAct?: (...actions: readonly Action[]) => void;
 }
@@ -103,29 +113,35 @@ export interface Display<V = unknown> extends Recordable<V> {
   readonly purpose: string;
   /** The numbers of nodes that the page offers. Default: 3 to 7. */
   readonly sizes?: readonly number[];
-  /** The protocol's picture: in play, in lessons and for a failing seed. */
+  /** The component that draws the protocol. It is used in the Play view, in lessons, and to explain a failing run. */
   readonly stage: (this: void, props: StageProps) => ComponentChildren;
-  /** Virtual milliseconds per millisecond. Default: 0.1. */
+  /** The default playback speed, in virtual milliseconds per real millisecond. Default: 0.1. */
   readonly speed?: number;
-  /** Settings of a new run that differ from the defaults of the subject. */
+  /** The settings for a new run, where they differ from the simulator's defaults for this protocol. */
   readonly settings: Settings;
-  /** Other settings that the page offers for a new run. */
+  /** Alternative settings that the reader can pick from a menu for a new run. */
   readonly variants?: readonly { readonly title: string; readonly settings: Settings }[];
-  /** For a picture with the page's shapes for messages. */
+  /** Classifies the protocol's messages. Only pictures that use the shared message shapes need this. */
   readonly messages?: Messages;
   readonly operations: readonly Operation[];
   readonly goals: readonly Goal<V>[];
-  /** What is done at the start of a new run, if nothing would move otherwise. */
+  /** Sets up a new run, for protocols that would otherwise sit idle. */
   opening?(session: Opening): void;
-  /** Further buttons, after those of the operations. */
+  /** Returns extra buttons, which appear after those for client operations. */
   buttons?(frame: Frame<V>, selected: NodeId | undefined): readonly ActionButton[];
-  /** For the logs. With faces and `messages`, a space-time diagram follows the first screen. */
+  /**
+   * Describes a node's role, for the replicated-log protocols. If a display has both `face` and `messages`, the page
+   * adds a space-time diagram below the first screen.
+   */
   face?(view: V): Face;
-  /** The state of a node in the transcripts of lessons. */
+  /** Describes a node's state for the lessons' transcripts. */
   stateText(view: V): string;
-  /** Where a client sends its requests. @param selected - A running node that the reader has selected. */
+  /**
+   * Picks the node to which the next client request goes.
+   * @param selected - The node that the reader has selected, if it is running.
+   */
   target(frame: Frame<V>, selected?: NodeId): NodeId | undefined;
   headline(frame: Frame<V>): Headline;
-  /** A card beside the picture. */
+  /** An optional card that is shown beside the picture. */
   panel?(this: void, props: PanelProps<V>): ComponentChildren;
 }

@@ -5,21 +5,21 @@
 
 export interface Step {
   readonly atMs: number;
-  /** What the page shows at this moment. */
+  /** The text that describes the situation at this moment. */
   readonly text: string;
   readonly question: string;
   readonly answers: readonly string[];
   /** Index of the right answer. */
   readonly right: number;
-  /** Shown with the answer, while the run continues to the next step. */
+  /** The explanation of the right answer. It is shown while the run plays on to the next step. */
   readonly because: string;
 }
 
 export interface Lesson {
-  /** In addresses. */
+  /** The lesson's identifier in URLs. */
   readonly name: string;
   readonly title: string;
-  /** Where the paper says it. */
+  /** The paper and section that the lesson is based on. */
   readonly source: string;
   readonly run: string;
   readonly steps: readonly Step[];

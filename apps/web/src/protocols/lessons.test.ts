@@ -1,6 +1,7 @@
 /**
- * The runs of the lessons as text, in `lessons.txt` of each family: what the page shows at each question, and what happens until the
- * next one. A change of a protocol that makes a lesson wrong shows there. `QUORATE_TRANSCRIPTS=write` rewrites the file.
+ * Compares each lesson's run with its transcript in the folder's `lessons.txt`. The transcript records what the page
+ * shows at each question, and what happens until the next one, so a protocol change that makes a lesson wrong shows up
+ * as a diff. Set `QUORATE_TRANSCRIPTS=write` to regenerate the files.
  */
 
 import assert from "node:assert/strict";
@@ -28,7 +29,7 @@ function momentText(session: Session, sinceMs: number): string {
   ].join("\n");
 }
 
-/** A line for each node. In a large cluster, nodes with the same state are counted. */
+/** Returns one line for each node. In a large cluster, nodes with the same state share a line that counts them. */
 function linesOf(states: readonly (readonly [id: string, state: string])[]): readonly string[] {
   if (states.length < 20) return states.map((each) => each.join(" "));
   return [...new Set(states.map(([, state]) => state))].map((state) => {
@@ -84,7 +85,7 @@ for (const protocol of PROTOCOLS) {
 
 test("every lesson has its own name, steps in order, and different answers", async () => {
   const lessons = (await Promise.all(PROTOCOLS.map(loadLessons))).flat();
-  // Protocols and lessons share their addresses.
+  // Protocol names and lesson names both appear in `#lessons/NAME`, so they must all be distinct.
   const names = [...PROTOCOLS, ...lessons].map(({ name }) => name);
   assert.deepEqual([...new Set(names)], names);
   for (const { name, steps, endMs } of lessons) {

@@ -1,4 +1,7 @@
-/** Steps from top to bottom, with a line for each node and an arrow for each message. */
+/**
+ * Draws the steps that led to a violation from top to bottom, with a vertical line for each node and an arrow for each
+ * message.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import { eventText, type TraceEvent } from "@quorate/lab";
@@ -7,16 +10,19 @@ import type { ComponentChildren } from "preact";
 interface CauseListProps {
   readonly events: readonly TraceEvent[];
   readonly nodes: readonly NodeId[];
-  /** Earlier steps are also in the run beside this one. */
+  /** The first step at which the runs with and without the planted bug differ. Earlier steps are styled as shared. */
   readonly differsFrom?: number | undefined;
   readonly selected: TraceEvent | undefined;
   readonly onSelect: (event: TraceEvent) => void;
 }
 
-/** In pixels, as in the style sheet. */
+/** The height of a row and the width of a node's column, in pixels. They must match the style sheet. */
 const ROW = 32;
 const COLUMN = 30;
-/** The lines of many nodes share this width, and have no names. */
+/**
+ * The diagram's maximum width in pixels. In a large cluster the nodes' lines are squeezed into it, and lose their
+ * labels.
+ */
 const WIDEST = 210;
 const DOT = 5;
 
@@ -94,7 +100,7 @@ interface ArrowProps {
   readonly x: (node: NodeId) => number;
 }
 
-/** Ends before the dot of the receiver. */
+/** Draws a message's arrow, which stops just short of the receiving step's dot. */
 function Arrow({ event, from, to, x }: ArrowProps): ComponentChildren {
   if (event.kind !== "message" || from === undefined) return null;
   const [x1, x2, y2] = [x(event.from!), x(event.node!), to.get(event.step)!];

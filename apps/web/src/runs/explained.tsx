@@ -1,4 +1,7 @@
-/** A violated invariant, and the steps that led to it: with the planted bug, or without. */
+/**
+ * Shows a violated invariant and the steps that led to it. The reader can switch to the same run without the planted
+ * bug.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import { effectTexts, eventText, type TraceEvent } from "@quorate/lab";
@@ -7,7 +10,7 @@ import type { ComponentChildren } from "preact";
 import { CauseList } from "./cause-list.tsx";
 import type { Explanation } from "./explanation.ts";
 
-/** More steps make no explanation. A shrunk run has fewer. */
+/** At most this many steps are listed, because more would not explain anything. A shrunk run has fewer. */
 const MOST = 60;
 
 export function Verdict({ finding, sentence }: Explanation): ComponentChildren {

@@ -15,41 +15,49 @@ import { LONGEST_MS } from "../play/session.ts";
 
 const MOST_STEPS = 2_000_000;
 
-/** Longer runs take too much memory. */
+/** Limits on the length of a run that is explained. A longer run would take too much memory. */
 interface Limits {
-  /** The most steps that are shown. */
+  /** The most steps that a run may have to be shown. */
   readonly steps?: number;
-  /** The most events that are traced. Default: that of `Tracer`. */
+  /** The most events that are traced. Defaults to `Tracer`'s own limit. */
   readonly traced?: number;
 }
 
 export interface Explanation {
-  /** Undefined if every invariant held. */
+  /** The violation, or undefined if every invariant held. */
   readonly finding: Finding | undefined;
-  /** The invariant, as on the protocol's page. */
+  /** The violated invariant as a sentence, worded as in the protocol's documentation. */
   readonly sentence: string | undefined;
   /** Number of steps of the whole run. */
   readonly steps: number;
   readonly endMs: number;
-  /** The steps that led to the end of the run, in order. None if it is too long to be traced. */
+  /** The steps that causally led to the end of the run, in order. The list is empty if the run is too long to trace. */
   readonly causes: readonly TraceEvent[];
-  /** The same run without the planted bug; undefined if there is none, or if it had no effect. */
+  /**
+   * The same run without the planted bug. It is undefined if the run has no planted bug, or if the bug had no effect.
+   */
   readonly correct: CorrectRun | undefined;
 }
 
 interface CorrectRun {
   /** Whether every invariant holds without the bug. */
   readonly isFixed: boolean;
-  /** The first different step of each run. It is undefined if the run without the bug ends before. */
+  /**
+   * The first step at which the two runs differ, in each run. The second is undefined if the run without the bug has
+   * ended by then.
+   */
   readonly firstDifferent: readonly [withBug: TraceEvent, without: TraceEvent | undefined];
   /**
-   * The steps that led to the last one of the same node at the same time. Those before the first different one are in
-   * both runs.
+   * The causes to compare with the buggy run's: the steps that led to the same node's last step, up to the same time.
+   * Those before `firstDifferent` occur in both runs.
    */
   readonly causes: readonly TraceEvent[];
 }
 
-/** @throws RunError if the run is invalid or too long to be shown. */
+/**
+ * Replays a run, and traces the steps that led to its end.
+ * @throws RunError if the run is invalid or too long to be shown.
+ */
 export function explain(subject: Subject, run: Run, limits: Limits = {}): Explanation {
   const { finding, steps, atMs: endMs } = play(subject, run);
   if (endMs > LONGEST_MS || steps > (limits.steps ?? MOST_STEPS)) {
@@ -80,13 +88,16 @@ function traced(
     const { finding } = play(subject, run, { spectator: tracer });
     return { finding, events: tracer.finish() };
   } catch (error) {
-    // The run is valid, so the trace has become too long.
+    // The run has already been replayed without an error, so a `RunError` here means that the trace grew too long.
     if (error instanceof RunError) return { events: [] };
     throw error;
   }
 }
 
-/** Both runs have the same steps until the bug has an effect, since they have the same seed. */
+/**
+ * Replays the run without its planted bug, and finds where the two diverge. They have the same seed, so their steps are
+ * identical until the bug has an effect.
+ */
 function correctRun(
   subject: Subject,
   run: Run,
@@ -105,7 +116,10 @@ function correctRun(
   };
 }
 
-/** Without `eager`: a message that need not wait for the disk is the same either way. */
+/**
+ * Serializes an event for comparison. The `eager` flag is left out, because it makes no difference to a message that
+ * has no disk write to wait for.
+ */
 function textOf(event: TraceEvent | undefined): string {
   return JSON.stringify(event, (key, value: unknown) => (key === "eager" ? undefined : value));
 }

@@ -1,6 +1,6 @@
 /**
- * A space-time diagram of the last moments (Lamport 1978): a line for each node, time to the right, an arrow for each
- * message.
+ * A space-time diagram of the most recent part of a run (Lamport 1978). Each node is a horizontal line, time runs to
+ * the right, and each message is an arrow.
  */
 
 import type { ComponentChildren } from "preact";

@@ -1,4 +1,4 @@
-/** A node in a picture, as a button for mouse and keyboard. */
+/** Components that make a node in a picture selectable with the mouse and the keyboard. */
 
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
@@ -11,7 +11,7 @@ interface NodeButtonProps extends Pick<StageProps, "selected" | "onSelect"> {
   readonly children: ComponentChildren;
 }
 
-/** Only a text if nodes cannot be selected. */
+/** A button that selects a node. Without `onSelect` it renders as plain text. */
 export function NodeButton(props: NodeButtonProps): ComponentChildren {
   const { id, selected, onSelect, children } = props;
   const shared = { class: props.class, "data-node": id, children };
@@ -23,7 +23,7 @@ export function NodeButton(props: NodeButtonProps): ComponentChildren {
 
 interface NodeLabelProps extends Pick<StageProps, "frame" | "selected" | "onSelect"> {
   readonly id: NodeId;
-  /** Shown unless the node has a fault. */
+  /** The node's role. If the node has a fault, the fault is shown instead. */
   readonly role: string;
 }
 

@@ -1,4 +1,4 @@
-/** The protocol's picture in a box that takes the room that is left, and its legend. */
+/** Renders a protocol's picture in a box that fills the remaining space, with the legend below it. */
 
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";

@@ -1,10 +1,10 @@
-/** The shape of a message. The same on the ring, in the diagram and in the legend. */
+/** The shapes that stand for messages. The pictures and their legends all use the same ones. */
 
 import type { ComponentChildren } from "preact";
 
 import type { Display, MessageKind, Messages } from "../protocols/display.ts";
 
-/** In pixels. */
+/** A position in pixels. */
 export interface Point {
   readonly x: number;
   readonly y: number;
@@ -57,7 +57,10 @@ export function Cross({ at: { x, y }, size }: Pick<ShapeProps, "at" | "size">): 
   return <path class="cross" d={path} />;
 }
 
-/** @param kinds - The kinds of messages of a protocol. */
+/**
+ * The legend that explains the shape of each kind of message in a protocol.
+ * @param kinds - The kinds of messages of a protocol.
+ */
 export function Legend({ kinds }: { readonly kinds: Messages["legend"] }): ComponentChildren {
   const at = { x: 9, y: 9 };
   return (

@@ -1,6 +1,6 @@
 /**
- * Changes of the members. Each action shows its command, and the reason if the cluster would refuse it now. A removal
- * needs a second click.
+ * The status page's card for membership changes. Each action shows its equivalent command and, if the cluster would
+ * refuse it now, the reason. Removing a member needs a second click.
  */
 
 import type { ComponentChildren } from "preact";
@@ -14,17 +14,23 @@ import { groupsOf } from "./summary.ts";
 
 interface Action {
   readonly label: string;
-  /** Of `quorate members`, and the end of the path. */
+  /** The subcommand of `quorate members`, which is also the last segment of the request's path. */
   readonly command: string;
-  /** Empty if the action is possible. */
+  /** Why the cluster would refuse the action, or an empty string if it is possible. */
   readonly refusal: string;
 }
 
-/** Time for the second click, and between two checks of a removal. */
+/** How long the page waits for the confirming click. It is also the interval between dry runs of a removal. */
 const CONFIRM_MS = 5000;
-/** A click so soon after another one belongs to a double click, or to a key that is held. */
+/**
+ * A click that follows the previous one sooner than this is no confirmation, because it comes from a double click or a
+ * held key.
+ */
 const HASTY_MS = 700;
-/** Without this, a command reaches the cluster at the default ports, which may be another one. */
+/**
+ * The address of this node, for the commands that the page shows. Without it, a command would use the default ports,
+ * where a different cluster may be running.
+ */
 export const ENDPOINTS: string = location.protocol === "https:" ? location.origin : location.host;
 
 export function Actions({ members }: { readonly members: readonly Member[] }): ComponentChildren {
@@ -33,7 +39,7 @@ export function Actions({ members }: { readonly members: readonly Member[] }): C
   const [result, setResult] = useState("");
   const [isRunning, setRunning] = useState(false);
   const name = (members.find((member) => member.name === chosen) ?? members[0])?.name ?? "";
-  // A dry run also shows whether the page has the rights of an operator.
+  // Poll a dry run of the removal. Its result also shows whether the reader has operator rights.
   const trial = usePolled("/members/remove", { name, dryRun: true }, headers, CONFIRM_MS);
   const isDenied = trial?.refusal?.code === "forbidden";
   const run = async ({ label, command }: Action): Promise<void> => {

@@ -1,9 +1,14 @@
-/** The place in the status page, after the `#` of its address, so that links and the browser's history work. */
+/**
+ * The status page keeps its current location after the `#` of the URL, so that links and the browser's history work.
+ */
 
 export interface StatusRoute {
-  /** "" for the overview, `locks`, `transactions`, or the name of a group with keys or znodes. */
+  /**
+   * The open tab: "" for the overview, `locks`, `transactions`, or the name of a replication group that holds keys or
+   * znodes.
+   */
   readonly tab: string;
-  /** The prefix or the parent that is listed. */
+  /** The etcd key prefix or the parent znode whose entries are listed. */
   readonly path?: string | undefined;
   /** The key or znode that is shown beside the list. */
   readonly chosen?: string | undefined;

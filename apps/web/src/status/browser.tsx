@@ -1,4 +1,7 @@
-/** The keys of an etcd store by prefix, or the znodes of ZooKeeper by parent: a page of them, the chosen one, and their changes. */
+/**
+ * The status page's data browser. It lists an etcd store's keys by prefix, or ZooKeeper's znodes by parent, one page at
+ * a time. It also shows the selected entry and live changes.
+ */
 
 import type { Entry } from "@quorate/service/things";
 import type { ComponentChildren } from "preact";
@@ -75,7 +78,7 @@ interface CrumbsProps {
   readonly isTree: boolean;
 }
 
-/** A link for each part of the path. */
+/** Breadcrumbs: a link for each segment of the path. */
 function Crumbs({ group, path, isTree }: CrumbsProps): ComponentChildren {
   const parts = path.match(isTree ? /\/[^/]+/g : /.[^/]*\/?/gsu) ?? [];
   return (
@@ -126,7 +129,8 @@ function Row({
 }): ComponentChildren {
   const { path, value, revision, owner, children = 0 } = entry;
   const { tab } = place;
-  // A prefix need not end where a part of a key does.
+  // An etcd prefix may end in the middle of a key's segment, so strip only its complete segments from the displayed
+  // name.
   const known = isEtcd(tab) ? place.path!.replace(/[^/]*$/, "") : path.replace(/[^/]*$/, "");
   const name = (path.startsWith(known) && path.slice(known.length)) || path;
   const link = linkTo(children > 0 ? { tab, path } : { ...place, chosen: path });

@@ -1,4 +1,7 @@
-/** A watch of a prefix or a subtree. It starts on request, since it takes one of the browser's few connections to the node. */
+/**
+ * Shows live changes under a key prefix or in a znode subtree. The watch starts only when the reader asks, because it
+ * occupies one of the browser's few connections to the node.
+ */
 
 import type { Change, Changes } from "@quorate/service/things";
 import type { ComponentChildren } from "preact";
@@ -11,7 +14,7 @@ import { post } from "./requests.ts";
 
 const KEPT = 100;
 
-/** A change, or a note about the watch. */
+/** One line in the list: a change, or a message about the watch itself. */
 interface Line {
   readonly id: number;
   readonly content: Change | string;
@@ -107,7 +110,7 @@ async function readLines(response: Response, onLine: (changes: Changes) => void)
   for (let part = await reader.read(); !part.done; part = await reader.read()) {
     const lines = (rest + part.value).split("\n");
     rest = lines.pop()!;
-    // The page and the node are of one build.
+    // The cast is safe because the page and the node that serves it come from the same build.
     for (const line of lines) onLine(JSON.parse(line) as Changes);
   }
 }

@@ -1,4 +1,4 @@
-/** A line chart over the time of day. Its legend has the values at a chosen moment. */
+/** A line chart with the time of day on its x axis. Its legend shows each line's value at a selected moment. */
 
 import type { ComponentChildren } from "preact";
 
@@ -12,7 +12,7 @@ export interface Line {
   readonly limit?: number | undefined;
 }
 
-/** The chart shows the `seconds` before `nowMs`; the chosen moment is `agoMs` before it. */
+/** The time range of a chart: the last `seconds` before `nowMs`. The selected moment is `agoMs` before `nowMs`. */
 interface Span {
   readonly nowMs: number;
   readonly agoMs: number;
@@ -21,13 +21,13 @@ interface Span {
 
 interface ChartProps {
   readonly title: string;
-  /** A value with its unit. */
+  /** Formats a value with its unit. */
   readonly format: (value: number) => string;
   readonly lines: readonly Line[];
   readonly span: Span;
 }
 
-/** Points that are further apart are not connected: the node did not run. */
+/** Points further apart than this are not connected, because the node was not running between them. */
 const GAP_MS = 15_000;
 /** Number of line styles in the style sheet. */
 const STYLES = 6;
@@ -76,7 +76,10 @@ interface AxesProps extends Pick<ChartProps, "format" | "span"> {
   readonly ticks: readonly number[];
 }
 
-/** In per cent of the plot, so that the labels keep their size at any width. */
+/**
+ * Draws the axes. Positions are percentages of the plot instead of scaled units, so that the labels keep their size at
+ * any width.
+ */
 function Axes({ ticks, format, span: { nowMs, seconds } }: AxesProps): ComponentChildren {
   const fromMs = nowMs - 1000 * seconds;
   return (
@@ -107,7 +110,10 @@ function Axes({ ticks, format, span: { nowMs, seconds } }: AxesProps): Component
   );
 }
 
-/** A line begins with the interval of its first sample, so that a single sample is visible. */
+/**
+ * Returns a line's SVG path. Each segment starts one sampling interval before its first sample, so that even a single
+ * sample is visible.
+ */
 function outline({ points }: Line, top: number, { nowMs, seconds }: Span): string {
   const xOf = (atMs: number): string => Math.max(0, seconds - (nowMs - atMs) / 1000).toFixed(1);
   const steps = points.map(({ atMs, value }, i) => {

@@ -1,17 +1,17 @@
-/** What the reader has signed in with. It stays in the memory of the page. */
+/** The credentials that the reader has signed in with. They are kept only in the page's memory. */
 
 import { createContext, type Context } from "preact";
 import { useContext } from "preact/hooks";
 
 export interface Login {
-  /** For the reader: "as ann". */
+  /** How the page describes the login to the reader, such as "as ann". */
   readonly label: string;
   readonly authorization: string;
 }
 
 export interface Credentials {
   readonly operatorToken: string;
-  /** By the name of the group. */
+  /** The reader's login for each replication group, by the group's name. */
   readonly logins: Readonly<Record<string, Login | undefined>>;
 }
 
@@ -22,7 +22,7 @@ export const NO_CREDENTIALS: Credentials = { operatorToken: "", logins: {} };
 export const SignedIn: Context<readonly [Credentials, (changed: Credentials) => void]> =
   createContext<readonly [Credentials, (changed: Credentials) => void]>([NO_CREDENTIALS, () => {}]);
 
-/** The headers of requests about a group. A group gets no login of another one. */
+/** Returns the authentication headers for requests about a group. One group's login is never sent to another. */
 export function useHeaders(group: string): RequestHeaders {
   const [{ operatorToken, logins }] = useContext(SignedIn);
   const authorization = logins[group]?.authorization;

@@ -1,4 +1,4 @@
-/** One key or znode: its value as text, JSON or a hex dump, and its metadata. */
+/** Shows one key or znode: its value as text, JSON or a hex dump, and its metadata. */
 
 import type { Preview } from "@quorate/service/things";
 import type { ComponentChildren } from "preact";
@@ -11,7 +11,7 @@ import { type Answer, post, useView } from "./requests.ts";
 import { Refused } from "./sign-in.tsx";
 import { shownValue } from "./value-text.ts";
 
-/** Of a larger value, the page shows only the beginning. */
+/** The page fetches and shows at most this many bytes from the start of a value. */
 const SHOWN_BYTES = 16_000;
 
 export function Previewed({

@@ -1,4 +1,4 @@
-/** Numbers as texts for people. */
+/** Formats durations, counts and sizes for people to read. */
 
 export function duration(ms: number): string {
   const seconds = Math.floor(ms / 1000);
@@ -15,7 +15,7 @@ export function count(value: number): string {
   return value.toLocaleString("en");
 }
 
-/** A count with its noun. */
+/** Formats a count with its noun in the singular or plural, as in "1 key" or "2 keys". */
 export function counted(value: number, one: string, many: string = `${one}s`): string {
   return `${count(value)} ${value === 1 ? one : many}`;
 }

@@ -1,4 +1,7 @@
-/** Charts of the samples that the nodes keep, their values at any moment, and the events of all nodes. */
+/**
+ * The status page's history: charts of the metrics that the nodes sample, a slider for reading their values at any
+ * moment, and all nodes' events.
+ */
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
@@ -8,7 +11,7 @@ import { decimal, duration, size } from "./format.ts";
 import { type Monitor, SAMPLE_MS } from "./monitor.ts";
 import type { Measure, MemberHistory } from "./reports.ts";
 
-/** The charts show the time since the first sample, but at least this much. */
+/** The charts cover the time since the first sample, but never less than this. */
 const LEAST_SECONDS = 120;
 const STEP_SECONDS = SAMPLE_MS / 1000;
 
@@ -16,7 +19,8 @@ export function History({ monitor }: { readonly monitor: Monitor }): ComponentCh
   const { histories, nowMs, events } = monitor;
   const [chosenMs, choose] = useState<number | undefined>(undefined);
   const firstMs = Math.min(...histories.map(({ samples }) => samples[0]?.atMs ?? nowMs));
-  // The steps of the slider begin at its minimum, so its length is a multiple of them.
+  // Round the span up to whole slider steps. A range input counts its steps from its minimum, so "now" would otherwise
+  // be out of reach.
   const seconds = Math.max(LEAST_SECONDS, STEP_SECONDS * Math.ceil((nowMs - firstMs) / SAMPLE_MS));
   const agoMs = Math.min(nowMs - (chosenMs ?? nowMs), 1000 * seconds);
   return (
@@ -84,7 +88,7 @@ function chartsOf(histories: readonly MemberHistory[]) {
   ];
 }
 
-/** The highest value of all lines in each interval. */
+/** Combines several lines into one that has their highest value in each sampling interval. */
 function highest(name: string, lines: readonly Line[]): Line {
   const values = new Map<number, number>();
   for (const { atMs, value } of lines.flatMap(({ points }) => points)) {
@@ -95,7 +99,10 @@ function highest(name: string, lines: readonly Line[]): Line {
   return { name, points: points.toSorted((a, b) => a.atMs - b.atMs) };
 }
 
-/** With the date unless it is today: the last election may have been weeks ago. */
+/**
+ * Formats a time of day. The date is added unless it is today, because an event such as the last election may be weeks
+ * old.
+ */
 function timeOf(atMs: number, nowMs: number): string {
   const date = new Date(atMs);
   const day = date.toDateString();

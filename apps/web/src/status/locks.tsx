@@ -1,4 +1,4 @@
-/** The held locks and the elections of each service, with their holders and waiters. */
+/** Shows each service's held locks and leader elections, with their holders and waiters. */
 
 import type { Lock, Participant } from "@quorate/service/things";
 import type { ComponentChildren } from "preact";
@@ -11,7 +11,7 @@ import { useView } from "./requests.ts";
 import { Access } from "./sign-in.tsx";
 import { isStore } from "./summary.ts";
 
-/** In the card of a service. */
+/** How many locks a service's card on the overview lists. */
 const BRIEF = 3;
 
 export function Locks({ groups }: { readonly groups: readonly string[] }): ComponentChildren {
@@ -33,7 +33,7 @@ export function Locks({ groups }: { readonly groups: readonly string[] }): Compo
   );
 }
 
-/** The first locks of a group, if the reader may see any. */
+/** Lists a group's first few locks for its card on the overview. The list is empty if the reader may not see any. */
 export function FirstLocks({ group }: { readonly group: string }): ComponentChildren {
   const { locks = [] } = useView(group, "locks", {})?.value ?? {};
   return (

@@ -1,6 +1,7 @@
 /**
- * The table of members, with a row for each of their groups. ARIA roles are explicit, since the narrow layout removes
- * the display of a table, and with it its meaning.
+ * The table of cluster members, with a row for each replication group on each member. The ARIA roles are explicit
+ * because the narrow layout overrides the table's CSS `display`, which would otherwise hide its structure from screen
+ * readers.
  */
 
 import type { ComponentChildren } from "preact";
@@ -52,7 +53,7 @@ export function Members({ cluster, groups }: MembersProps): ComponentChildren {
   );
 }
 
-/** The cells of the node span all its rows. */
+/** Returns a member's rows, one for each of its groups. The cells about the node itself span all of these rows. */
 function rowsOf(member: Member, summaries: readonly Summary[]): readonly ComponentChildren[] {
   const ofNode = nodeCells(member);
   const [first = {}, ...others] =

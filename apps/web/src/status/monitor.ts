@@ -4,12 +4,12 @@ import type { ClusterStatus, MemberHistory, PastEvent } from "./reports.ts";
 import { summariesOf, type Summary } from "./summary.ts";
 
 const STATUS_MS = 1000;
-/** The interval at which nodes take samples. */
+/** The interval at which nodes sample their metrics. */
 export const SAMPLE_MS = 5000;
-/** Nodes keep their samples for so long. */
+/** How long nodes keep their metric samples. */
 const SPAN_MS = 900_000;
 const STALE_MS = 3000;
-/** Responses that a rate is taken over. */
+/** The number of recent status responses over which a rate is averaged. */
 const RATE_RESPONSES = 6;
 const MOST_EVENTS = 50;
 
@@ -18,11 +18,11 @@ export class Monitor {
   histories: readonly MemberHistory[] = [];
   /** Whether the node has stopped answering. */
   isStale = false;
-  /** The last change, for screen readers. */
+  /** The latest change as a sentence, to be announced by screen readers. */
   announcement = "";
-  /** The last responses, with their times by `performance.now`. */
+  /** The groups in the latest status responses, each with the `performance.now()` at which it arrived. */
   private recent: readonly { readonly atMs: number; readonly groups: readonly Summary[] }[] = [];
-  /** Events that only this page has seen. */
+  /** Events that the page has noticed itself and that no node reports, such as a member that stops answering. */
   private observed: readonly PastEvent[] = [];
   /** How far the node's clock is ahead of the browser's. */
   private aheadMs = 0;
@@ -37,7 +37,7 @@ export class Monitor {
     void repeat(() => this.pollHistory(), SAMPLE_MS);
   }
 
-  /** The time of the node. */
+  /** The current time by the node's clock. */
   get nowMs(): number {
     return Date.now() + this.aheadMs;
   }
@@ -64,7 +64,10 @@ export class Monitor {
       .slice(0, MOST_EVENTS);
   }
 
-  /** Committed entries per second; undefined before the second response, or if the index has fallen. */
+  /**
+   * Returns a group's committed entries per second. It is undefined before the second response, or if the commit index
+   * has gone down.
+   */
   rateOf({ name, commitIndex }: Summary): number | undefined {
     const first = this.recent[0]!;
     const before = first.groups.find((group) => group.name === name)?.commitIndex ?? Infinity;
@@ -75,7 +78,8 @@ export class Monitor {
   private async pollStatus(): Promise<void> {
     const cluster = await this.get<ClusterStatus>("/cluster", 2500);
     if (cluster !== undefined) this.accept(cluster);
-    // The age alone does not decide: a suspended page has sent no requests.
+    // Old data alone does not mean that the node is down, because a suspended tab sends no requests. So also require a
+    // failed poll.
     const isStale = cluster === undefined && this.ageMs > STALE_MS;
     const node = this.cluster?.answeredBy;
     if (isStale !== this.isStale && node !== undefined) {
@@ -91,7 +95,7 @@ export class Monitor {
     for (const { name, leader, term } of groups) {
       const before = this.groups.find((group) => group.name === name);
       const isNew = before !== undefined && (before.leader !== leader || before.term !== term);
-      // The event itself is in the history of the leader.
+      // Only announce the new leader. The event list gets the same news from the leader's own history.
       if (isNew && leader !== null) this.announcement = `${leader} leads ${name} in term ${term}`;
     }
     for (const { name, report } of cluster.members) {
@@ -109,7 +113,10 @@ export class Monitor {
     this.observed = [...this.observed, { atMs: this.nowMs, text }].slice(-MOST_EVENTS);
   }
 
-  /** Members that do not answer keep their last history while the charts can show it. */
+  /**
+   * Fetches all members' histories. A member that does not answer keeps its previous history until that is too old for
+   * the charts.
+   */
   private async pollHistory(): Promise<void> {
     const latest = await this.get<readonly MemberHistory[]>("/cluster/history", 4000);
     if (latest === undefined) return;
@@ -119,14 +126,14 @@ export class Monitor {
     });
   }
 
-  /** Undefined without a response. */
+  /** Fetches JSON from the node. Returns undefined if the request fails or times out. */
   private async get<T>(path: string, timeoutMs: number): Promise<T | undefined> {
     try {
       const response = await fetch(path, { signal: AbortSignal.timeout(timeoutMs) });
       const differenceMs = Date.parse(response.headers.get("Date") ?? "") - Date.now();
-      // The header has whole seconds.
+      // The `Date` header has only whole seconds, so small differences between the clocks are ignored.
       this.aheadMs = Math.abs(differenceMs) > 5000 ? differenceMs : 0;
-      // The page and the node are of one build.
+      // The cast is safe because the page and the node that serves it come from the same build.
       return response.ok ? ((await response.json()) as T) : undefined;
     } catch {
       return undefined;

@@ -1,4 +1,4 @@
-/** The status page of a node. Without a response it turns grey, since its content may be outdated. */
+/** A node's status page. It turns grey when the node stops answering, because its content may then be out of date. */
 
 import { type ComponentChildren, render } from "preact";
 import { useState } from "preact/hooks";
@@ -74,7 +74,7 @@ function Page({ monitor }: { readonly monitor: Monitor }): ComponentChildren {
   );
 }
 
-/** Titles by the names of the tabs. */
+/** Returns the tabs that this cluster's groups call for, as a map from tab name to title. */
 function tabsOf(groups: readonly string[]): ReadonlyMap<string, string> {
   const tabs = new Map([["", "Overview"]]);
   for (const group of groups.filter(isStore)) {

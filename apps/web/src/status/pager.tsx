@@ -1,17 +1,23 @@
-/** The buttons between the pages of a list. Each page names only the beginning of the next, so the earlier ones are kept. */
+/**
+ * The Previous and Next buttons of a paged list. A response only has a cursor for the next page, so the cursors of
+ * earlier pages are remembered here.
+ */
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 
 export interface Pages {
-  /** The beginning of the present page; "" for the first. */
+  /** The cursor at which the current page starts, or "" for the first page. */
   readonly from: string;
   readonly earlier: readonly string[];
   readonly back: () => void;
   readonly forward: (next: string) => void;
 }
 
-/** @param list - Another text returns to the first page. */
+/**
+ * Keeps track of the current page in a list.
+ * @param list - Identifies the list. When it changes, paging starts again at the first page.
+ */
 export function usePages(list: string): Pages {
   const [state, set] = useState({ list, starts: [""] });
   const starts = state.list === list ? state.starts : [""];
@@ -31,7 +37,8 @@ interface PagerProps {
 export function Pager({ pages, next }: PagerProps): ComponentChildren {
   const { earlier, back, forward } = pages;
   if (earlier.length === 0 && next === undefined) return undefined;
-  // A disabled button would lose the focus while the next page loads.
+  // Use `aria-disabled` instead of `disabled`, because a disabled button would lose the focus while the next page
+  // loads.
   return (
     <span class="pager row">
       <button

@@ -14,7 +14,7 @@ export interface Member {
   readonly name: string;
   readonly http: string;
   readonly services: Readonly<Record<string, string>>;
-  /** Absent if the member did not answer, for `reason`. */
+  /** The member's own status. It is absent if the member did not answer, and `reason` then says why. */
   readonly report?: Report;
   readonly reason?: string;
 }
@@ -22,12 +22,12 @@ export interface Member {
 interface Report {
   readonly healthy: boolean;
   readonly reason: string;
-  /** Why each service that has failed does not serve, by its name. */
+  /** The reason why each failed service is not serving, by service name. */
   readonly failures?: Readonly<Record<string, string>>;
   readonly uptimeMs: number;
   readonly peers: Readonly<Record<string, boolean>>;
   readonly groups: readonly Group[];
-  /** Of the services without a replicated log. */
+  /** The metrics of the services that have no replicated log, by service name. */
   readonly stats: Readonly<Record<string, Stats>>;
   readonly counters: Stats;
 }
@@ -60,7 +60,7 @@ export interface MemberHistory {
 export type Measure = "entries" | "medianMs" | "p99Ms" | "syncMs" | "residentBytes";
 
 export interface PastEvent {
-  /** Milliseconds since 1970. */
+  /** When the event happened, in milliseconds since the Unix epoch. */
   readonly atMs: number;
   readonly text: string;
 }

@@ -1,4 +1,4 @@
-/** Operations and views of the node that served the page. */
+/** Sends requests to the node that served the page: operator actions, and queries for a service's data ("views"). */
 
 import type { Details, Listing, LockListing } from "@quorate/service/things";
 import { useEffect, useState } from "preact/hooks";
@@ -7,7 +7,10 @@ import { type RequestHeaders, useHeaders } from "./credentials.ts";
 
 export interface Refusal {
   readonly error: string;
-  /** `forbidden` asks for the operator token, `login` and `permission` for a login at the service. */
+  /**
+   * The kind of refusal. `forbidden` means that the operator token is needed. `login` and `permission` mean that the
+   * reader must sign in to the service.
+   */
   readonly code?: string;
 }
 
@@ -15,7 +18,7 @@ export type Answer<T> =
   | { readonly value: T; readonly refusal?: undefined }
   | { readonly value?: undefined; readonly refusal: Refusal };
 
-/** By the name of the view. */
+/** The response type of each view, by the view's name. */
 interface ViewResponses {
   readonly list: Listing;
   readonly details: Details;
@@ -24,12 +27,15 @@ interface ViewResponses {
 
 const TIMEOUT_MS = 15_000;
 
-/** @param read - Reads a successful response. Default: as JSON. */
+/**
+ * Posts JSON to the node. A failure is returned as a refusal instead of being thrown.
+ * @param read - Reads a successful response. By default it is parsed as JSON.
+ */
 export async function post<T>(
   path: string,
   body: object,
   headers: RequestHeaders,
-  // The page and the node are of one build.
+  // The cast is safe because the page and the node that serves it come from the same build.
   read: (response: Response) => Promise<T> = (response) => response.json() as Promise<T>,
   signal: AbortSignal | null = null,
 ): Promise<Answer<T>> {
@@ -47,7 +53,10 @@ export async function post<T>(
   }
 }
 
-/** The latest answer to a request that is repeated while the page is visible; undefined before the first. */
+/**
+ * Repeats a request while the page is visible, and returns the latest answer. It returns undefined until the first
+ * answer arrives.
+ */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- The caller knows the response at its path.
 export function usePolled<T>(
   path: string,
@@ -66,7 +75,8 @@ export function usePolled<T>(
         : await post<T>(path, body, headers, undefined, AbortSignal.timeout(TIMEOUT_MS));
       if (!isCurrent) return;
       if (answer !== undefined) setLatest({ request, answer });
-      // Only another token changes this answer.
+      // Stop polling after `forbidden`. Only a different token can change that answer, and entering one restarts the
+      // polling.
       if (answer?.refusal?.code !== "forbidden") timer = setTimeout(() => void poll(), pauseMs);
     };
     void poll();
@@ -78,7 +88,7 @@ export function usePolled<T>(
   return latest?.request === request ? latest.answer : undefined;
 }
 
-/** The latest answer of a view of a group, with the reader's credentials. */
+/** Polls one of a group's views with the reader's credentials, and returns the latest answer. */
 export function useView<Name extends keyof ViewResponses>(
   group: string,
   name: Name,

@@ -1,4 +1,4 @@
-/** A card for each service, with its stats and its first locks. */
+/** Shows a card for each service, with its metrics and its first few locks. */
 
 import type { ComponentChildren } from "preact";
 
@@ -11,7 +11,7 @@ import { groupsOf, hasLocks, type Summary } from "./summary.ts";
 interface Service {
   readonly name: string;
   readonly note: string;
-  /** Texts by their labels. */
+  /** The formatted metrics, by label. */
   readonly values: ReadonlyMap<string, string>;
 }
 
@@ -20,7 +20,7 @@ interface ServicesProps {
   readonly monitor: Monitor;
 }
 
-/** Stats that count what is at one node, and are added up. */
+/** The metrics that each node counts only for itself. A card shows their sum over all nodes. */
 const LOCAL = new Set([
   "watchers",
   "pending",
@@ -66,7 +66,10 @@ function withLog(group: Summary, members: readonly Member[], rate: number | unde
   return { name, note: `${engine}, ${led}`, values };
 }
 
-/** Services such as blockchains. Their nodes may differ, so the highest value is shown. */
+/**
+ * Describes the services without a replicated log, such as blockchains. Their nodes may report different values, so the
+ * highest is shown.
+ */
 function withoutLog(members: readonly Member[]): readonly Service[] {
   const nodes = members.map(({ report }) => report?.stats ?? {});
   return Array.from(new Set(nodes.flatMap(Object.keys)), (name) => {
@@ -79,7 +82,10 @@ function withoutLog(members: readonly Member[]): readonly Service[] {
   });
 }
 
-/** The name of a stat in words, and its value with a unit: `shared`, or the sum over `nodes`. */
+/**
+ * Returns a metric's label and its formatted value. The value is `shared`, or the sum over `nodes` for a metric in
+ * `LOCAL`.
+ */
 function labelled(stat: string, shared: number, nodes: readonly Stats[]): [string, string] {
   const value = LOCAL.has(stat) ? nodes.reduce((sum, each) => sum + (each[stat] ?? 0), 0) : shared;
   const label = stat.replaceAll(/_|(?=[A-Z])/g, " ").toLowerCase();

@@ -1,4 +1,4 @@
-/** The forms for the credentials of a service's clients, and for the operator token. */
+/** The forms for signing in to a service as one of its clients, and for entering the operator token. */
 
 import type { ComponentChildren } from "preact";
 import { useContext, useState } from "preact/hooks";
@@ -9,11 +9,11 @@ import { isEtcd } from "./summary.ts";
 
 interface AccessProps {
   readonly group: string;
-  /** Of the latest request. */
+  /** Why the node refused the latest request, if it did. */
   readonly refusal: Refusal | undefined;
 }
 
-/** The reader's login at a group, and what to do about a refusal. */
+/** Shows who the reader is signed in to a group as. After a refusal, it shows the form that can resolve it. */
 export function Access({ group, refusal }: AccessProps): ComponentChildren {
   const [credentials, change] = useContext(SignedIn);
   const [isOpen, setOpen] = useState(false);
@@ -23,7 +23,8 @@ export function Access({ group, refusal }: AccessProps): ComponentChildren {
     change({ ...credentials, logins: { ...credentials.logins, [group]: next } });
   };
   const isDenied = refusal?.code === "login" || refusal?.code === "permission";
-  // Without authentication, etcd has no login. With it, it refuses a client without one.
+  // etcd needs no optional "Sign in" button. With authentication off there is no login, and with it on etcd refuses the
+  // request, which opens the form.
   const isOffered = login === undefined && !isDenied && !isEtcd(group);
   const isAsked = login === undefined && refusal?.code === "login" && isEtcd(group);
   return (
@@ -131,7 +132,10 @@ function LoginForm({ group, onLogin }: LoginFormProps): ComponentChildren {
   );
 }
 
-/** etcd exchanges the password for a token. The other services check the credentials of each request. */
+/**
+ * Turns the form into a login. etcd exchanges the password for a token, while the other services check the credentials
+ * with each request.
+ */
 async function logIn(
   group: string,
   form: HTMLFormElement,
@@ -142,7 +146,7 @@ async function logIn(
   if (group === "chubby")
     return { value: { label: "with a token", authorization: `Bearer ${secret.trim()}` } };
   if (group === "zookeeper") {
-    // A header has one character per byte.
+    // A header value holds one byte per character, so encode the text as UTF-8 and pass the bytes as characters.
     const bytes = new TextEncoder().encode(`${fieldOf(form, "scheme")} ${user}:${secret}`);
     return { value: { label, authorization: String.fromCharCode(...bytes) } };
   }

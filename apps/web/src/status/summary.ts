@@ -1,10 +1,12 @@
-/** The state of the groups and of the whole cluster, according to the nodes that answer. */
+/**
+ * Summarizes the state of each replication group and of the whole cluster, from the reports of the nodes that answer.
+ */
 
 import type { Group, Member } from "./reports.ts";
 
 /** A group as its leader reports it, with the highest commit index of all members. */
 export interface Summary extends Group {
-  /** How many more voters may fail; negative without a quorum. */
+  /** How many more voters can fail before the group loses its quorum. It is negative if the quorum is already lost. */
   readonly spare: number;
 }
 
@@ -13,7 +15,7 @@ export interface Verdict {
   readonly text: string;
 }
 
-/** Whether a group has keys: etcd, or a key space of the transaction manager. */
+/** Whether a group is an etcd store: the `etcd` group itself, or one of the transaction manager's key spaces. */
 export function isEtcd(group: string): boolean {
   return group === "etcd" || group.startsWith("keyspace-");
 }
@@ -34,7 +36,8 @@ export function groupsOf(members: readonly Member[]): readonly Group[] {
 
 export function summariesOf(members: readonly Member[]): readonly Summary[] {
   const all = groupsOf(members);
-  // Its followers name a leader that is too busy to answer in time.
+  // Prefer the report with the highest term that names a leader, and the leader's own among those. A follower's report
+  // stands in when the leader is too busy to answer in time.
   const rank = ({ leader, term, role }: Group): number =>
     leader === null ? -1 : 2 * term + Number(role === "leader");
   return Array.from(new Set(all.map(({ name }) => name)), (name) => {
@@ -51,7 +54,7 @@ export function summariesOf(members: readonly Member[]): readonly Summary[] {
   });
 }
 
-/** The alarms of these groups, each of them once; undefined without any. */
+/** Lists the groups' distinct alarms as one text, or returns undefined if there are none. */
 export function alarmsOf(groups: readonly Group[]): string | undefined {
   const names = new Set(groups.flatMap(({ alarms = [] }) => alarms));
   return names.size === 0 ? undefined : `ALARM ${[...names].join(", ")}`;
@@ -70,7 +73,8 @@ export function verdictOf(members: readonly Member[]): Verdict {
     return { tone: "bad", text: `Writes to ${names} are rejected: ${alarmsOf(alarmed)}` };
   }
   if (summaries.length === 0) {
-    // These services have no replicated log. How many nodes they need depends on the service.
+    // This cluster runs only services without a replicated log. How many nodes they need depends on the service, so
+    // just report how many work.
     const able = members.filter(({ report }) => report?.healthy === true).length;
     if (able === members.length) return { tone: "good", text: "Working" };
     return { tone: "waiting", text: `${able} of ${members.length} nodes work` };
@@ -84,7 +88,7 @@ export function verdictOf(members: readonly Member[]): Verdict {
   };
 }
 
-/** Which members answer, and how alarms end. */
+/** Returns the text below the headline: which members are not answering, and how to clear any alarms. */
 export function explanationOf(members: readonly Member[]): string {
   const silent = members.filter(({ report }) => report === undefined);
   const names = silent.map(({ name, reason }) => `${name} (${reason})`).join(", ");

@@ -1,4 +1,7 @@
-/** The transactions in doubt, as `quorate tx list` has them, and the branches that other coordinators have prepared here. */
+/**
+ * Shows the transactions in doubt, as `quorate tx list` does, and the branches that other coordinators have prepared in
+ * this cluster.
+ */
 
 import type { Listing, TxView } from "@quorate/commit/ledger";
 import type { ComponentChildren } from "preact";
@@ -10,13 +13,13 @@ import { Pager, usePages } from "./pager.tsx";
 import { usePolled } from "./requests.ts";
 import { Refused } from "./sign-in.tsx";
 
-/** Each request queries all participants. */
+/** The pause between polls. It is long because each poll queries all participants. */
 const PAUSE_MS = 5000;
 const PAGE = 50;
 
 interface TransactionsProps {
   readonly nowMs: number;
-  /** The groups with keys. */
+  /** The names of the groups that are etcd stores. */
   readonly keyspaces: readonly string[];
 }
 

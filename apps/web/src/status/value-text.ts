@@ -1,16 +1,19 @@
-/** A value as a text for people. */
+/** Formats a stored value for display, as text, indented JSON or a hex dump. */
 
 export interface ShownValue {
   readonly format: "text" | "JSON" | "binary";
   readonly text: string;
-  /** Number of the bytes that the text shows. */
+  /** How many of the value's bytes `text` shows. */
   readonly bytes: number;
 }
 
 const DUMPED_BYTES = 1000;
 const LINE_BYTES = 8;
 
-/** @param isCut - Whether these bytes are only the beginning of the value. */
+/**
+ * Picks the format that suits a value, and formats it.
+ * @param isCut - Whether these bytes are only the beginning of the value.
+ */
 export function shownValue(value: Uint8Array, isCut: boolean): ShownValue {
   const text = new TextDecoder().decode(value, { stream: isCut });
   if (/[^\P{Cc}\t\n\r]|\ufffd/u.test(text)) {
@@ -21,7 +24,10 @@ export function shownValue(value: Uint8Array, isCut: boolean): ShownValue {
   return { format: json === undefined ? "text" : "JSON", text: json ?? text, bytes: value.length };
 }
 
-/** Undefined unless the text is an object or array that parsing preserves: it would round long numbers. */
+/**
+ * Pretty-prints a JSON object or array. Returns undefined for other text, and for JSON that parsing would change, for
+ * example by rounding a long number.
+ */
 function indented(text: string): string | undefined {
   try {
     const parsed: unknown = JSON.parse(text);

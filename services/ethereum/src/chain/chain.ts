@@ -1,8 +1,8 @@
 /**
- * The executed blocks, and which of them are canonical.
+ * Stores the executed blocks, and tracks which of them form the canonical chain.
  *
- * A consensus protocol decides about blocks. The chain stores what it has executed, adopts the head
- * that it is given, and reports which blocks were replaced.
+ * This class takes no decisions. The consensus protocol chooses the head, and the chain adopts it and reports which
+ * blocks were replaced.
  */
 
 import { ForeignChain } from "@quorate/blockchain";
@@ -21,10 +21,10 @@ export interface HeadChange {
   readonly added: readonly ExecutedBlock[];
 }
 
-/** The next change waits for its promise. */
+/** Reacts to a change of the head. If it returns a promise, the next change waits for that promise. */
 type HeadListener = (change: HeadChange) => Promise<void> | void;
 
-/** The safe and the final block that the consensus protocol has reported. */
+/** The hashes of the safe and the finalized block, as the consensus protocol has reported them. */
 export interface Final {
   readonly safe: Hex;
   readonly finalized: Hex;
@@ -32,17 +32,17 @@ export interface Final {
 
 export class Chain {
   head: ExecutedBlock;
-  /** Equal to the first block until the consensus protocol reports others. */
+  /** `safe` and `finalized` are the genesis block until the consensus protocol reports later ones. */
   safe: ExecutedBlock;
   finalized: ExecutedBlock;
-  /** Only a development chain replaces it, with a saved state. */
+  /** The first block. It changes only on a development chain, when a saved state is loaded. */
   genesis: ExecutedBlock;
   private readonly blocks: BlockStore;
   private readonly nodes: TrieNodes;
   private readonly changes = new OneAtATime();
   private readonly listeners = new Set<HeadListener>();
   private readonly ofAdded = new Set<(block: ExecutedBlock) => void>();
-  /** Height of the first block with a state that can be read. */
+  /** The height of the oldest block whose state can still be read. Older states have been pruned. */
   oldestState = 0;
 
   private constructor(blocks: BlockStore, nodes: TrieNodes, genesis: ExecutedBlock) {
@@ -55,8 +55,8 @@ export class Chain {
   }
 
   /**
-   * Opens the stored chain, or begins one.
-   * @throws ForeignChain if the store has another first block.
+   * Opens the stored chain, or starts a new one if the store is empty.
+   * @throws ForeignChain if the store has a different genesis block.
    */
   static async open(blocks: BlockStore, nodes: TrieNodes, genesis: ExecutedBlock): Promise<Chain> {
     const chain = new Chain(blocks, nodes, genesis);
@@ -91,14 +91,16 @@ export class Chain {
     return () => this.ofAdded.delete(listener);
   }
 
-  /** Records durably that the states before this canonical block are unavailable. The caller then deletes them. */
+  /**
+   * Durably records that the states below height `before` are no longer available. The caller deletes them afterwards.
+   */
   async forgetStates(before: number): Promise<void> {
     const block = (await this.at(before))!;
     await this.nodes.write([this.blocks.marking("oldestState", block.hash)]);
     this.oldestState = before;
   }
 
-  /** Any executed block, canonical or not. */
+  /** Looks up an executed block by its hash, whether or not it is canonical. */
   get(hash: Hex): Promise<ExecutedBlock | undefined> {
     return this.blocks.get(hash);
   }
@@ -110,7 +112,7 @@ export class Chain {
     return hash === undefined ? undefined : this.blocks.get(hash);
   }
 
-  /** The last canonical block with logs, up to this height. */
+  /** Returns the highest canonical block that has logs, at or below the given height. */
   async lastWithLogs(number: number): Promise<ExecutedBlock | undefined> {
     return this.at(await this.blocks.lastWithLogs(number));
   }
@@ -119,7 +121,7 @@ export class Chain {
     return (await this.blocks.hashAt(numberOf(block))) === block.hash;
   }
 
-  /** The canonical block with a transaction, and its index there. */
+  /** Finds the canonical block that contains a transaction, and the transaction's index in it. */
   async find(transaction: Hex): Promise<{ block: ExecutedBlock; index: number } | undefined> {
     const hash = await this.blocks.blockOf(transaction);
     const block = hash === undefined ? undefined : await this.blocks.get(hash);
@@ -129,7 +131,7 @@ export class Chain {
     return { block, index };
   }
 
-  /** The hash of the ancestor of a block at a height, the block itself included. */
+  /** Returns the hash of a block's ancestor at the given height. A block counts as its own ancestor. */
   async ancestorOf(descendant: Hex, number: number): Promise<Hex | undefined> {
     let block = await this.blocks.get(descendant);
     while (block !== undefined && numberOf(block) > number) {
@@ -139,13 +141,13 @@ export class Chain {
     return block?.hash;
   }
 
-  /** Stores an executed block together with its state, and with other changes. */
+  /** Stores an executed block and its state. The changes in `others` go into the same write. */
   add(block: ExecutedBlock, others: readonly Change[] = []): Promise<void> {
     for (const listener of this.ofAdded) listener(block);
     return this.nodes.write([...this.blocks.adding(block), ...others]);
   }
 
-  /** Makes a stored block the head, and makes other changes with it. */
+  /** Makes a stored block the head, and notifies the listeners. The changes in `others` go into the same write. */
   adopt(hash: Hex, final?: Final, others: readonly Change[] = []): Promise<HeadChange> {
     return this.changes.run(async () => {
       const head = await this.known(hash);

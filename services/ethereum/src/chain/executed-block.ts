@@ -12,7 +12,7 @@ export interface Receipt {
   readonly succeeded: boolean;
   readonly gasUsed: bigint;
   readonly sender: Address;
-  /** The contract that the transaction has deployed, if it has. */
+  /** The address of the contract that the transaction deployed, if any. */
   readonly contract: Address | undefined;
   readonly logs: readonly Log[];
 }
@@ -21,10 +21,10 @@ export interface ExecutedBlock {
   readonly hash: Hex;
   readonly block: Block;
   readonly receipts: readonly Receipt[];
-  /** Validators that have lost their stakes at the start of the block. */
+  /** The validators whose stakes were slashed at the start of this block. */
   readonly offenders: readonly string[];
   /**
-   * The state after the block. It differs from that in the header only on a development chain, if a
+   * The root of the state after the block. It differs from the header's state root only on a development chain, when a
    * client has changed accounts without a transaction.
    */
   readonly stateRoot: Uint8Array;
@@ -69,7 +69,7 @@ export function encodeExecuted(executed: ExecutedBlock): Uint8Array {
 }
 
 export function decodeExecuted(bytes: Uint8Array, rules: Rules): ExecutedBlock {
-  // Written by `encodeExecuted`.
+  // The cast is safe because `encodeExecuted` wrote these bytes.
   const stored = RLP.decode(bytes) as unknown as StoredBlock;
   const [header, items, results, stateRoot, offenders] = stored;
   const receipts = results.map(([succeeded, gasUsed, sender, contract, logs]): Receipt => ({

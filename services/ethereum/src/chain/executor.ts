@@ -30,37 +30,43 @@ import {
 import { ReadFailure } from "../storage/store.ts";
 import type { ExecutedBlock } from "./executed-block.ts";
 
-/** The decisions of the proposer. */
+/** The properties of a block that its proposer chooses. */
 export interface Proposal {
-  /** In seconds, later than that of the parent. */
+  /** The block's time in Unix seconds. It must be later than the parent's. */
   readonly timestamp: number;
-  /** Receives the tips. */
+  /** The address that receives the transactions' tips. */
   readonly coinbase: Address;
-  /** 32 bytes, for contracts that need randomness. */
+  /** The 32 bytes that contracts get as the block's randomness (`PREVRANDAO`). */
   readonly random: Uint8Array;
-  /** Validators that the block proves to have voted twice: they lose their stakes. */
+  /** The validators that the block proves to have voted twice. They lose their stakes. */
   readonly offenders?: readonly string[];
-  /** Only on development chains, which need not follow the rule. */
+  /**
+   * Overrides for the base fee and the gas limit, which normally follow from the parent block. Only development chains
+   * set them.
+   */
   readonly baseFeePerGas?: bigint | undefined;
   readonly gasLimit?: bigint | undefined;
 }
 
 export interface BuildOptions {
-  /** Ends the work with its reason. */
+  /** Aborts the build, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** Only for previews: no transaction is begun after so many milliseconds. */
+  /**
+   * A time budget for previews (blocks built only to answer a query). No further transaction is started after this many
+   * milliseconds.
+   */
   readonly beginMs?: number;
 }
 
 export interface ExecutorOptions {
   readonly rules: Rules;
   readonly machine: Machine;
-  /** Whether transactions may come from contracts. */
+  /** Whether any address may be a transaction's sender, even a contract's. */
   readonly impersonation: boolean;
   readonly get: (hash: Hex) => Promise<ExecutedBlock | undefined>;
-  /** A transaction in the pool: it need not be decoded and verified again. */
+  /** Looks up a transaction in the pool. One that is found there need not be decoded and verified again. */
   readonly waiting: (hash: Hex) => TypedTransaction | undefined;
-  /** A transaction can be in no block. */
+  /** Called when a transaction turns out to be invalid in any block. */
   readonly onUnacceptable: (hash: Hex, reason: string) => void;
 }
 
@@ -71,17 +77,23 @@ export type Verdict =
   | { readonly type: "invalid"; readonly reason: string };
 
 /**
- * From this value on, a lower base fee would be rounded to the same one. A fee of 0 must not occur:
- * clients then send transactions without the fields of EIP-1559, and lose authorizations.
+ * The floor for the base fee. At 7 wei, EIP-1559's decrease rounds to zero anyway. The fee must never be 0, because
+ * clients then send transactions without the EIP-1559 fields, and drop their authorizations.
  */
 const LOWEST_BASE_FEE = 7n;
-/** EIP-7934: the limit of 10 MiB for a block of the beacon chain, less 2 MiB for its other parts. */
+/**
+ * The maximum size of a block (EIP-7934): the beacon chain's limit of 10 MiB, less 2 MiB for a beacon block's other
+ * parts.
+ */
 const BLOCK_BYTES = 8 << 20;
-/** Of a block, for its header and the lengths of its parts. */
+/** The space that is reserved in a block for its header and its length prefixes. */
 const HEADER_BYTES = 2048;
 const EXTRA_BYTES = 32;
 
-/** A transaction that must not be in a block, although it looked right. */
+/**
+ * Thrown when a transaction passed the checks for inclusion but could not be executed, so the block must be built
+ * without it.
+ */
 class Unacceptable extends Error {
   readonly transaction: Hex;
 
@@ -93,22 +105,25 @@ class Unacceptable extends Error {
 
 export class Executor {
   private readonly options: ExecutorOptions;
-  /** The last block that was built here: it need not be executed again. */
+  /** The last block that this node built. It need not be executed again when it comes back for validation. */
   private built: ExecutedBlock | undefined;
 
   constructor(options: ExecutorOptions) {
     this.options = options;
   }
 
-  /** An executor for previews, on another machine. They drop no transaction: the real block may differ. */
+  /**
+   * Returns an executor that runs on another `Machine`, for previews of the next block. It never drops a transaction
+   * from the pool, because the real block may turn out differently.
+   */
   on(machine: Machine): Executor {
     return new Executor({ ...this.options, machine, onUnacceptable: () => {} });
   }
 
   /**
-   * Builds a block on `parent`. Gas and size decide what fits into it, however long it takes.
-   *
-   * @param candidates - In order of preference; those of one sender in the order of their nonces.
+   * Builds a block on top of `parent`. Normally only gas and size limit what goes into it, however long execution
+   * takes.
+   * @param candidates - The transactions in order of preference. Each sender's must be in nonce order.
    */
   async build(
     parent: ExecutedBlock,
@@ -137,20 +152,20 @@ export class Executor {
         if (!(error instanceof Unacceptable)) throw error;
         const { transaction, cause } = error;
         const index = accepted.findIndex((tx) => hashOf(tx) === transaction);
-        // Only the machine of a preview has a time limit. The preview ends before the slow transaction.
+        // Only previews have an execution timeout. After one, the preview is cut off just before the slow transaction.
         const isLate = cause instanceof ExecutionTimeout;
         accepted = accepted.toSpliced(index, isLate ? Infinity : 1);
-        // A failed read of the disk does not make the transaction invalid.
+        // Do not report the transaction after a timeout or a failed disk read, because neither makes it invalid.
         if (isLate || cause instanceof ReadFailure) continue;
-        // The library appends its own state in parentheses.
+        // Cut off the details of its own state that the EVM library appends to the message in parentheses.
         this.options.onUnacceptable(transaction, textOf(cause).split(" (")[0]!);
       }
     }
   }
 
   /**
-   * Executes a block of another node: `bytes` as from {@link encodePayload}.
-   * @throws ReadFailure, since the block may be valid
+   * Validates another node's block by executing it. `bytes` is the output of {@link encodePayload}.
+   * @throws ReadFailure if the disk cannot be read. That is no verdict, because the block may be valid.
    */
   async execute(bytes: Uint8Array, parent: ExecutedBlock, proposal: Proposal): Promise<Verdict> {
     const { rules, machine, get } = this.options;
@@ -167,9 +182,11 @@ export class Executor {
       return { type: "invalid", reason: "the header does not follow from the parent and proposer" };
     }
     const known = this.built?.hash === hash ? this.built : await get(hash);
-    // The header depends on the stakes, but does not contain the offenders.
+    // Reuse an earlier execution only if it slashed the same offenders. They affect the state, but the header does not
+    // list them.
     if (known !== undefined && known.offenders.join() === (proposal.offenders ?? []).join()) {
-      // A faulty proposer may send each node other transactions after the same header.
+      // Still check the transactions against the header, because a faulty proposer may send different ones with the
+      // same header.
       const root = listRoot(transactions.map((tx) => tx.serialize()));
       return Buffer.compare(root, header.transactionsTrie) === 0
         ? { type: "valid", block: known }
@@ -192,7 +209,7 @@ export class Executor {
     }
   }
 
-  /** The parts of a payload, or why it is malformed. */
+  /** Decodes a payload into its header and transactions. Returns the reason as a string if it is malformed. */
   private decode(bytes: Uint8Array) {
     const { rules, waiting } = this.options;
     if (bytes.length > BLOCK_BYTES) return `the block is longer than ${BLOCK_BYTES} bytes`;
@@ -217,7 +234,7 @@ function textOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Whether a header begins with the fields that were decided before its transactions. */
+/** Whether a header has the expected values in the fields that are decided before any transaction runs. */
 function isStartOf(expected: BlockHeader, header: BlockHeader): boolean {
   return (
     Buffer.compare(expected.parentHash, header.parentHash) === 0 &&
@@ -227,7 +244,7 @@ function isStartOf(expected: BlockHeader, header: BlockHeader): boolean {
   );
 }
 
-/** The bytes from which other nodes can execute a block. */
+/** Encodes a block as the payload that other nodes need to execute it: its header and its transactions. */
 export function encodePayload({ block }: ExecutedBlock): Uint8Array {
   const [header, transactions] = block.raw();
   return RLP.encode([header, transactions]);
@@ -254,7 +271,7 @@ export function startOf(parent: ExecutedBlock, proposal: Proposal, rules: Rules)
   };
 }
 
-/** Includes the candidates that the state and the limits of the block admit. */
+/** Adds each candidate transaction that is valid in the current state and still fits into the block. */
 async function fill(
   vm: VM,
   execution: BlockExecution,
@@ -262,7 +279,10 @@ async function fill(
   include: (tx: TypedTransaction) => Promise<unknown>,
   deadlineMs: number,
 ): Promise<void> {
-  /** Senders with a transaction that was left out: their later ones would have a wrong nonce. */
+  /**
+   * The senders that have had a transaction left out. Their later transactions are skipped too, because their nonces
+   * would leave a gap.
+   */
   const skipped = new Set<string>();
   let bytesLeft = BLOCK_BYTES - HEADER_BYTES;
   for (const tx of candidates) {
@@ -277,7 +297,7 @@ async function fill(
       (account?.balance ?? 0n) >= maximumCost(tx) &&
       tipOf(tx, execution.baseFee) >= 0n &&
       (blobGasOf(tx) === 0n || blobFeeCapOf(tx) >= execution.block.header.getBlobGasPrice());
-    // With its length before it.
+    // Allow four bytes for the transaction's length prefix.
     const size = tx.serialize().length + 4;
     if (tx.nonce > nonce || !isPayable || !execution.hasRoomFor(tx) || size > bytesLeft) {
       skipped.add(key);

@@ -1,6 +1,7 @@
 /**
- * The states after the waiting transactions of single senders, on one head. A client that estimates and sends many transactions in a
- * row has each of them executed once: the state for its last estimate is continued.
+ * Caches, for each sender, the state that results from running its pending transactions on one head block. A client
+ * often estimates and sends many transactions in a row. Each estimate then continues from the state of the previous
+ * one, so every pending transaction is executed only once.
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
@@ -8,7 +9,7 @@ import { BoundedMap } from "@quorate/kernel";
 
 import type { ExecutedBlock } from "./executed-block.ts";
 
-/** Executes transactions on the state after an earlier result, or after the head. */
+/** Executes transactions on the state after `earlier`, or after the head if `earlier` is undefined. */
 type Execute = (
   transactions: readonly TypedTransaction[],
   earlier: ExecutedBlock | undefined,
@@ -29,7 +30,10 @@ export class Predecessors {
     this.execute = execute;
   }
 
-  /** @param transactions - Of this sender, in the order of their nonces. */
+  /**
+   * Returns a block whose state includes the effects of a sender's pending transactions.
+   * @param transactions - The sender's pending transactions, in nonce order.
+   */
   after(sender: string, transactions: readonly TypedTransaction[]): Promise<ExecutedBlock> {
     let last = this.bySender.get(sender);
     if (last?.transactions.some((tx, i) => tx !== transactions[i]) === true) last = undefined;

@@ -1,4 +1,7 @@
-/** ethers works unmodified: every action that an application needs, on a compiled token. */
+/**
+ * Checks that the unmodified ethers library works with the node. It covers the actions that an application needs, using
+ * a compiled token contract.
+ */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -18,7 +21,7 @@ import { TOKEN } from "./token.fixture.ts";
 
 async function connect(t: TestContext) {
   const { url } = await startNode(t);
-  // Without this, ethers repeats the answer to a question of the last 250 ms, an old nonce for instance.
+  // Turn off ethers' cache, which would repeat any response from the last 250 ms, such as an outdated nonce.
   const provider = new JsonRpcProvider(url, undefined, { pollingInterval: 50, cacheTimeout: -1 });
   t.after(() => provider.destroy());
   const [alice, bob] = DEVELOPMENT_KEYS.map((key) => new Wallet(key, provider)) as [Wallet, Wallet];
@@ -68,7 +71,7 @@ test("a token is deployed, read, written, and its events arrive", async (t) => {
   assert.deepEqual(events, [[bob.address, 4n]]);
   assert.equal(await token["balanceOf"]!(bob.address), 4n);
   await token.removeAllListeners();
-  // The client deletes its filter in the background.
+  // ethers uninstalls its filter in the background, so make one more round trip before the test ends.
   await provider.send("eth_chainId", []);
 });
 

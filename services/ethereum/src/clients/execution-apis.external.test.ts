@@ -1,6 +1,7 @@
 /**
- * The conversations of Ethereum's public tests for JSON-RPC (ethereum/execution-apis, `tests`). They are not a part of this
- * repository: `QUORATE_EXECUTION_APIS` names a directory with them.
+ * Replays the requests of Ethereum's public JSON-RPC tests (ethereum/execution-apis, `tests`), and compares the
+ * responses. Those tests are not part of this repository, so `QUORATE_EXECUTION_APIS` must name a directory that has
+ * them.
  */
 
 import assert from "node:assert/strict";
@@ -21,7 +22,7 @@ const HOW = `This suite needs data from outside:
 
 const OLD_RECEIPT = "receipts before Byzantium have a state root; chains here begin later";
 const NO_BUILDING = "the method, which serves tests of execution clients, is not available";
-/** With their reasons, for the version of 7 August 2026. */
+/** The tests that are known to fail, each with the reason. The list is for the suite's version of 7 August 2026. */
 const EXPECTED_FAILURES: Readonly<Record<string, string>> = {
   "debug_getRawReceipts/get-block-n": OLD_RECEIPT,
   "eth_config/get-config": "it lists several hardforks; chains here have one",
@@ -55,13 +56,16 @@ interface Response {
 
 type Answer = (request: string) => Promise<Response>;
 
-/** The first wrong answer of a conversation and the right one; undefined if all are right. */
+/**
+ * Replays one test file. Returns the first wrong response together with the expected one, or undefined if all are
+ * right.
+ */
 async function differenceOf(
   file: string,
   answer: Answer,
 ): Promise<readonly [unknown, unknown] | undefined> {
   const lines = readFileSync(file, "utf8").split("\n");
-  // Then only the form of the answer is given.
+  // A test marked `speconly` specifies only the shape of the response, and not its values.
   const isExample = lines.some((line) => line.startsWith("// speconly"));
   let request = "";
   for (const line of lines) {

@@ -1,6 +1,7 @@
 /**
- * The chain of Ethereum's public tests for JSON-RPC, which begins under the first rules and passes every hardfork. A node
- * has only chains of its own; so this puts the blocks into its store.
+ * Imports the chain that Ethereum's public JSON-RPC tests use. It starts under the original rules and passes through
+ * every hardfork. A node can only run chains that it created, so this fixture writes the blocks directly into its
+ * store.
  */
 
 import { readFileSync } from "node:fs";
@@ -30,7 +31,7 @@ import type { BlockStore } from "../storage/block-store.ts";
 import { MemoryStore } from "../storage/store.ts";
 import type { TrieNodes } from "../storage/trie-nodes.ts";
 
-/** Blocks refer to blobs, but do not contain any. */
+/** A stub for the KZG library. It suffices because the blocks refer to blobs but contain none. */
 const NO_BLOBS = {
   blobToKzgCommitment: () => "0x",
   computeBlobProof: () => "0x",
@@ -38,9 +39,12 @@ const NO_BLOBS = {
   verifyBlobProofBatch: () => true,
 } as unknown as KZG;
 
-/** @param directory - With `genesis.json` and `chain.rlp`. */
+/**
+ * Imports the test chain, and returns an execution client that serves it.
+ * @param directory - The directory with `genesis.json` and `chain.rlp`.
+ */
 export async function importChain(directory: string): Promise<ExecutionClient> {
-  // The format is that of go-ethereum.
+  // The genesis file is in go-ethereum's format.
   const genesis = JSON.parse(
     readFileSync(path.join(directory, "genesis.json"), "utf8"),
   ) as GethGenesis;

@@ -11,7 +11,7 @@ import { DevelopmentNode, type DevelopmentOptions } from "../development/develop
 export const alice = privateKeyToAccount(DEVELOPMENT_KEYS[0]!);
 export const bob = privateKeyToAccount(DEVELOPMENT_KEYS[1]!);
 
-/** Errors of the node itself fail the test. */
+/** Starts a development node for a test. Any internal error in the node fails the test. */
 export async function startNode(t: TestContext, options: DevelopmentOptions = {}) {
   const bugs: unknown[] = [];
   const node = await DevelopmentNode.create({
@@ -27,7 +27,7 @@ export async function startNode(t: TestContext, options: DevelopmentOptions = {}
   return { node, url, webSocketUrl: `ws://127.0.0.1:${port}` };
 }
 
-/** A call without a client. Errors are returned. */
+/** Makes a raw JSON-RPC call, without a client library. An RPC error is returned instead of thrown. */
 export async function call(url: string, method: string, ...params: readonly unknown[]) {
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params });
   const headers = { "Content-Type": "application/json" };

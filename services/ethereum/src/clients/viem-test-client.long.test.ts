@@ -1,4 +1,4 @@
-/** Each method of viem's test client has its effect, or is refused by name. */
+/** Checks that each method of viem's test client either has its effect, or is refused with an error that names it. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -18,7 +18,9 @@ const pay = (client: Client, account = alice) =>
 const timestamp = async (client: Client) => (await client.getBlock()).timestamp;
 const waiting = async (client: Client) => (await client.getTxpoolStatus()).pending;
 
-/** The seconds from the head to a block that is mined after `change`. */
+/**
+ * Calls `change` and mines a block. Returns how many seconds the new block's timestamp is after the previous head's.
+ */
 async function step(client: Client, change: (last: bigint) => Promise<unknown>): Promise<bigint> {
   const last = await timestamp(client);
   await change(last);
@@ -26,7 +28,7 @@ async function step(client: Client, change: (last: bigint) => Promise<unknown>):
   return (await timestamp(client)) - last;
 }
 
-/** By the methods that each one covers. */
+/** The checks, each keyed by the names of the methods that it covers. */
 const CHECKS: Readonly<Record<string, Check>> = {
   "setBalance addBalance setNonce setCode setStorageAt": async (client) => {
     const address = stranger;
@@ -66,7 +68,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
   "mine increaseTime setTime setNextBlockTimestamp setBlockTimestampInterval removeBlockTimestampInterval":
     async (client) => {
-      // The chain is ahead of the clock from here on.
+      // From here on, the chain's time is ahead of the real clock.
       await client.mine({ blocks: 100 });
       assert.equal(await step(client, () => client.increaseTime({ seconds: 60 })), 60n);
       assert.equal(await step(client, (last) => client.setTime({ timestamp: last + 500n })), 500n);
@@ -194,7 +196,7 @@ for (const [methods, check] of Object.entries(CHECKS)) {
 
 test("every method of viem's test client is checked", () => {
   const client = viemClient("http://127.0.0.1:1");
-  // The test of console.log has the last one.
+  // `setLoggingEnabled` has no check here, because the test of `console.log` covers it.
   const checked = [...Object.keys(CHECKS).join(" ").split(" "), "setLoggingEnabled"];
   assert.deepEqual(
     checked.toSorted(),

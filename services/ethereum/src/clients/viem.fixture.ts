@@ -1,4 +1,4 @@
-/** Clients of viem for a development node. */
+/** Creates viem clients that talk to a development node. */
 
 import {
   type Account,
@@ -31,7 +31,7 @@ export function viemChain(url: string): Chain {
   });
 }
 
-/** One client with the actions of all three kinds. */
+/** Creates one client that has viem's test, public and wallet actions. */
 export function viemClient(
   url: string,
   account: Account = alice,

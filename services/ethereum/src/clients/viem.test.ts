@@ -1,4 +1,7 @@
-/** viem works unmodified: every action that an application needs, on a compiled token. */
+/**
+ * Checks that the unmodified viem library works with the node. It covers the actions that an application needs, using a
+ * compiled token contract.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -37,7 +40,10 @@ test("ether is transferred, and the receipt has what the client needs", async (t
   assert.equal(tx.blockNumber, 1n);
 });
 
-/** The wrapper of EIP-7594, which viem does not build: with a version, and a proof for each cell. */
+/**
+ * Rewraps a blob transaction in the EIP-7594 format, which viem cannot build. That format adds a version, and a proof
+ * for each cell.
+ */
 function withCellProofs(transaction: Hex): Hex {
   const [payload, blobs, commitments, [proof]] = fromRlp(`0x${transaction.slice(4)}`) as [
     Hex[],
@@ -54,7 +60,7 @@ test("blob transactions are accepted in both forms", async (t) => {
   const client = viemClient(url);
   const fees = { maxFeePerGas: 2_000_000_000n, maxPriorityFeePerGas: 1n, maxFeePerBlobGas: 1n };
   const request = { type: "eip4844", chainId: 31_337, to: bob.address, gas: 21_000n } as const;
-  // The node drops the blobs, and does not verify them.
+  // Fake commitments and proofs are enough, because the node discards blobs without verifying them.
   const point = new Uint8Array(48).fill(7);
   const kzg = { blobToKzgCommitment: () => point, computeBlobKzgProof: () => point };
   for (const [nonce, form] of [(raw: Hex) => raw, withCellProofs].entries()) {
@@ -89,7 +95,7 @@ test("a token is deployed, read, written and watched", async (t) => {
     onLogs: (logs) => seen.push(...logs.map(({ args }) => args.value)),
   });
   let value = 0n;
-  // The client's filter may not exist yet when the first events occur.
+  // Keep sending until three events are seen, because viem's filter may not exist yet when the first ones occur.
   while (seen.length < 3) {
     value++;
     const { request } = await client.simulateContract({

@@ -1,4 +1,4 @@
-/** Proofs that an account is in the state of a block (EIP-1186), for `quorate chain proof`. */
+/** Verifies Merkle proofs of an account's state in a block (EIP-1186), for `quorate chain proof`. */
 
 import { verifyMerkleProof } from "@ethereumjs/mpt";
 import { RLP } from "@ethereumjs/rlp";
@@ -8,15 +8,15 @@ import { keccak_256 } from "@noble/hashes/sha3.js";
 import type { Hex } from "../execution/transactions.ts";
 
 export interface AccountProof {
-  /** The block's header in RLP: its hash is that of the block. */
+  /** The block's header, encoded in RLP. Its hash is the block's hash. */
   readonly header: string;
   readonly address: string;
-  /** From the root of the state's trie to the account. */
+  /** The trie nodes on the path from the state root to the account. */
   readonly nodes: readonly string[];
 }
 
 export interface ProvedAccount {
-  /** The proof counts if this hash is known from a trusted source. */
+  /** The block's hash. The proof means something only if the caller also knows this hash from a trusted source. */
   readonly block: string;
   readonly height: number;
   readonly balance: bigint;
@@ -26,7 +26,10 @@ export interface ProvedAccount {
 const STATE_ROOT = 3;
 const HEIGHT = 8;
 
-/** @throws Error if the nodes do not prove the account. */
+/**
+ * Verifies a proof, and returns the account's balance and nonce.
+ * @throws Error if the trie nodes do not prove the account.
+ */
 export async function verifyAccount(proof: AccountProof): Promise<ProvedAccount> {
   const header = bytesOf(proof.header);
   const nodes = proof.nodes.map(bytesOf);
@@ -36,7 +39,7 @@ export async function verifyAccount(proof: AccountProof): Promise<ProvedAccount>
     throw new Error("the proof begins at another root than that of the block");
   }
   const value = await verifyMerkleProof(bytesOf(proof.address), nodes, { useKeyHashing: true });
-  // An account that does not exist is proved by the node where its path ends.
+  // A null value is a valid proof that the account does not exist, so treat it as an empty account.
   const { balance, nonce } = value === null ? new Account() : createAccountFromRLP(value);
   const height = Number(`0x0${Buffer.from(fields[HEIGHT]!).toString("hex")}`);
   return { block: bytesToHex(keccak_256(header)), height, balance, nonce };

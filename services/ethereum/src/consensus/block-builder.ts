@@ -1,6 +1,7 @@
 /**
- * Builds the payloads that an engine asks for. A block may take many seconds, during which the engine asks again, other nodes send
- * their blocks, and the chain may go on. So at most one build runs, and it gives way to the validation of other blocks.
+ * Builds the block payloads that a consensus engine asks for. A build may take many seconds, and meanwhile the engine
+ * may ask again, other nodes may send their blocks, and the chain may move on. So at most one build runs at a time, and
+ * it is aborted whenever another block needs validating.
  */
 
 import type { EngineOutput } from "@quorate/blockchain";
@@ -8,7 +9,7 @@ import type { EngineOutput } from "@quorate/blockchain";
 export type Build = Extract<EngineOutput, { readonly type: "build" }>;
 
 export interface BuilderOptions {
-  /** Rejects after the signal. */
+  /** Builds a payload. It must reject once `signal` is aborted. */
   readonly build: (wanted: Build, signal: AbortSignal) => Promise<Uint8Array>;
   readonly onBuilt: (wanted: Build, payload: Uint8Array) => void;
   readonly onError: (error: unknown) => void;
@@ -16,7 +17,7 @@ export interface BuilderOptions {
 
 export class BlockBuilder {
   private readonly options: BuilderOptions;
-  /** The request that has no answer yet. */
+  /** The build request that has not been answered yet. */
   private wanted: Build | undefined;
   private running: AbortController | undefined;
   private ended: Promise<unknown> = Promise.resolve();
@@ -25,7 +26,10 @@ export class BlockBuilder {
     this.options = options;
   }
 
-  /** Replaces the last request, unless its answer serves this one, too. */
+  /**
+   * Replaces the pending request. If that has the same parent and offenders it is kept, because its result will serve
+   * this request too.
+   */
   request(wanted: Build): void {
     const { parent, offenders } = wanted;
     if (this.wanted?.parent === parent && this.wanted.offenders.join() === offenders.join()) return;
@@ -33,14 +37,14 @@ export class BlockBuilder {
     this.wanted = wanted;
   }
 
-  /** The chain has a block at this height, and needs no other. */
+  /** Cancels the pending request if the chain's new head has already reached its height. */
   onHead(height: number): void {
     if (this.wanted === undefined || this.wanted.height > height) return;
     this.pause();
     this.wanted = undefined;
   }
 
-  /** Aborts the build. It begins again with {@link resume}. */
+  /** Aborts the running build. {@link resume} starts it again from the beginning. */
   pause(): void {
     this.running?.abort();
     this.running = undefined;
@@ -54,7 +58,7 @@ export class BlockBuilder {
     this.ended = this.ended.then(() => this.run(wanted, signal));
   }
 
-  /** Resolves when the data is no longer in use. */
+  /** Cancels any build, and resolves once the builder no longer uses the chain's store. */
   async close(): Promise<void> {
     this.onHead(Infinity);
     await this.ended;

@@ -8,7 +8,7 @@ import { ExecutionClient } from "../execution-client.ts";
 import { MemoryStore } from "../storage/store.ts";
 import { checkOrigin, ConsensusLink } from "./consensus-link.ts";
 
-/** A link with the test in the place of its engine. */
+/** Starts a `ConsensusLink` for which the test plays the consensus engine. */
 async function start(t: TestContext) {
   const store = new MemoryStore();
   const client = await ExecutionClient.open(store, settings);
@@ -26,7 +26,7 @@ async function start(t: TestContext) {
     onFatal: (error) => assert.fail(String(error)),
   });
   t.after(() => link.close());
-  /** Sends an output of the engine, and waits for the reaction. */
+  /** Passes an engine output to the link, and waits for the link's reaction. */
   const output = async (sent: Parameters<ConsensusLink["onOutput"]>[0]): Promise<void> => {
     const reaction = new Promise<void>((resolve) => (wake = resolve));
     link.onOutput(sent);
@@ -83,7 +83,7 @@ test("each decided block is stored with its signatures, also if the heads arrive
     assert.ok(built?.type === "built");
     const seal = { type: "work", bits: 0, nonce: 0 } as const;
     const rest = { payloadHash: "", stateHash: "", seal, payload: built.payload };
-    // As a proposal, then with the decision.
+    // The engine has each block validated twice: first as a proposal, and then with the signatures that decided it.
     for (const signed of [[], signatures]) {
       const block: Block = { ...place, ...rest, proof: { round: 0, signatures: signed } };
       await output({ type: "validate", hash: hashes[height]!, block, offenders: [] });
@@ -104,7 +104,8 @@ test("each decided block is stored with its signatures, also if the heads arrive
 });
 
 test("a miner continues with a payload that has new transactions", async (t) => {
-  // Mock timers would also replace `clearTimeout`, with which `fetch` ends the timers of earlier tests in this process.
+  // Replace only `setTimeout`. Node's mock timers would also replace `clearTimeout`, which `fetch` needs to cancel the
+  // timers left by earlier tests in this process.
   const refreshes: (() => void)[] = [];
   const real = setTimeout;
   t.mock.method(globalThis, "setTimeout", (...args: Parameters<typeof real>) => {

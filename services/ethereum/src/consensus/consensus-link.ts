@@ -1,8 +1,9 @@
 /**
- * Connects a consensus engine to execution: answers its questions about payloads, and follows its head.
+ * Connects a consensus engine to the execution layer. It builds and validates payloads when the engine asks, and moves
+ * the executed chain to the engine's head.
  *
- * The engine and execution have hashes of their own for each block. This part stores which belong
- * together, and the engine's blocks, which other nodes may ask for.
+ * Each block has two hashes, one in the engine and one in the execution layer. This class stores the mapping between
+ * them. It also stores the engine's blocks, because other nodes may ask for them.
  */
 
 import { createHash } from "node:crypto";
@@ -32,43 +33,49 @@ export interface OpenExecution {
 }
 
 export interface LinkOptions {
-  /** Resolves when the data is open. Outputs of the engine wait until then. */
+  /** Resolves once the chain's store is open. The engine's outputs are queued until then. */
   readonly execution: Promise<OpenExecution>;
-  /** The engine's hash of the first block. */
+  /** The genesis block's hash in the consensus engine. */
   readonly genesis: Hash;
   readonly ask: (request: EngineRequest) => void;
-  /** Proof of work: searches for a nonce. */
+  /** Starts the search for a nonce. Only proof of work uses this. */
   readonly mine: (header: Hash, target: bigint) => void;
-  /** Why a block of another node was refused. */
+  /** Called with the reason when another node's block is rejected. */
   readonly onInvalid: (hash: Hash, reason: string) => void;
-  /** The disk has failed: the chain cannot go on. */
+  /** Called when the chain cannot continue, for example because the disk has failed. */
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Interval at which a miner includes new transactions in its block. */
+/** How often a miner rebuilds its block to include new transactions. */
 const REFRESH_MS = 500;
-/** Length of an execution hash in front of a stored block. */
+/** The length of the execution hash (`0x` and 64 hex digits) that is stored in front of each engine block. */
 const HASH_LENGTH = 66;
 
 interface ValidBlock {
-  /** That of the engine. */
+  /** The block's hash in the consensus engine. */
   readonly hash: Hash;
   readonly block: ExecutedBlock;
 }
 
 export class ConsensusLink {
-  /** Whether the head is one that the engine has reported in this run, and not the stored one. */
+  /**
+   * Whether the engine has reported a head since this node started. Until then, the head is just the one read from
+   * disk.
+   */
   isFollowing = false;
   private readonly options: LinkOptions;
   private readonly turns = new OneAtATime();
   private readonly builder: BlockBuilder;
   private archived = 0;
-  /** The last valid block, which most outputs of the engine concern. */
+  /** The block that was validated last. It is cached because most of the engine's outputs are about it. */
   private valid: ValidBlock | undefined;
-  /** Written with the next head. The disk of the engine may delay heads, so that several blocks wait. */
+  /**
+   * Store changes to write together with the next head. Several blocks' changes can pile up here, because the engine's
+   * disk may delay its head reports.
+   */
   private later: readonly Change[] = [];
   private isClosed = false;
-  /** Set while this node mines. */
+  /** Unsubscribes from the transaction pool. It is set once this node mines. */
   private unwatch: (() => void) | undefined;
   private refreshing: NodeJS.Timeout | undefined;
 
@@ -93,12 +100,15 @@ export class ConsensusLink {
     });
   }
 
-  /** A nonce waits for the blocks that are being executed: a slow one would get a competitor from every miner. */
+  /**
+   * Passes a found nonce to the engine, but only after the blocks that are being executed. Otherwise every miner would
+   * publish a competitor to a block that is slow to execute.
+   */
   onMined(header: Hash, nonce: number): void {
     this.inTurn(() => this.options.ask({ type: "mined", header, nonce }));
   }
 
-  /** Ignores further outputs. Resolves when the data is no longer in use. */
+  /** Ignores all further engine outputs. Resolves once the link no longer uses the chain's store. */
   close(): Promise<void> {
     this.isClosed = true;
     return this.turns.run(() => {
@@ -160,7 +170,8 @@ export class ConsensusLink {
     const { ask, onInvalid } = this.options;
     const { client } = await this.options.execution;
     if (this.valid?.hash === hash) {
-      // Proof of stake has decided on the block, which now has its signatures.
+      // The block was already validated as a proposal. Proof of stake has now decided on it, so store it again with its
+      // signatures.
       this.later = [...this.later, consensusBlock(hash, block, this.valid.block.hash)];
       return ask(accepted(this.valid));
     }
@@ -174,7 +185,7 @@ export class ConsensusLink {
       return ask({ type: "verdict", hash, isValid: false });
     }
     this.valid = { hash, block: verdict.block };
-    // Before the block is on the disk: after a crash, the engine asks again.
+    // Answer before the block is on disk. This is safe because the engine asks again after a crash.
     ask(accepted(this.valid));
     await client.chain.add(verdict.block, [consensusBlock(hash, block, verdict.block.hash)]);
   }
@@ -211,7 +222,7 @@ export class ConsensusLink {
     this.options.ask({ type: "blocks", to, blocks });
   }
 
-  /** The execution of a valid block of the engine. */
+  /** Returns the executed block for an engine hash. The block must have been validated before. */
   private async executed(hash: Hash): Promise<ExecutedBlock> {
     const { client, store } = await this.options.execution;
     const { chain } = client;
@@ -226,22 +237,25 @@ export class ConsensusLink {
 }
 
 /**
- * Checks that the stored blocks follow this first block of the engine.
- * @throws ForeignChain
+ * Checks that the stored chain was built on this genesis block of the consensus engine.
+ * @throws ForeignChain if it was built on another.
  */
 export async function checkOrigin(store: Store, genesis: Hash): Promise<void> {
   const first = await storedBlock(store, 1);
   if (first !== undefined && first.parent !== genesis) throw new ForeignChain();
 }
 
-/** The engine's block at a height of the chain. */
+/** Reads the consensus engine's block at a height of the canonical chain. */
 async function storedBlock(store: Store, height: number): Promise<Block | undefined> {
   const hash = await store.get(heightKey(height));
   const stored = hash && (await store.get(blockKey(Buffer.from(hash).toString())));
   return stored && decode(blockCodec, stored.subarray(HASH_LENGTH));
 }
 
-/** The verdict on a valid block. */
+/**
+ * Builds the verdict that tells the engine that a block is valid, with any changes to voting power that the block
+ * makes.
+ */
 function accepted({ hash, block }: ValidBlock): EngineRequest {
   return { type: "verdict", hash, isValid: true, updates: powersIn(block) };
 }
@@ -262,7 +276,10 @@ function addressOf(proposer: string): Address | undefined {
   return /^0x[0-9a-f]{40}$/.test(proposer) ? createAddressFromString(proposer) : undefined;
 }
 
-/** All nodes derive the same random value from the parent: its proposer can foresee it. */
+/**
+ * Builds a block's proposal. Its random value is derived from the parent's hash, so all nodes agree on it, but a
+ * proposer can predict it.
+ */
 function proposalOf(parent: Hash, timestamp: number, coinbase: Address): Proposal {
   return { timestamp, coinbase, random: createHash("sha256").update(parent).digest() };
 }

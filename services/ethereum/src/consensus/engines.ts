@@ -1,4 +1,4 @@
-/** The consensus protocols of a chain, by the names that users choose. */
+/** Creates a chain's consensus engine from the name that the user has chosen. */
 
 import {
   authorityGenesis,
@@ -22,19 +22,22 @@ export type EngineKind = "proof-of-authority" | "proof-of-stake" | "proof-of-wor
 
 export interface EngineOptions {
   readonly kind: EngineKind;
-  /** Addresses of the first validators, the same on every node. Without effect for proof of work. */
+  /** The addresses of the initial validators, which must be the same on every node. Proof of work ignores them. */
   readonly validators: readonly string[];
-  /** Undefined for a node that only follows the chain. */
+  /** Signs this node's blocks and votes. It is undefined for a node that only follows the chain. */
   readonly signer: Signer | undefined;
   readonly first: First;
-  /** Proof of stake: a validator without a vote in so many blocks in a row is jailed. The same on every node. */
+  /**
+   * Under proof of stake, a validator that fails to vote in this many consecutive blocks is jailed. It must be the same
+   * on every node.
+   */
   readonly downtimeBlocks?: number | undefined;
 }
 
 export interface CreatedEngine {
   readonly engine: Engine;
   readonly genesisHash: string;
-  /** Validators that have voted twice, and never return. */
+  /** Returns the validators that were expelled for good because they voted twice. */
   readonly expelled: () => readonly string[];
   /** The timestamp of the head, in Unix milliseconds. */
   readonly headMs: () => number;
@@ -43,7 +46,7 @@ export interface CreatedEngine {
 export function createEngine(options: EngineOptions): CreatedEngine {
   const { kind, validators, signer, first, downtimeBlocks } = options;
   const genesis = genesisOf(kind, validators, first);
-  // The node reports its peers once it runs.
+  // Start without peers. The node tells the engine about them once it is running.
   const config = { crypto, genesis, peers: [], ...(signer && { signer }) };
   const engines = {
     "proof-of-authority": () => new ProofOfAuthority(config),

@@ -13,7 +13,10 @@ import type { Display, Goal, Headline } from "../display.ts";
 import { isEditedApart } from "./replicas.tsx";
 import { idText, TextPicture, type TextView } from "./text-picture.tsx";
 
-/** More tombstones would hide the text, so then a view has none. A long random run has thousands. */
+/**
+ * A replica with more tombstones than this shows none, because they would crowd out the text. A long random run has
+ * thousands.
+ */
 const TOMBSTONES = 40;
 
 const GOALS: readonly Goal<TextView>[] = [

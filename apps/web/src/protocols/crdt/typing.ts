@@ -1,8 +1,11 @@
-/** Between a text field and a replica: what the reader has typed, and where the caret belongs after a remote update. */
+/**
+ * Connects a text field to a CRDT replica. It works out what the reader has typed, and where the caret belongs after a
+ * remote update.
+ */
 
 import type { CharacterId, Item } from "@quorate/specs/crdt-text";
 
-/** Replaces `remove` UTF-16 units at `index` by `insert`. */
+/** An edit that replaces `remove` UTF-16 code units at `index` with `insert`. */
 export interface Change {
   readonly index: number;
   readonly remove: number;
@@ -10,9 +13,9 @@ export interface Change {
 }
 
 /**
- * The one replacement that turns a text into another. It splits no surrogate pair.
- *
- * @param caret - Where it ends in `after`, if known: the texts do not show which of two equal letters is new.
+ * Finds the single replacement that turns `before` into `after`, without splitting a surrogate pair.
+ * @param caret - Where the edit ends in `after`, if known. The texts alone do not show which of two equal adjacent
+ *   letters is the new one.
  */
 export function changeOf(before: string, after: string, caret = 0): Change {
   const [old, now] = [Array.from(before), Array.from(after)];
@@ -28,12 +31,15 @@ export function changeOf(before: string, after: string, caret = 0): Change {
   };
 }
 
-/** The position of a caret after a change. It stays with the character on its left. */
+/** Returns a caret's position after a change. The caret sticks to the character on its left. */
 export function moved(caret: number, { index, remove, insert }: Change): number {
   return caret <= index ? caret : Math.max(caret - remove, index) + insert.length;
 }
 
-/** The id of the visible character before a position. At the start, one of no client. */
+/**
+ * Returns the id of the visible character before a position. At the start of the text it returns an id with client 0,
+ * which no replica uses.
+ */
 export function idBefore(items: readonly Item[], index: number): CharacterId {
   let left = index;
   for (const { client, clock, text, isDeleted } of items) {

@@ -1,4 +1,4 @@
-/** The curve of the spread: nodes over seconds. */
+/** A chart of how the news spreads: the number of nodes that have it, over time. */
 
 import type { ComponentChildren } from "preact";
 
@@ -13,9 +13,9 @@ interface CurveProps extends Pick<StageProps, "width" | "height"> {
   readonly frame: Frame<GossipView>;
 }
 
-/** Pixels for the labels of the axes. */
+/** The margins around the plot in pixels, which hold the axis labels. */
 const MARGIN = { left: 50, right: 12, top: 8, bottom: 32 };
-/** A curve has its mark on every tenth sample, and at its end. */
+/** A curve is marked with its symbol at every tenth sample, and at its end. */
 const MARKED = 10;
 
 export function Curve({ frame, width, height }: CurveProps): ComponentChildren {

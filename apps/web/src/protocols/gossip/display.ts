@@ -1,4 +1,4 @@
-/** Gossip: SWIM with Lifeguard, and Serf's events on it. */
+/** The display for gossip: SWIM membership with the Lifeguard extensions, and Serf's user events on top. */
 
 import type { Serf, SerfVocabulary } from "@quorate/gossip";
 import type { NodeId } from "@quorate/kernel";
@@ -39,7 +39,8 @@ export const display: Display<GossipView> = {
   },
   chronicle: () => new Topics(),
   view: (process, before) => viewOf(process as unknown as Serf, before),
-  // The picture shows only where a message goes. A push/pull has an entry for each member.
+  // Record no message contents. The picture shows only where a message goes, and a push/pull message is large because
+  // it lists every member.
   keep: () => "message",
   stateText,
   request: (request) => ({
@@ -59,7 +60,10 @@ function stateText({ event, differences }: GossipView): string {
   return [event === 0 ? "no event" : `event ${event}`, ...records].join("; ");
 }
 
-/** Only the node at which a piece of news begins has a line: a thousand others repeat it. */
+/**
+ * Describes an event for the event list. Only the node where a piece of news starts gets a line, because a thousand
+ * others may repeat it.
+ */
 function sentence(node: NodeId, note: SerfVocabulary["Note"]): Sentence | undefined {
   switch (note.type) {
     case "probeFailed":

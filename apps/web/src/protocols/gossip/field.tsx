@@ -1,4 +1,7 @@
-/** All nodes in rows, each marked by what it has of the topic. A path for each mark keeps a thousand nodes cheap. */
+/**
+ * Draws all nodes in a grid, each with a symbol for what it knows of the news being followed. All nodes with the same
+ * symbol share one SVG path, which keeps a thousand nodes cheap to draw.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
@@ -20,11 +23,11 @@ interface Grid {
   readonly cell: number;
 }
 
-/** Pixels around the cells, for the ring of a node at the edge. */
+/** The margin around the grid in pixels. It leaves room for the highlight ring of a node at the edge. */
 const MARGIN = 5;
-/** The line below the field, in pixels. */
+/** The height in pixels of the caption below the grid. */
 const CAPTION = 20;
-/** The messages of the ringed node are shown so long. */
+/** The highlighted node's messages stay on screen for this long. */
 const TRAIL_MS = 400;
 
 export function Field(props: FieldProps): ComponentChildren {
@@ -52,7 +55,8 @@ export function Field(props: FieldProps): ComponentChildren {
       </div>
     );
   }
-  // Only the ringed node is an element: the arrow keys replace it.
+  // Only the highlighted node has a DOM element, the listbox's single option. The arrow keys change which node it
+  // stands for.
   const option = `field-${ringed.id}`;
   return (
     <div
@@ -72,7 +76,7 @@ export function Field(props: FieldProps): ComponentChildren {
   );
 }
 
-/** Its unit is a cell. @param ringed - The index of a node. */
+/** Draws the grid as SVG, in coordinates whose unit is one cell. `ringed` is the index of the highlighted node. */
 function Drawing(props: FieldProps & { readonly grid: Grid; readonly ringed: number }) {
   const { frame, grid, ringed, onSelect } = props;
   const { columns, rows, cell } = grid;
@@ -104,7 +108,10 @@ function Drawing(props: FieldProps & { readonly grid: Grid; readonly ringed: num
   );
 }
 
-/** The grid with the largest cells that fits. One without a short last row may have smaller ones. */
+/**
+ * Picks the grid with the largest cells that fits. A grid whose last row is full is preferred even if its cells are a
+ * little smaller.
+ */
 function gridOf(count: number, width: number, height: number): Grid {
   let best = { columns: 1, rows: count, cell: 0, score: 0 };
   for (let columns = 1; columns <= count; columns++) {
@@ -121,7 +128,7 @@ function placeOf(index: number, { columns }: Grid): string {
   return `${index % columns} ${Math.floor(index / columns)}`;
 }
 
-/** The node in the cell of a click. */
+/** Returns the index of the node whose cell was clicked. */
 function indexAt({ offsetX, offsetY }: MouseEvent, { columns, rows, cell }: Grid): number {
   const within = (pixels: number, count: number): number => {
     return Math.min(Math.max(0, Math.floor((pixels - MARGIN) / cell)), count - 1);
@@ -141,7 +148,7 @@ function stepOf(key: string, { columns }: Grid, count: number): number | undefin
   return steps[key];
 }
 
-/** For each mark, a move to each node that has it. */
+/** Groups the nodes by symbol. For each symbol it returns the SVG "move to" commands for its nodes' positions. */
 function movesOf(frame: Frame<GossipView>, grid: Grid): ReadonlyMap<Mark, readonly string[]> {
   const topic = topicOf(frame);
   const moves = new Map<Mark, string[]>();
@@ -153,7 +160,10 @@ function movesOf(frame: Frame<GossipView>, grid: Grid): ReadonlyMap<Mark, readon
   return moves;
 }
 
-/** Lines for the latest messages from and to one node. Those of all nodes would cover the field. */
+/**
+ * Returns an SVG path with a line for each recent message from or to one node. Drawing every node's messages would
+ * cover the grid.
+ */
 function trailsOf(frame: Frame<GossipView>, node: NodeId, grid: Grid): string {
   const own = frame.flights(frame.atMs - TRAIL_MS).filter(({ from, to }) => {
     return from === node || to === node;

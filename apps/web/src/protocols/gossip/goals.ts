@@ -1,4 +1,4 @@
-/** Tasks that lead from an event to a false suspicion, and to a real failure. */
+/** The reader's tasks for gossip: spread an event, cause and refute a false suspicion, and detect a real failure. */
 
 import type { Frame } from "../../play/frame.ts";
 import type { Goal } from "../display.ts";
@@ -38,7 +38,7 @@ export const GOALS: readonly Goal<GossipView>[] = [
   },
 ];
 
-/** Whether all running nodes have a stance. */
+/** Whether all running nodes have the given stance on the news being followed. */
 function isShared(frame: Frame<GossipView>, stance: Stance): boolean {
   const count = countsOf(frame)[stance];
   return count > 0 && count === frame.running.length;

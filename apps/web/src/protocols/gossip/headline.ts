@@ -1,4 +1,4 @@
-/** The state of the topic in a sentence. */
+/** The gossip headline: one sentence on how far the latest event or suspicion has spread. */
 
 import type { Frame } from "../../play/frame.ts";
 import type { Headline } from "../display.ts";

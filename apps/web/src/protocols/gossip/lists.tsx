@@ -1,4 +1,4 @@
-/** A few nodes, each with its whole member list. */
+/** The gossip picture for a small cluster: a table with each node's whole member list. */
 
 import type { MemberRecord } from "@quorate/gossip";
 import type { ComponentChildren } from "preact";

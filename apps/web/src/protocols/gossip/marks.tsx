@@ -1,4 +1,7 @@
-/** The shape of each stance, the same in the field, on the curve, in the lists and in the legend. */
+/**
+ * The symbols that show what a node knows of the news. The grid, the chart, the member lists and the legend all use the
+ * same ones.
+ */
 
 import type { ComponentChildren } from "preact";
 
@@ -6,7 +9,10 @@ import type { Stance } from "./topic.ts";
 
 export type Mark = Stance | "down" | "paused";
 
-/** The outline of a mark with the radius `r`, as a part of a path that follows a move to its centre. */
+/**
+ * Returns the SVG path commands for a symbol with radius `r`. They are relative, and must follow a move to the symbol's
+ * centre.
+ */
 export function outlineOf(mark: Mark, r: number): string {
   const d = 2 * r;
   if (mark === "suspect") return `m0 ${-r}l${r} ${d}h${-d}z`;

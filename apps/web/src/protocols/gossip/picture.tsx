@@ -1,4 +1,7 @@
-/** Many nodes as a field beside the curve of the spread, or a few with their member lists. */
+/**
+ * The gossip picture. A large cluster is a grid of nodes beside a chart of the spread, and a small one is a table of
+ * member lists.
+ */
 
 import type { ComponentChildren } from "preact";
 
@@ -11,11 +14,11 @@ import { Icon } from "./marks.tsx";
 import { countsOf, stancesOf, topicOf } from "./topic.ts";
 import type { GossipView } from "./view.ts";
 
-/** The most nodes of which all lists are legible. */
+/** The largest cluster whose member lists are still legible as a table. */
 const FEW = 9;
-/** From this width in pixels, the curve is beside the field. */
+/** From this width in pixels, the chart is beside the grid instead of below it. */
 const WIDE = 560;
-/** The height of a line of the legend, as in the style sheet. */
+/** The height in pixels of one line of the legend. It must match the style sheet. */
 const LINE = 19;
 
 export function GossipPicture(props: StageProps): ComponentChildren {
@@ -40,7 +43,7 @@ export function GossipPicture(props: StageProps): ComponentChildren {
   );
 }
 
-/** The legend of the field and of the curve. */
+/** The legend for both the grid and the chart, with the current number of nodes for each symbol. */
 function Counts({ frame }: { readonly frame: Frame<GossipView> }): ComponentChildren {
   const topic = topicOf(frame);
   const counts = countsOf(frame);

@@ -1,4 +1,7 @@
-/** How many nodes had each stance since the topic began. */
+/**
+ * Computes the data for the chart: how many nodes had each stance, such as "informed" or "suspect", since the event or
+ * fault being followed.
+ */
 
 import type { Frame } from "../../play/frame.ts";
 import { type Stance, stanceOf, topicOf } from "./topic.ts";
@@ -8,7 +11,10 @@ export interface Spread {
   /** The length of the time axis, and the distance of its ticks. */
   readonly spanMs: number;
   readonly tickMs: number;
-  /** The counts at `SAMPLES + 1` even times of the axis, as far as they have passed. */
+  /**
+   * For each stance, the number of nodes at `SAMPLES + 1` evenly spaced times on the axis. Times after the current
+   * moment are left out.
+   */
   readonly counts: ReadonlyMap<Stance, readonly number[]>;
 }
 
@@ -25,7 +31,8 @@ const TICKS_MS = [500, 1_000, 2_000, 3_000, 5_000, 10_000, 15_000, 30_000, 60_00
 export function spreadOf(frame: Frame<GossipView>): Spread {
   const changes = changesOf(frame);
   const passedMs = frame.atMs - topicOf(frame).atMs;
-  // The axis stops growing when nothing changes any more, unless a suspicion has yet to end.
+  // The time axis ends at the last change. While some node still holds a suspicion, it keeps growing with the current
+  // time instead.
   const suspects = changes.reduce(
     (sum, { stance, by }) => sum + (stance === "suspect" ? by : 0),
     0,
@@ -46,7 +53,9 @@ export function spreadOf(frame: Frame<GossipView>): Spread {
   return { spanMs, tickMs, counts };
 }
 
-/** A node counts while it runs. */
+/**
+ * Lists each time that a node took or left a stance. A node that is down or paused does not count towards any stance.
+ */
 function changesOf(frame: Frame<GossipView>): readonly Change[] {
   const topic = topicOf(frame);
   const changes: Change[] = [];

@@ -1,4 +1,7 @@
-/** What the picture follows through the cluster: the latest event, or the member with the latest fault. */
+/**
+ * The topic is the piece of news whose spread the gossip picture follows. It is the latest user event, or the health of
+ * the member that had the latest fault.
+ */
 
 import type { Serf, SerfOutput } from "@quorate/gossip";
 import type { NodeId } from "@quorate/kernel";
@@ -10,11 +13,11 @@ import { type GossipView, recordOf } from "./view.ts";
 
 export type Topic = { readonly atMs: number; readonly node: NodeId } & (
   | { readonly type: "event"; readonly ltime: number }
-  /** `incarnation`: that of the member before the fault. */
+  /** News about a member. `incarnation` is the member's incarnation number before the fault. */
   | { readonly type: "member"; readonly incarnation: number }
 );
 
-/** What a node has of the topic. `old`: no news yet. */
+/** A stance is what one node believes about the topic. `old` means that no news has reached it yet. */
 export type Stance = "old" | "informed" | "suspect" | "dead" | "refuted";
 
 const NO_TOPIC: Topic = { type: "event", atMs: 0, node: "n1", ltime: 1 };
@@ -53,7 +56,7 @@ export class Topics implements Spectator {
   }
 }
 
-/** The node that stops or begins to answer. */
+/** Returns the node that an action makes stop or start responding, if there is one. */
 function nodeOf(action: Action): NodeId | undefined {
   switch (action.type) {
     case "crash":
@@ -68,7 +71,9 @@ function nodeOf(action: Action): NodeId | undefined {
   }
 }
 
-/** Before any other topic, it is the first event, which no node has. */
+/**
+ * Returns the topic at the frame's time. Until something happens, it is a placeholder event that no node has received.
+ */
 export function topicOf({ chronicle, atMs }: Frame): Topic {
   return (chronicle as Topics).track.at(atMs) ?? NO_TOPIC; // The display's chronicle.
 }
@@ -89,7 +94,7 @@ export function countsOf(frame: Frame<GossipView>): Readonly<Record<Stance, numb
   return counts;
 }
 
-/** The stances that nodes can have on a topic, in words. */
+/** Lists the stances that are possible for a topic, each with its text in the legend. */
 export function stancesOf(topic: Topic): readonly (readonly [Stance, string])[] {
   if (topic.type === "event") {
     return [

@@ -8,12 +8,12 @@ type Differences = ReturnType<Serf["swim"]["members"]["differences"]>;
 export interface GossipView {
   /** The Lamport time of the latest event that the node has received; 0 before the first. */
   readonly event: number;
-  /** Its member list: the list that all nodes start with, and what it has changed. */
+  /** The node's member list, stored as the list that all nodes start with plus this node's differences from it. */
   readonly initial: InitialMembers;
   readonly differences: Differences;
 }
 
-/** Returns `before` if nothing has changed. */
+/** Extracts the view of a node. Returns `before` if nothing in it has changed. */
 export function viewOf({ clockTimes, swim }: Serf, before: GossipView | undefined): GossipView {
   const event = clockTimes[1] - 1;
   const differences = swim.members.differences();
@@ -24,14 +24,14 @@ export function viewOf({ clockTimes, swim }: Serf, before: GossipView | undefine
   return isSame ? before : { event, initial: swim.members.base, differences };
 }
 
-/** What a node lists for a member; `undefined` if it does not list it. */
+/** Returns a member's entry in the node's member list, or `undefined` if it is not listed. */
 export function recordOf(view: GossipView, member: NodeId): MemberRecord | undefined {
   const difference = view.differences.find(({ name }) => name === member);
   if (difference !== undefined) return difference.record;
   return view.initial.records[view.initial.slots[member] ?? -1];
 }
 
-/** `n7 as suspect, incarnation 1`. */
+/** Formats a member list entry, such as `n7 as suspect, incarnation 1`. */
 export function recordText(member: NodeId, record: MemberRecord | undefined): string {
   if (record === undefined) return `${member} as unknown`;
   return `${member} as ${record.state}, incarnation ${record.incarnation}`;

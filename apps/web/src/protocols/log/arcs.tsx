@@ -1,4 +1,4 @@
-/** The links between nodes that stand in a column, and the messages on them. */
+/** Draws the links between a column of nodes as arcs, with the messages in flight on them. */
 
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
@@ -41,7 +41,7 @@ export function Arcs(props: StageProps & { readonly layout: Layout }): Component
         );
       })}
       {frame.travelling.map(({ flight: { from, to, message, arrivesMs }, part }, i) => {
-        // A lost message ends halfway.
+        // A lost message travels only half of the way.
         const at = along(from, to, arrivesMs === undefined ? part / 2 : part);
         return <MessageShape key={i} display={display} message={message} at={at} size={5} />;
       })}

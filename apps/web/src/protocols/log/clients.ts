@@ -1,4 +1,4 @@
-/** The requests of clients to Raft, Multi-Paxos or Zab. */
+/** The client operations that the displays of Raft, Multi-Paxos and Zab share, and their descriptions. */
 
 import type { LogRequest, LogResponse } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
@@ -7,7 +7,10 @@ import type { Frame } from "../../play/frame.ts";
 import type { Display, Operation } from "../display.ts";
 import { leaderOf, type LogView } from "./view.ts";
 
-/** The protocol's words for the answers to a write and to a read, before the position: `chosen in slot`. */
+/**
+ * How the protocol words a successful write and a successful read. The log position is appended, as in "chosen in slot
+ * 3".
+ */
 interface Answers {
   readonly written: string;
   readonly read: string;
@@ -28,7 +31,7 @@ export function logClients(answers: Answers): Clients {
   };
 }
 
-/** Whether a request after `sinceMs` has succeeded. */
+/** Whether any request that was sent after `sinceMs` has succeeded. */
 export function isServed({ operations }: Frame<LogView>, sinceMs: number): boolean {
   return operations.some(({ atMs, response }) => atMs > sinceMs && response?.isServed === true);
 }

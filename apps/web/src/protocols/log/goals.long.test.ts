@@ -1,4 +1,4 @@
-/** A reader that does what the tasks say reaches all goals, one after the other. */
+/** Checks that a reader who follows the tasks' instructions reaches all goals in order. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import type { NodeId } from "@quorate/kernel";
 import { newRun, Session } from "../../play/session.ts";
 import { loadDisplay } from "../catalogue.ts";
 
-/** What the reader does for a goal, and how long it takes at most. */
+/** What the reader does to reach a goal, and the most virtual time that reaching it may take. */
 type Task = readonly [act: (session: Session) => void, ms: number];
 
 const leader = ({ display, frame }: Session): NodeId => display.target(frame)!;

@@ -1,10 +1,10 @@
-/** The places of the rows and columns in a box. */
+/** Computes the positions of the rows (nodes) and columns (log entries) in the picture of a replicated log. */
 
 export interface Layout {
-  /** The size of the drawing. It is less than that of the box if few rows are enlarged. */
+  /** The size of the drawing in SVG units. It is smaller than the box when a drawing with few rows is scaled up. */
   readonly width: number;
   readonly height: number;
-  /** The arcs are to the left of the nodes. */
+  /** The x coordinate of the nodes' left edge. The space to the left of it holds the links' arcs. */
   readonly nodeX: number;
   readonly nodeWidth: number;
   readonly registerWidth: number;
@@ -13,7 +13,7 @@ export interface Layout {
   readonly boxHeight: number;
   readonly hasTwoLines: boolean;
   readonly columns: number;
-  /** The middle of a row. */
+  /** Returns the y coordinate of a row's middle. */
   rowY(row: number): number;
   registerX(register: number): number;
   cellX(column: number): number;
@@ -35,7 +35,7 @@ const MIN_WIDE = 560;
 const WIDE = { nodeX: 104, nodeWidth: 92, registerWidth: 54, cellWidth: 62, gap: 9 };
 const NARROW = { nodeX: 26, nodeWidth: 68, registerWidth: 46, cellWidth: 44, gap: 4 };
 const CHARACTER = 8.6;
-/** The room for a node's name beside its role. */
+/** The extra width that a node needs when its name and its role share one line. */
 const NAME = 14;
 
 export function layoutOf(boxWidth: number, boxHeight: number, contents: Contents): Layout {

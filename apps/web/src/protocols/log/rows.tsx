@@ -1,6 +1,7 @@
 /**
- * A row for each node, with its registers and its part of the log. The same position is in the same column. Messages
- * travel along arcs to the left of the nodes.
+ * Draws a replicated log with one row for each node. A row has the node's registers (such as its promised ballot) and
+ * its latest entries, aligned so that each column is one log position. Messages travel along arcs to the left of the
+ * nodes.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -15,7 +16,7 @@ import { type Layout, layoutOf } from "./layout.ts";
 import { tintOf } from "./tint.ts";
 import type { LogView } from "./view.ts";
 
-/** A ballot, an epoch or a zxid. */
+/** The label and colour of a ballot, an epoch or a zxid. */
 interface Tag {
   readonly text: string;
   readonly tint: number;
@@ -23,25 +24,28 @@ interface Tag {
 
 type Stage = "volatile" | "durable" | "decided";
 
-/** What a protocol shows in the rows, in its words. */
+/** What a protocol shows in the rows, and its own terms for it. */
 export interface RowsOf<V> {
   readonly label: string;
-  /** The heading of a column. */
+  /** Returns the column heading for a log index. */
   column(index: number): string;
-  /** A heading has two words. */
+  /**
+   * The per-node values shown before the log entries. Each heading must have two words, because it is drawn on two
+   * lines.
+   */
   readonly registers: readonly { readonly heading: string; of(view: V): Tag }[];
-  /** The tag of a value in `view.items`. */
+  /** Returns the tag of the entry at `view.items[place]`. */
   tagAt(view: V, place: number): Tag;
   readonly stages: Readonly<Record<Stage, string>>;
 }
 
 interface RowsProps<V> extends StageProps {
   readonly of: RowsOf<V>;
-  /** A strip above the rows. */
+  /** The content of the strip above the rows. */
   readonly children: ComponentChildren;
 }
 
-/** The height of the strip and of the legend. */
+/** The combined height in pixels of the strip above the rows and the legend below them. */
 const AROUND = 72;
 
 export function Rows<V extends LogView>(props: RowsProps<V>): ComponentChildren {
@@ -101,7 +105,7 @@ export function Rows<V extends LogView>(props: RowsProps<V>): ComponentChildren 
   );
 }
 
-/** The state of a node, or its last one before a crash. */
+/** Returns a node's current state or, if it is down, its last state before the crash. */
 function lastRunning<V>(frame: Frame<V>, node: FrameNode<V>): NodeState<V> | undefined {
   if (node.view !== undefined) return node;
   return frame.statesOf(node.id, 0).findLast(({ value }) => value.view !== undefined)?.value;
@@ -154,7 +158,7 @@ interface ContentsProps<V> {
   readonly of: RowsOf<V>;
   readonly node: FrameNode<V>;
   readonly state: NodeState<V>;
-  /** The position in the first column. */
+  /** The log index that the first column shows. */
   readonly first: number;
   readonly layout: Layout;
 }

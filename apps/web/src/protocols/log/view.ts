@@ -8,7 +8,7 @@ import type { Frame, FrameNode } from "../../play/frame.ts";
 interface Item {
   readonly index: number;
   readonly text: string;
-  /** Its term. */
+  /** The entry's term. */
   readonly sub: number;
 }
 
@@ -18,19 +18,21 @@ export interface LogView {
   readonly leader: NodeId | undefined;
   readonly commitIndex: number;
   readonly lastIndex: number;
-  /** The members that this node knows. It only changes with the log. */
+  /**
+   * The cluster's membership as this node knows it. It changes only when the log does, so `viewOf` need not compare it.
+   */
   readonly configuration: Configuration;
   /** The latest entries, each with its term. */
   readonly items: readonly Item[];
-  /** To detect changes. */
+  /** The last log entry, kept only so that `viewOf` can detect when it is replaced. */
   readonly last: Entry | undefined;
 }
 
-/** More entries than the page shows. */
+/** How many of the latest entries a view keeps. This is more than any picture shows. */
 const ENTRIES = 12;
 export type AnyLog = OrderedLog<never> & ObservedLog;
 
-/** Returns `before` if nothing has changed. */
+/** Extracts the view of a node. Returns `before` if nothing in it has changed. */
 export function viewOf(process: AnyLog, before: LogView | undefined): LogView {
   const { role, term, leader, commitIndex, configuration, log } = process;
   const { lastIndex } = log;
@@ -53,7 +55,7 @@ export function viewOf(process: AnyLog, before: LogView | undefined): LogView {
   return { role, term, leader, commitIndex, lastIndex, configuration, items, last };
 }
 
-/** Undefined for an entry that is compacted, or that the disk has lost. */
+/** Returns the log entry at `index`, or undefined if it was compacted or the disk has lost it. */
 function entryAt({ log, damaged }: AnyLog, index: number): Entry | undefined {
   const isKnown = index > log.base.index && log.termAt(index) !== undefined;
   return isKnown && damaged?.has(index) !== true ? log.at(index) : undefined;
@@ -67,7 +69,10 @@ function entryText(entry: Entry | undefined): string {
   return kind === "noop" ? "no-op" : kind;
 }
 
-/** The leader of the latest term. An isolated leader of an earlier one may not know of it yet. */
+/**
+ * Returns the running leader with the highest term. There can be several leaders, because an isolated one may not know
+ * of the newer term yet.
+ */
 export function leaderOf(frame: Frame<LogView>): FrameNode<LogView> | undefined {
   return frame.running
     .filter(({ view }) => view!.role === "leader")

@@ -1,4 +1,6 @@
-/** Paxos, Zab and ZooKeeper are explained in their own words, and not in Raft's or each other's. */
+/**
+ * Checks that the pages for Paxos, Zab and ZooKeeper each use their own terminology, and not Raft's or each other's.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -34,7 +36,7 @@ const CASES = [
   },
 ];
 
-/** The texts of a picture, also those for screen readers. */
+/** Collects all texts in a picture, including those for screen readers. */
 function textsOf(children: ComponentChildren): readonly string[] {
   if (Array.isArray(children)) return children.flatMap(textsOf);
   if (!isValidElement(children)) return typeof children === "string" ? [children] : [];
@@ -44,7 +46,7 @@ function textsOf(children: ComponentChildren): readonly string[] {
   return textsOf([(props as { "aria-label"?: string })["aria-label"], props.children]);
 }
 
-/** What the page shows of a run, at twenty moments. */
+/** Collects the texts that the page shows at twenty moments of a run. */
 async function shown(line: string, endMs: number) {
   const { display, run } = await routeAt(line);
   const session = new Session(display, run);

@@ -1,4 +1,4 @@
-/** Multi-Paxos in the words of its papers (Lamport 2001; van Renesse & Altinbuken 2015). */
+/** The display for Multi-Paxos, in the terminology of its papers (Lamport 2001; van Renesse & Altinbuken 2015). */
 
 import { ballotText, type MultiPaxos, type MultiPaxosVocabulary } from "@quorate/consensus/paxos";
 import type { NodeId } from "@quorate/kernel";
@@ -28,11 +28,11 @@ const KINDS: Partial<Record<Message["type"], MessageKind>> = {
 };
 const REPLIES = new Set(["polled", "promise", "nack", "behind", "accepted", "heartbeatAck"]);
 
-/** The longest timeout with the default settings. */
+/** The longest election timeout with the default settings. */
 const TIMEOUT_MS = 1000;
-/** The longest round trip. */
+/** The longest time that a poll takes, which is one round trip. */
 const POLL_MS = 50;
-/** Longer than a poll and phase 1 take. */
+/** How long the Duel button delays the leader's messages. This is longer than a poll and phase 1 take together. */
 const DELAY_MS = 300;
 
 export const display: Display<PaxosView> = {
@@ -79,7 +79,8 @@ function duel({ running }: Frame<PaxosView>): ActionButton {
       : { type: "jump", node, ms: TIMEOUT_MS };
   });
   const hint = "Delays the leader's messages, and lets all other nodes time out at once";
-  // A message of the leader that arrives during a poll would end it.
+  // Wait until no message from the leader is about to arrive, because one that arrives during a node's poll would
+  // cancel the poll.
   const isDue = ({ travelling, atMs }: Frame): boolean => {
     return travelling.every(({ flight: { from, arrivesMs = Infinity } }) => {
       return !leaders.has(from) || arrivesMs > atMs + POLL_MS;
@@ -120,7 +121,8 @@ function headlineOf(frame: Frame<PaxosView>): Headline {
   const ballot = ballotText(first.view!.promised);
   const reached = frame.reachedBy(first.id).length;
   const isCutOff = reached < needed;
-  // Side by side counts the time in which the tone is not good as time without commits.
+  // The tone matters beyond its colour: the side-by-side view counts all time with a tone other than "good" as "unable
+  // to commit".
   const tone = phase === "accept" && !isCutOff ? "good" : "waiting";
   if (proposers.length > 1) {
     return {

@@ -1,4 +1,4 @@
-/** Tasks that lead through both phases of Paxos, and to a duel. */
+/** The reader's tasks for Paxos. They go through both phases, and then a duel between proposers. */
 
 import type { Goal } from "../display.ts";
 import { isServed } from "../log/clients.ts";

@@ -1,4 +1,7 @@
-/** Acceptors by slots, below the latest ballots. */
+/**
+ * The Paxos picture: a list of the latest ballots, above a table with a row for each acceptor and a column for each
+ * slot.
+ */
 
 import { type Ballot, ballotText, isHigher, isSame } from "@quorate/consensus/paxos";
 import type { ComponentChildren } from "preact";
@@ -9,7 +12,7 @@ import { Rows, type RowsOf } from "../log/rows.tsx";
 import { tintOf } from "../log/tint.ts";
 import type { PaxosView } from "./view.ts";
 
-/** A ballot is listed until no acceptor has had it as its promise for this long. */
+/** A ballot stays in the list for this long after the last acceptor has moved its promise to another ballot. */
 const RECENT_MS = 5000;
 const BALLOT_WIDTH = 108;
 
@@ -53,12 +56,12 @@ function acceptorsOf(frame: Frame<PaxosView>): RowsOf<PaxosView> {
   };
 }
 
-/** The ballots of a proposer have the same tint. */
+/** Returns the number that picks a ballot's colour. All ballots of one proposer get the same colour. */
 function numberOf({ nodes }: Frame<PaxosView>, { node }: Ballot): number {
   return nodes.findIndex(({ id }) => id === node) + 1;
 }
 
-/** In ascending order. */
+/** Returns the ballots that any acceptor has recently promised, in ascending order. */
 function recentBallots(frame: Frame<PaxosView>): readonly Ballot[] {
   const ballots = new Map<string, Ballot>();
   for (const { id } of frame.nodes) {
@@ -70,7 +73,7 @@ function recentBallots(frame: Frame<PaxosView>): readonly Ballot[] {
   return [...ballots.values()].toSorted((a, b) => (isHigher(a, b) ? 1 : -1));
 }
 
-/** Undefined if its proposer no longer uses the ballot. */
+/** Describes the phase that a ballot is in, or returns undefined if its proposer no longer uses it. */
 function phaseOf(frame: Frame<PaxosView>, ballot: Ballot): string | undefined {
   const promisers = frame.nodes.filter(({ view }) => view && isSame(view.promised, ballot));
   const proposer = promisers.find(({ id }) => id === ballot.node)?.view;

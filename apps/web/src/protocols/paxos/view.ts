@@ -7,15 +7,15 @@ import { type AnyLog, type LogView, viewOf } from "../log/view.ts";
 
 export interface PaxosView extends LogView {
   readonly promised: Ballot;
-  /** For each of the items, the ballot in which it was accepted. */
+  /** For each entry in `items`, the ballot in which it was accepted. */
   readonly accepted: readonly Ballot[];
-  /** Its proposer is in phase 1, with the ballot that it has promised. */
+  /** Whether the node's proposer is in phase 1. Its ballot is then `promised`. */
   readonly isPreparing: boolean;
   /** The number of acceptors that each phase needs. */
   readonly quorums: ReturnType<typeof sizesAmong>;
 }
 
-/** Returns `before` if nothing has changed. */
+/** Extracts the view of a node. Returns `before` if nothing in it has changed. */
 export function paxosView(paxos: MultiPaxos, before: PaxosView | undefined): PaxosView {
   const { promised, log, isPreparing } = paxos;
   const ballotsOf = ({ items }: LogView) => items.map(({ index }) => log.ballotAt(index)!);

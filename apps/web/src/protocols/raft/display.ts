@@ -1,4 +1,4 @@
-/** Raft in the words of its paper. */
+/** The display for Raft, in the terminology of its paper. */
 
 import type { RaftVocabulary } from "@quorate/consensus/raft";
 import type { NodeId } from "@quorate/kernel";

@@ -1,4 +1,4 @@
-/** Places on the ring, in pixels. */
+/** Geometry for the Raft picture, which arranges the nodes in a ring. All coordinates are in pixels. */
 
 import type { Point } from "../../stage/shapes.tsx";
 
@@ -9,10 +9,12 @@ interface Margins {
   readonly bottom: number;
 }
 
-/** A ring is at most so much wider than high. */
+/** The ring's maximum ratio of width to height. */
 const STRETCH = 1.7;
 
-/** The places of the nodes in a box: the first at the top, then clockwise. */
+/**
+ * Returns the nodes' positions on a ring that fits the box. The first is at the top, and the others follow clockwise.
+ */
 export function placesOf(
   count: number,
   width: number,
@@ -33,14 +35,17 @@ export function placesOf(
   }));
 }
 
-/** The point that has covered a part of the way, from the edge of one node to that of another. */
+/**
+ * Returns the point at fraction `part` of the way from one node's edge to another's. `gap` is the distance from a
+ * node's centre to its edge.
+ */
 export function between(from: Point, to: Point, part: number, gap: number): Point {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const share = (gap + part * (length - 2 * gap)) / length;
   return { x: from.x + (to.x - from.x) * share, y: from.y + (to.y - from.y) * share };
 }
 
-/** An arc around a point, clockwise from the top, as a path. `part`: 1 is the whole circle. */
+/** Returns the SVG path of an arc around a point, clockwise from the top. `part` is the fraction of the full circle. */
 export function arc({ x, y }: Point, radius: number, part: number): string {
   const angle = Math.min(0.9999, part) * 2 * Math.PI - Math.PI / 2;
   const end = `${x + radius * Math.cos(angle)} ${y + radius * Math.sin(angle)}`;

@@ -1,4 +1,4 @@
-/** Five tasks that show what a replicated log tolerates, and what not. */
+/** The reader's five tasks for Raft. They show which faults a replicated log tolerates, and which it does not. */
 
 import type { Frame } from "../../play/frame.ts";
 import type { Goal } from "../display.ts";
@@ -52,7 +52,7 @@ export const GOALS: readonly Goal<LogView>[] = [
   },
 ];
 
-/** A client has had no success for a while. */
+/** Whether some request sent after `sinceMs` has gone more than 60 ms without succeeding. */
 function isUnserved({ operations, atMs }: Frame<LogView>, sinceMs: number): boolean {
   return operations.some((each) => {
     return each.atMs > sinceMs && each.response?.isServed !== true && atMs > each.atMs + 60;

@@ -1,4 +1,7 @@
-/** The logs of the nodes: the end of each below its node, and all of them in a table. */
+/**
+ * Draws the Raft logs in two ways: each log's last entries below its node in the ring, and all logs together in a
+ * table.
+ */
 
 import type { ComponentChildren } from "preact";
 
@@ -9,12 +12,12 @@ import type { LogView } from "../log/view.ts";
 
 type Node = FrameNode<LogView>;
 
-/** How far an entry is: each stage has a border and a colour. */
+/** The stages that an entry goes through on a node, with their labels. Each stage has its own border and colour. */
 const STAGES = { sent: "received", stored: "on disk", committed: "committed" } as const;
-/** Number of columns of the table, and of boxes below a node. */
+/** How many entries the table shows. `BOXES` is how many are shown below a node in the ring. */
 const COLUMNS = 7;
 const BOXES = 5;
-/** The side of a box in pixels. */
+/** The side length in pixels of an entry's box. */
 export const BOX = 16;
 
 function stageOf({ view, unsyncedFrom }: Node, index: number): keyof typeof STAGES {
@@ -22,7 +25,10 @@ function stageOf({ view, unsyncedFrom }: Node, index: number): keyof typeof STAG
   return index >= unsyncedFrom ? "sent" : "stored";
 }
 
-/** A box with its term for each entry, as in the paper's figures. @param at - The middle of the upper edge. */
+/**
+ * Draws a node's last entries as boxes labelled with their terms, as in the paper's figures. `at` is the middle of the
+ * row's upper edge.
+ */
 export function LogEnd({
   node,
   at,
@@ -46,7 +52,7 @@ export function LogEnd({
   });
 }
 
-/** The same index is in the same column. */
+/** Shows all nodes' logs in a table, with one column for each log index. */
 export function LogTable({ frame }: PanelProps<LogView>): ComponentChildren {
   const last = Math.max(COLUMNS, ...frame.nodes.map(({ view }) => view?.lastIndex ?? 0));
   const indices = Array.from({ length: COLUMNS }, (_, i) => last - COLUMNS + 1 + i);

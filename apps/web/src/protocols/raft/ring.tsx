@@ -1,4 +1,4 @@
-/** The nodes on a ring with their logs, the links between them, and the messages on their way. */
+/** The Raft picture: the nodes in a ring with their logs, the links between them, and the messages in flight. */
 
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
@@ -63,7 +63,7 @@ export function Ring({
       ))}
       {nodes.map((node) => {
         const { x, y } = places.get(node.id)!;
-        // A stage gets the frames of its own display.
+        // The cast is safe because this picture only receives frames of the Raft display.
         return (
           <LogEnd key={node.id} node={node as FrameNode<LogView>} at={{ x, y: y + radius + 25 }} />
         );
@@ -88,7 +88,7 @@ interface LinkProps {
   readonly onClick?: () => void;
 }
 
-/** A click cuts or repairs the link. The buttons of a node do the same for the keyboard. */
+/** Draws a link, which a click cuts or repairs. Keyboard users do the same with the selected node's link buttons. */
 function Link({ ends: [a, b], isCut, title, onClick }: LinkProps): ComponentChildren {
   const line = { x1: a.x, y1: a.y, x2: b.x, y2: b.y };
   return (
@@ -144,7 +144,7 @@ function Node(props: NodeProps): ComponentChildren {
   );
 }
 
-/** The time that is left until a timer expires. */
+/** Draws an arc around a node for the time that is left on its timer. */
 function Timer({ node, display, at, radius, nowMs }: Omit<NodeProps, "isSelected" | "onSelect">) {
   const { timer, isPaused } = node;
   if (timer === undefined || display.timer === undefined || isPaused || timer.dueMs <= nowMs)
@@ -167,7 +167,7 @@ interface MessageProps {
 function Message({ travelling, display, ends, gap }: MessageProps): ComponentChildren {
   const { flight, part } = travelling;
   const isLost = flight.arrivesMs === undefined;
-  // A lost message ends halfway.
+  // A lost message travels only about half of the way.
   const at = between(ends[0], ends[1], isLost ? part * 0.42 : part, gap);
   return (
     <g class="message" data-message={`${flight.from}>${flight.to}`}>

@@ -1,4 +1,4 @@
-/** The nodes that decide in a replicated log. */
+/** Works out which nodes vote in a replicated log, and whether a given set of nodes is a quorum. */
 
 import type { Configuration } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
@@ -6,15 +6,23 @@ import type { NodeId } from "@quorate/kernel";
 import type { Frame } from "../../play/frame.ts";
 import { leaderOf, type LogView } from "../log/view.ts";
 
-/** Voters of which a majority is necessary. During a change there are two such groups. */
+/**
+ * A set of voters, a majority of which must agree. During a membership change (joint consensus) there are two such
+ * groups.
+ */
 export interface Group {
   readonly voters: readonly NodeId[];
-  /** `nodes`, or `voters` if not all nodes vote. */
+  /**
+   * What the headline calls the group: "nodes" if all nodes vote, and otherwise "voters", "new voters" or "old voters".
+   */
   readonly name: string;
   readonly majority: number;
 }
 
-/** The groups according to the leader, or else to the running node with the longest log. */
+/**
+ * Returns the voter groups in the leader's configuration. Without a leader, it uses the running node with the longest
+ * log.
+ */
 export function groupsOf(frame: Frame<LogView>): readonly Group[] {
   const { running, nodes } = frame;
   const longest = running.toSorted((a, b) => b.view!.lastIndex - a.view!.lastIndex)[0];
@@ -30,14 +38,17 @@ function groupOf(voters: readonly NodeId[], name: string): Group {
   return { voters, name, majority: (voters.length >> 1) + 1 };
 }
 
-/** `3 of the 5 nodes`. */
+/** Describes the required majorities, as in "3 of the 5 nodes". */
 export function majorityText(groups: readonly Group[]): string {
   return groups
     .map(({ voters, name, majority }) => `${majority} of the ${voters.length} ${name}`)
     .join(" and ");
 }
 
-/** A group in which these nodes are no majority, with their number in it; undefined if there is none. */
+/**
+ * Finds a group in which `nodes` are not a majority, and returns it with how many of its voters they include. Returns
+ * undefined if they are a majority of every group.
+ */
 export function lackingIn(
   groups: readonly Group[],
   nodes: readonly { readonly id: NodeId }[],

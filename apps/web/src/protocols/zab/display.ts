@@ -1,4 +1,4 @@
-/** Zab in the words of its paper (Junqueira, Reed & Serafini 2011) and of ZooKeeper. */
+/** The display for Zab, in the terminology of its paper (Junqueira, Reed & Serafini 2011) and of ZooKeeper. */
 
 import type { Zab, ZabVocabulary } from "@quorate/consensus/zab";
 import type { NodeId } from "@quorate/kernel";

@@ -1,4 +1,7 @@
-/** Tasks that lead through the phases of Zab, and to a history that is truncated. */
+/**
+ * The reader's tasks for Zab. They go through the protocol's phases, and end with a former leader truncating its
+ * history.
+ */
 
 import type { Frame } from "../../play/frame.ts";
 import type { Goal } from "../display.ts";

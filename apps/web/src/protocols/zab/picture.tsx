@@ -1,4 +1,7 @@
-/** The epochs and histories of the servers, below the phases of the protocol. */
+/**
+ * The Zab picture: a strip that shows which phase each server is in, above a table of the servers' epochs and
+ * histories.
+ */
 
 import type { ComponentChildren } from "preact";
 

@@ -5,17 +5,22 @@ import type { NodeId } from "@quorate/kernel";
 
 import { type AnyLog, type LogView, viewOf } from "../log/view.ts";
 
-/** Its `term` is the current epoch: the last one with an initial history that the server has accepted. */
+/**
+ * The view of a Zab server. The inherited `term` field holds its current epoch: the last epoch whose initial history it
+ * has accepted.
+ */
 export interface ZabView extends LogView {
   readonly acceptedEpoch: number;
   readonly phase: Zab["phase"];
-  /** Also before the epoch is established. */
+  /**
+   * The server's state in ZooKeeper's terms. It is "leading" or "following" even before the new epoch is established.
+   */
   readonly state: "looking" | "following" | "leading";
-  /** The server that it follows. */
+  /** The leader that this server follows, if any. */
   readonly follows: NodeId | undefined;
 }
 
-/** Returns `before` if nothing has changed. */
+/** Extracts the view of a server. Returns `before` if nothing in it has changed. */
 export function zabView(zab: Zab, before: ZabView | undefined): ZabView {
   const view = viewOf(zab as unknown as AnyLog, before);
   const { phase, session, leadership } = zab;
@@ -31,7 +36,10 @@ export function zabView(zab: Zab, before: ZabView | undefined): ZabView {
   return { ...view, acceptedEpoch, phase, state, follows };
 }
 
-/** The paper's notation. The counter of this implementation continues from one epoch to the next. */
+/**
+ * Formats a zxid in the paper's notation, ⟨epoch,counter⟩. In this implementation the counter does not restart with a
+ * new epoch.
+ */
 export function zxidText(epoch: number | string, counter: number): string {
   return `⟨${epoch},${counter}⟩`;
 }

@@ -1,4 +1,7 @@
-/** Records the clients of the lock, which are no nodes, and tells the events of sessions. */
+/**
+ * Records the state of the clients that compete for the lock, and adds session events to the event list. The clients
+ * need their own record because they are not nodes of the simulation.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import type { Spectator } from "@quorate/lab";
@@ -10,13 +13,13 @@ import { Track } from "../../play/track.ts";
 import { hex, type ServerView, serverView } from "./view.ts";
 
 export interface Client extends ClientState {
-  /** The start of its pause. */
+  /** When the client was paused, or undefined if it is running. */
   readonly pausedMs: number | undefined;
-  /** The ensemble has ended the session, and the client has not learned that yet. */
+  /** Whether the ensemble has expired the client's session without the client knowing it yet. */
   readonly isExpired: boolean;
 }
 
-/** None in a run with random requests. */
+/** Returns the lock's clients at the frame's time. A run that sends random requests has no such clients. */
 export function clientsOf(frame: Frame<ServerView>): readonly Client[] {
   return (frame.chronicle as Chronicle).clients.at(frame.atMs) ?? [];
 }
@@ -25,7 +28,7 @@ export class Chronicle implements Spectator {
   readonly clients: Track<readonly Client[]> = new Track();
   private readonly tell: (sentence: Sentence) => void;
   private simulation: { readonly now: number } = { now: 0 };
-  /** The state with the latest zxid. */
+  /** The view of the most up-to-date server so far, the one with the highest zxid. */
   private latest: ServerView | undefined;
   private readonly leaders = new Set<NodeId>();
 

@@ -1,4 +1,4 @@
-/** The ZooKeeper service in the words of its paper (Hunt, Konar, Junqueira & Reed 2010). */
+/** The display for the ZooKeeper service, in the terminology of its paper (Hunt, Konar, Junqueira & Reed 2010). */
 
 import { serverOf, subject } from "@quorate/zookeeper/simulation";
 
@@ -9,7 +9,7 @@ import { GOALS } from "./goals.ts";
 import { ZooKeeperPicture } from "./picture.tsx";
 import { hex, type ServerView, serverView, shownServer } from "./view.ts";
 
-/** By then the first sessions are open. */
+/** A new run skips ahead to this time, by which the first sessions are open. */
 const OPENING_MS = 450;
 
 export const display: Display<ServerView> = {
@@ -33,7 +33,8 @@ export const display: Display<ServerView> = {
     return `${role} ${hex(zxid)} [${znodes.map(({ path }) => path).join(" ")}]${watched.join("")}`;
   },
   headline: headlineOf,
-  // Clients have connections of their own, and Zab's display shows the messages between servers.
+  // These hooks are unused here. ZooKeeper's clients have their own connections instead of sending simulator requests,
+  // and the Zab display is the one that shows messages between servers.
   operations: [],
   request: () => ({ text: "" }),
   response: () => ({ text: "", isServed: false }),

@@ -1,4 +1,4 @@
-/** Tasks that lead through the lock recipe to a session that expires. */
+/** The reader's tasks for ZooKeeper. They go through the lock recipe, and show what happens when a session expires. */
 
 import type { Goal } from "../display.ts";
 import { clientsOf } from "./chronicle.ts";

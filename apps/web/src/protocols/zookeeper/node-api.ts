@@ -1,4 +1,7 @@
-/** What a simulated ZooKeeper server calls of Node's API. In the page, `tools/without-node.mjs` puts these in its place. */
+/**
+ * Browser replacements for the few Node.js APIs that a simulated ZooKeeper server calls. `tools/without-node.mjs`
+ * substitutes them when it builds the page.
+ */
 
 type Encoding = "utf8" | "latin1";
 
@@ -10,7 +13,10 @@ function bytesOf(text: string, encoding: Encoding): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
-/** The service also calls its conversions on other arrays, so those use no member of this class. */
+/**
+ * A minimal stand-in for Node's `Buffer`. The service also calls its string conversions on plain `Uint8Array`s, so
+ * those methods must not use any other member of this class.
+ */
 class Bytes extends Uint8Array {
   utf8Slice(start: number, end: number): string {
     return decoder.decode(this.subarray(start, end));
@@ -64,7 +70,7 @@ export const Buffer: BufferApi = {
   },
 };
 
-/** The CRC-32 of zlib, bit by bit. */
+/** Computes the same CRC-32 as zlib, one bit at a time. */
 export function crc32(data: string | Uint8Array): number {
   let crc = ~0;
   for (const byte of typeof data === "string" ? encoder.encode(data) : data) {
@@ -74,7 +80,7 @@ export function crc32(data: string | Uint8Array): number {
   return ~crc >>> 0;
 }
 
-/** Quotas follow from this limit. No simulated run reaches them. */
+/** Returns a fixed heap limit. The server derives its quotas from it, and no simulated run reaches them. */
 export function getHeapStatistics(): { readonly heap_size_limit: number } {
   return { heap_size_limit: 2 ** 31 };
 }

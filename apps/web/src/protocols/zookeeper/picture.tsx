@@ -1,4 +1,7 @@
-/** The servers, the tree of one of them, and the sessions with their ephemeral znodes and watches. */
+/**
+ * The ZooKeeper picture: the servers, one server's znode tree, and the sessions with their ephemeral znodes and
+ * watches.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import type { ComponentChildren } from "preact";
@@ -11,7 +14,10 @@ import { ClientCard, SessionCard } from "./sessions.tsx";
 import { Tree } from "./tree.tsx";
 import { hex, type ServerView, shownServer } from "./view.ts";
 
-/** The height of the servers, of the cards without buttons, and of the legend, as in the style sheet. */
+/**
+ * The height in pixels of everything around the tree: the servers, the session cards without their buttons, and the
+ * legend. It must match the style sheet.
+ */
 const AROUND = 140;
 const BUTTONS = 36;
 const MIN_TREE = 120;
@@ -68,7 +74,7 @@ export function ZooKeeperPicture(props: StageProps): ComponentChildren {
               column={column}
               nowMs={frame.atMs}
               timeoutMs={sessions.find(({ id }) => id === session)?.timeoutMs}
-              // An action of a run names a node that is up.
+              // Address the command to the shown server, because a simulator action must name a node that is up.
               onCommand={onAsk && server && ((command) => onAsk(server.id, [client.name, command]))}
             />
           );
@@ -84,7 +90,9 @@ export function ZooKeeperPicture(props: StageProps): ComponentChildren {
   );
 }
 
-/** Sessions in the order of their ids. If there is no room for all, those without znodes and watches are left out. */
+/**
+ * Picks at most `most` sessions to show, sorted by id. Sessions without znodes or watches are the first to be left out.
+ */
 function busiest(view: Omit<ServerView, "role" | "zxid">, most: number): readonly number[] {
   const ids = view.sessions.map(({ id }) => id);
   const busy = [
@@ -114,7 +122,10 @@ function ServerChip(
   );
 }
 
-/** The cut links of a server. Those to an isolated one are only named there. */
+/**
+ * Describes a server's cut links. Links to an isolated server are left out, because that server is itself labelled
+ * "isolated".
+ */
 function cutsText(frame: Frame, id: NodeId): string {
   const ids = frame.nodes.map((node) => node.id);
   const unreached = (from: NodeId): readonly NodeId[] => {

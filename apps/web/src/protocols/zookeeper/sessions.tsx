@@ -1,4 +1,6 @@
-/** The cards below the tree: of a client of the lock with its buttons, or of any session. */
+/**
+ * The cards below the znode tree. A card shows either one of the lock's clients with its buttons, or a plain session.
+ */
 
 import type { Command } from "@quorate/zookeeper/simulation";
 import type { ComponentChildren } from "preact";
@@ -12,7 +14,7 @@ interface ClientProps {
   readonly column: number;
   readonly nowMs: number;
   readonly timeoutMs: number | undefined;
-  /** Without it, there are no buttons. */
+  /** Handles the card's buttons. If it is undefined, the card has no buttons. */
   readonly onCommand: ((command: Command) => void) | undefined;
 }
 

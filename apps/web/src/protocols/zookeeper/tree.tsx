@@ -1,4 +1,7 @@
-/** The znodes from the root downwards, as in figure 1 of the paper, with lines to the sessions below them. */
+/**
+ * Draws the znode tree from the root downwards, as in figure 1 of the ZooKeeper paper. Lines connect znodes to the
+ * sessions that own or watch them.
+ */
 
 import type { ComponentChildren } from "preact";
 
@@ -10,9 +13,9 @@ interface TreeProps {
   readonly label: string;
   readonly znodes: readonly Znode[];
   readonly watches: readonly Watch[];
-  /** The sessions in equal columns below the tree. */
+  /** The ids of the sessions whose cards stand in equally wide columns below the tree. */
   readonly sessions: readonly number[];
-  /** The levels below the root. */
+  /** The number of levels below the root. */
   readonly depth: number;
   readonly width: number;
   readonly height: number;
@@ -20,7 +23,7 @@ interface TreeProps {
 
 interface Placed extends Point {
   readonly path: string;
-  /** Undefined for a watched path without a znode. */
+  /** The znode at this path, or undefined if the path is watched but does not exist. */
   readonly znode: Znode | undefined;
   readonly text: string;
   readonly width: number;
@@ -35,7 +38,7 @@ export function Tree(props: TreeProps): ComponentChildren {
   const placed = place(props);
   const at = (path: string): Placed => placed.find((each) => each.path === path)!;
   const tint = (session: number): string => tintOf(sessions.indexOf(session) + 1);
-  /** From the top of a session up to the bottom of a znode. */
+  /** Returns the SVG path from the top of a session's card up to the bottom of a znode. */
   const line = (session: number, to: Point, shift: number): string => {
     const x = ((sessions.indexOf(session) + 0.5) * width) / sessions.length + shift;
     const [toX, toY] = [to.x + shift, to.y + HALF];
@@ -98,7 +101,10 @@ export function Tree(props: TreeProps): ComponentChildren {
   );
 }
 
-/** The root first. Leaves have equal columns, and a parent is above the middle of its children. */
+/**
+ * Positions the znodes, starting with the root. Each leaf gets an equally wide column, and a parent is centred above
+ * its children.
+ */
 function place({ znodes, watches, depth, width, height }: TreeProps): readonly Placed[] {
   const byPath = new Map([ROOT, ...znodes].map((znode) => [znode.path, znode]));
   const paths = [
@@ -134,7 +140,7 @@ function place({ znodes, watches, depth, width, height }: TreeProps): readonly P
   return below("/", (width - leaves("/") * column) / 2, 0);
 }
 
-/** Without the leading zeros of a sequence number if there is little room. */
+/** Returns a znode's label. If space is short, the leading zeros of a sequence number are left out. */
 function nameOf(path: string, znode: Znode | undefined, room: number): string {
   const name = path.slice(path.lastIndexOf("/") + 1) || "/";
   if (znode === undefined) return `no ${name}`;

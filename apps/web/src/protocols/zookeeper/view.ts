@@ -1,4 +1,7 @@
-/** What the page shows of a ZooKeeper server: its copy of the tree and of the sessions, and its own watches. */
+/**
+ * What the page shows of a ZooKeeper server: its replica of the znode tree and the sessions, and the watches registered
+ * with it.
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import type { Server } from "@quorate/zookeeper/simulation";
@@ -7,7 +10,7 @@ import type { Frame, FrameNode } from "../../play/frame.ts";
 
 export interface Znode {
   readonly path: string;
-  /** The session of an ephemeral znode, or 0. */
+  /** The id of the session that owns an ephemeral znode, or 0 for a persistent znode. */
   readonly owner: number;
   readonly version: number;
 }
@@ -20,16 +23,19 @@ export interface Watch {
 export interface ServerView {
   readonly role: "leader" | "follower" | "looking";
   readonly zxid: number;
-  /** Without the root, and without `/zookeeper`, which every tree has. Siblings are sorted by their sequence numbers, or else by name. */
+  /**
+   * All znodes except the root and `/zookeeper`, which every tree has. Siblings are sorted by sequence number, or else
+   * by name.
+   */
   readonly znodes: readonly Znode[];
   readonly sessions: readonly { readonly id: number; readonly timeoutMs: number }[];
   readonly watches: readonly Watch[];
 }
 
-/** Of a sequence number. */
+/** The number of digits in the sequence number at the end of a sequential znode's name. */
 const DIGITS = 10;
 
-/** Returns `before` if nothing has changed. */
+/** Extracts the view of a server. Returns `before` if nothing in it has changed. */
 export function serverView(server: Server, before: ServerView | undefined): ServerView {
   const { store } = server;
   const role = server.role === "leader" || server.role === "follower" ? server.role : "looking";
@@ -59,7 +65,10 @@ function watchesOf({ watches }: Server): readonly Watch[] {
   });
 }
 
-/** The selected server if it is up; otherwise one with the latest zxid, preferably a leader. */
+/**
+ * Picks the server whose tree is shown: the selected one if it is up, and otherwise one with the highest zxid,
+ * preferably a leader.
+ */
 export function shownServer(
   { nodes }: Frame<ServerView>,
   selected?: NodeId,
@@ -70,7 +79,7 @@ export function shownServer(
   return up.find(({ id }) => id === selected) ?? up.toSorted((a, b) => rank(b) - rank(a))[0];
 }
 
-/** Zxids and sessions, as ZooKeeper prints them. */
+/** Formats a zxid or a session id in hexadecimal, as ZooKeeper prints them. */
 export function hex(number: number): string {
   return `0x${number.toString(16)}`;
 }
