@@ -53,7 +53,7 @@ export interface Recovered {
   readonly retention: Retention;
   readonly tail: Tail;
   readonly listing: Listing;
-  /** The last manifest, if there is one. */
+  /** The log's last manifest, the record that lists which files must exist. Undefined if there is none. */
   readonly manifest: Manifest | undefined;
   /** The placeholders that the log has not repeated in an inventory frame yet. */
   readonly inventory: Inventory;
@@ -80,7 +80,10 @@ export class Recovery {
   private next = 1;
   /** When replaying a log that is in use, the sequence number at which to stop. Undefined in a normal recovery. */
   private end: number | undefined;
-  /** Start and end of the last mark in the current segment. */
+  /**
+   * Start offset of the current segment's last mark, the frame that confirms all earlier records as durable. `markEnd`
+   * is its end.
+   */
   private markStart = 0;
   private markEnd = 0;
   private sealed = false;

@@ -28,7 +28,7 @@ export interface GroupState {
   checkpoint: number;
 }
 
-/** The content of a manifest. */
+/** The content of a manifest, the log record that lists which segments and checkpoints must exist. */
 export interface Manifest {
   /** All records from this sequence number on must exist. Earlier segments may have been deleted. */
   readonly first: number;
@@ -36,7 +36,7 @@ export interface Manifest {
   readonly checkpoints: ReadonlyMap<number, number>;
 }
 
-/** Tracks groups and segments. */
+/** Tracks which groups have records in which segments, to find the segments that can be deleted. */
 export class Retention {
   readonly groups: Map<number, GroupState> = new Map<number, GroupState>();
   /** The log's segments, oldest first. The last one is being written. */

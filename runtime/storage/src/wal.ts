@@ -43,7 +43,10 @@ const FIRST_SEGMENT_BYTES = 4 * 1024 * 1024;
 const SPARE_BATCHES = 2;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** An open log. */
+/**
+ * An open write-ahead log. Call `append` for each record and `flush` to write them, and `onDurable` reports when they
+ * are on disk.
+ */
 export class Wal {
   /** Counters for metrics. */
   readonly statistics: WalStatistics = newStatistics();
@@ -343,7 +346,8 @@ export class Wal {
   }
 
   private appendManifest(): number {
-    // The manifest is small but important, so a second copy serves as its placeholder.
+    // The manifest is small and recovery depends on it, so pass a second copy as the placeholder that replaces it if it
+    // is damaged.
     const manifest = this.retention.encodeManifest();
     return this.put(CONTROL_GROUP, manifest, shortEnough(manifest));
   }

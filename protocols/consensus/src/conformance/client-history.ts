@@ -52,7 +52,7 @@ export class ClientHistory {
     write.refused = true;
   }
 
-  /** Records the call of a read. Returns its time. */
+  /** Records that a client has called a read, and returns the call's logical time. */
   ask(): number {
     return ++this.moments;
   }

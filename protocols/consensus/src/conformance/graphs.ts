@@ -86,7 +86,7 @@ const five: Scenario = {
   seeds: 30,
   play(engine, makeSimulation, seed) {
     const nodes = ["a", "b", "c", "d", "e"];
-    // The seed selects the graph: some pairs in both directions, and a few in one.
+    // The seed picks the broken links. Most fail in both directions, and a few in only one.
     let state = seed * 2_654_435_761;
     const draw = (of: number) => {
       state = (state * 1_103_515_245 + 12_345) % 2_147_483_648;

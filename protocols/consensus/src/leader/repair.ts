@@ -18,7 +18,7 @@ const ANSWER_BYTES = 1 << 20;
 type Lookup =
   /** The entry is compacted. A snapshot that ends at `atLeast` or later covers it. */
   | { readonly type: "compacted"; readonly atLeast: Index }
-  /** The entry, and some that follow it. */
+  /** This node has the entry. `entries` holds it, followed by some later ones. */
   | { readonly type: "known"; readonly entries: readonly Entry[] }
   /** This node has lost the entry, too. */
   | { readonly type: "lost" }

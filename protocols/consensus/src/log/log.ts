@@ -33,7 +33,7 @@ export interface EntryRange {
 
 export class Log {
   readonly control: ControlEntries;
-  /** Index and term of the entry before the first one held. */
+  /** Index of the last compacted entry, which precedes the first one in memory. `baseTerm` is its term. */
   private baseIndex: Index = 0;
   private baseTerm: Term = 0;
   /** `entries[i]` has index `baseIndex + 1 + i`. */

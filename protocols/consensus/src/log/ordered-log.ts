@@ -168,7 +168,7 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
   readonly leader: NodeId | undefined;
   readonly commitIndex: Index;
   readonly lastIndex: Index;
-  /** This node holds all entries up to this one, committed or not. */
+  /** The index up to which this node has every entry, committed or not, with none lost or missing. */
   readonly knownIndex: Index;
   /**
    * Indices of the entries that the disk has lost and no other node has sent again yet. Undefined for an engine that

@@ -125,7 +125,7 @@ interface Fetch {
   readonly entryTerm: Term;
 }
 
-/** The requested entry, and some that follow it. */
+/** The answer to `fetch`: the requested entry, followed by some later ones. */
 interface Fetched {
   readonly type: "fetched";
   readonly term: Term;

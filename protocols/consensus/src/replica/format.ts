@@ -49,7 +49,7 @@ export function replicaFormat<L extends LogVocabulary, P extends OrderedLog<L>, 
     output: (output) => outputText(output, log),
     note: (note) => (note.type === "log" ? log.note(note.note) : noteText(note)),
     state: ({ machine, applied, log: inner }) =>
-      // The caller specifies the class of the log.
+      // The cast is safe, because the caller has passed the format for this class of log.
       `${machineText(machine)} applied ${applied}; ${log.state(inner as P)}`,
   };
 }

@@ -27,7 +27,7 @@ const batch = encode(batchCodec, {
   items: [item],
 });
 
-/** Sends the given messages to all nodes instead of its first checkpoint. */
+/** A replica that reacts to a `checkpoint` request by sending `messages` to all nodes. */
 class Misbehaving extends Replica<VirtualLogVocabulary, number> {
   messages: readonly ReplicaPeerMessage[] = [];
 

@@ -234,7 +234,9 @@ export type ReplicaPeerMessage =
       readonly round: number;
       readonly index: Index;
     }
-  /** A forwarded request, numbered within an epoch of its sender, and the response to it. */
+  /**
+   * A leader-only request that another node forwards, and the leader's response. `epoch` and `number` match the two up.
+   */
   | {
       readonly type: "leaderRequest";
       readonly epoch: number;

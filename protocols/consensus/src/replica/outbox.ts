@@ -32,7 +32,7 @@ export class Outbox {
   private appliedBefore = 0;
   /** The value of `applied` when the last gap was reported. */
   private gapAt = -1;
-  /** Number of the last check for lost batches. */
+  /** Counts the checks in which this node has asked the leader whether a batch is lost. */
   private round = 0;
   /**
    * The value of `round` at the last `rewind`. Loss reports up to that round are ignored, because their batches were

@@ -20,7 +20,7 @@ import { transferChecksum } from "./transfer-checksum.ts";
 /** Maximum number of bytes sent beyond those that the receiver has stored. */
 const MAX_BYTES = 16 << 20;
 
-/** An open snapshot at its sender. */
+/** A snapshot that the sender has opened for reading, with its metadata. */
 export interface OpenedSnapshot {
   readonly meta: SnapshotMeta;
   readonly source: SnapshotSource;

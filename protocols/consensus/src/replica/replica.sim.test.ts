@@ -30,7 +30,7 @@ interface Engine {
   readonly checker: () => InvariantCheck<LogVocabulary>;
 }
 
-// The engine matches the checker that was created with it.
+// Each engine is defined together with its own invariant checker, so their types match.
 const raft: Engine = {
   name: "Raft",
   create: (voters) => new Raft(leaderDefaults({ voters })),

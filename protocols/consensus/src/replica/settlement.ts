@@ -27,7 +27,7 @@ export function settleExecuted<R>(ctx: Ctx<R>, outbox: Outbox, executed: Execute
   if (batch.client !== ctx.self || batch.epoch !== outbox.epoch) return;
   if (admission === "next") outbox.settle(batch.sequence);
   else if (admission === "outlived") answer(ctx, outbox, batch.sequence, []);
-  // An earlier batch was lost: all are sent again from there, in order (replica-S3).
+  // The batch came too early, so an earlier one was lost. Resend all batches from the gap on, in order (replica-S3).
   else if (admission === "early") outbox.reportGap();
 }
 

@@ -42,7 +42,9 @@ const PIECE_REFS = 32_768;
 const AHEAD_REFS = 256;
 const MAX_VALUE_BYTES = 1 << 30;
 
-/** Whether a piece is about values, provided that all pieces before it were. */
+/**
+ * Whether a snapshot piece holds large values or their references. The answer is valid only if all earlier pieces did.
+ */
 export function isValuePiece(piece: Uint8Array): boolean {
   return (piece[0] ?? 0) % 2 === 1;
 }

@@ -3,7 +3,7 @@
 import { Execution } from "../replica/execution.ts";
 import type { SnapshotSink, SnapshotSource, StateMachine } from "../replica/state-machine.ts";
 
-/** Opens the state as a follower receives it. */
+/** Opens a snapshot of `machine` in the form that a follower would receive, including its large values. */
 export function snapshotWithValues(machine: StateMachine<unknown>): SnapshotSource {
   return new Execution(machine, 1).snapshot();
 }

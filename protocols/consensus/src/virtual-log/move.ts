@@ -5,7 +5,7 @@ import { bytes, decode, encode, MalformedInput, struct, text, uint } from "@quor
 import type { Entry } from "../log/entry.ts";
 
 export interface Move {
-  /** The generation that the seal ends. It makes a repeated request idempotent. */
+  /** The generation that the seal ends. Naming it keeps a repeated request from ending the next generation, too. */
   readonly from: number;
   /** The engine of the next generation. */
   readonly to: string;

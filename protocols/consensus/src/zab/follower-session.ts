@@ -82,7 +82,7 @@ export class FollowerSession {
     return isAnswer && history.mayAccept(epoch, this.leader);
   }
 
-  /** Accepts the proposed epoch and sends the leader a summary of the history (ACK-E). */
+  /** Handles NEWEPOCH: accepts the proposed epoch, and answers with ACK-E, which summarises this node's history. */
   open(ctx: Ctx, history: History, m: Received<"leaderInfo">, commitIndex: Index): void {
     const { epoch, session } = m;
     const isNewEpoch = epoch > history.acceptedEpoch;

@@ -161,7 +161,7 @@ export class LeaderSession extends Progress {
     return { type: "newLeader", ...this.header() };
   }
 
-  /** UPTODATE, if it is due (zab-B15). */
+  /** Returns UPTODATE once for each member, after that member has acknowledged NEWLEADER (zab-B15). */
   upToDate(log: Log, commitIndex: Index): readonly Streamed[] {
     if (!this.isSynced || this.isUpToDate) return NO_MESSAGES;
     this.isUpToDate = true;

@@ -20,7 +20,7 @@ interface PendingChange {
    * Index of the no-op after the configuration. Once it is committed, a quorum knows that the configuration is, too.
    */
   readonly index: Index;
-  /** The request for the change. */
+  /** The request to answer when the membership change is complete, if there is one. */
   readonly id: RequestId | undefined;
 }
 

@@ -42,7 +42,7 @@ export interface Notification {
 /** CEPOCH (ZooKeeper's FOLLOWERINFO): a follower reports its accepted epoch, and requests a session with its leader. */
 interface FollowerInfo {
   readonly type: "followerInfo";
-  /** Number of the sender's request. */
+  /** Numbers the sender's requests for a session, so that the leader's answer can be matched to this one. */
   readonly attempt: number;
   readonly acceptedEpoch: Term;
   /** The leader that proposed `acceptedEpoch`, or "" if it is unknown. */
@@ -70,7 +70,10 @@ export interface AckEpoch {
   readonly index: Index;
   /** The last entry before the first one that the disk has lost; `index` if none is (zab-B24). */
   readonly known: Index;
-  /** The last committed entry, then the last entry of each epoch after it. */
+  /**
+   * A summary of the sender's history: the zxid of its last committed entry, then that of each later epoch's last
+   * entry.
+   */
   readonly ends: readonly Zxid[];
 }
 
@@ -203,7 +206,7 @@ interface Fetch {
   readonly acceptedEpoch: Term | undefined;
 }
 
-/** The requested entry, and some that follow it. */
+/** The answer to `fetch`: the requested entry, followed by some later ones. */
 interface Fetched {
   readonly type: "fetched";
   readonly index: Index;

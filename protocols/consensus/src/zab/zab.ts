@@ -194,7 +194,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
   }
 
   override onUnreachable(ctx: Ctx, peer: NodeId): void {
-    // The leader's lease may outlast its connection (zab-B21).
+    // With lease reads, ignore the hint, because the leader's lease may outlast its connection (zab-B21).
     if (peer !== this.session?.leader || this.config.leaseReads) return;
     this.leaderContactAt = NEVER;
     this.look(ctx);
@@ -243,7 +243,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     const { election, log } = this;
     this.highestEpoch = Math.max(this.highestEpoch, m.acceptedEpoch);
     election.receive(from, m, ctx.now);
-    // A committed entry stays committed, whichever node reports it.
+    // Adopt the sender's commit point even though it may not lead, because a committed entry stays committed whoever
+    // reports it.
     const committed = indexIn(log, m.commit);
     if (committed !== undefined && this.leadership === undefined) this.commitTo(ctx, committed);
     const voter = this.voter(ctx);
@@ -687,7 +688,7 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (meta.index <= this.commitIndex || this.role === "leader") {
       return ctx.reply(id, this.rejected("stale", true));
     }
-    // Other nodes have committed entries that this one lacks, so it cannot lead.
+    // An elected node must resign here. The snapshot shows that others have committed entries that this node lacked.
     if (this.leadership !== undefined) this.resign(ctx, this.leadership, "surpassed");
     this.log.persist(ctx);
     const { configurationIndex, isChanging } = this;

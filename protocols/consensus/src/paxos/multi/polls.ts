@@ -39,7 +39,10 @@ export class Polls {
     return this.deferrals > 0 || this.round > QUICK_ROUNDS;
   }
 
-  /** @param isFarAhead - Whether the supporter could lead and this node is far behind it. */
+  /**
+   * Counts a node that has answered that it has no leader either.
+   * @param isFarAhead - Whether the supporter could lead and this node is far behind it.
+   */
   addSupporter(node: NodeId, isFarAhead: boolean): void {
     this.supporters.add(node);
     if (isFarAhead) this.isFarBehind = true;

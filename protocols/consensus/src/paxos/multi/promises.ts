@@ -47,7 +47,7 @@ export class Promises {
   private position: Position = 0;
   /** Whether phase 1 is complete: a prepare quorum has promised, and no slot is left open by a lost value. */
   isPrepared = false;
-  /** The last reported slot. */
+  /** The highest slot for which any acceptor has reported a value. */
   lastReported: Index = 0;
   readonly reports: Map<NodeId, Report> = new Map();
   /** The reported value with the highest ballot for each slot that is not proposed yet (paxos-M4). */

@@ -54,7 +54,7 @@ const OPEN_SLOTS = 1 << 20;
 const LOST_BYTES = 16;
 
 export class Slots {
-  /** Configurations and the seal. Each is added when it is known to be chosen. */
+  /** Tracks the configuration entries, and the seal that ends the log. Each is added once it is known to be chosen. */
   readonly control: ControlEntries;
   private baseIndex: Index = 0;
   private baseTerm: Term = 0;
@@ -77,12 +77,12 @@ export class Slots {
     return this.baseIndex + 1;
   }
 
-  /** The highest slot with a value, or a lost one. */
+  /** The highest slot that has an accepted value, even if the disk has lost that value. */
   get lastIndex(): Index {
     return this.baseIndex + this.entries.length;
   }
 
-  /** The last slot before the first one without a value. */
+  /** The last slot of the gap-free prefix, in which every slot has a value. */
   get knownIndex(): Index {
     const empty = this.entries.indexOf(undefined);
     return empty < 0 ? this.lastIndex : this.baseIndex + empty;

@@ -46,7 +46,7 @@ export type SynodVocabulary = VocabularyOf<{
   Request: Uint8Array;
   /** The chosen value, which may differ from the proposed one. */
   Response: Uint8Array;
-  /** The chosen value, once after each start of the node. */
+  /** The chosen value. A node outputs it when it learns it, at most once after each start. */
   Output: Uint8Array;
   Note: Note;
 }>;
