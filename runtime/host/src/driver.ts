@@ -1,7 +1,9 @@
 /**
- * Runs one process in production: a driver of the kernel's contract on the node's shared log,
- * transport and clock. Steps run one at a time. Effects that must wait for the disk are held in
- * order, and released by the sync that covers them.
+ * Runs one protocol process in production. The driver calls the process's handlers one at a time, and carries out their
+ * effects on the node's shared write-ahead log, transport and clock, as `kernel/PROTOCOL.md` demands.
+ *
+ * Its main job is the write-ahead rule (K4). A message, reply or output is held back until the records persisted before
+ * it are on disk, and the held effects are then released in order.
  */
 
 import {
@@ -23,28 +25,33 @@ import { soon, type Turn } from "@quorate/net/turn";
 import { StallWatch } from "./health/stall-watch.ts";
 import { Timers } from "./timers.ts";
 
-/** Messages and other effects that may wait for the disk; further messages are dropped. */
+/**
+ * When this many effects are waiting for the disk, further messages are dropped. Replies and outputs are always kept.
+ */
 const MAX_HELD = 100_000;
 
-/** Requests, and likewise messages, that may wait for a deferred start. */
+/** At most this many requests, and this many messages, are queued while the start is deferred. */
 const MAX_DEFERRED = 10_000;
 
 /** The methods of a write-ahead log that a driver needs. */
 export interface SharedLog {
   /**
-   * Copies a record into the next batch, with the placeholder that is recovered if the disk loses
-   * the record; an empty one stands for none. Returns the record's position in the shared log.
+   * Copies a record into the next batch, and returns its position in the shared log. If the disk later loses the
+   * record, recovery returns `placeholder` instead. An empty placeholder means that there is none.
    */
   append(group: number, record: Uint8Array, placeholder?: Uint8Array): number;
   /** Writes the batch, unless another write is in flight. */
   flush(): void;
-  /** Replaces all earlier records of a group. */
+  /** Replaces all of a group's earlier records with these. */
   checkpoint(group: number, records: Checkpoint<Uint8Array>): void;
 }
 
 /** The methods of a transport that a driver needs. */
 export interface SharedTransport {
-  /** @param isUrgent - The message may overtake others (K22). */
+  /**
+   * Sends a message to a group on another node.
+   * @param isUrgent - Whether the message may overtake those that are already queued (K22).
+   */
   send<M>(to: NodeId, group: number, codec: Codec<M>, message: M, isUrgent?: boolean): void;
 }
 
@@ -56,28 +63,33 @@ export interface DriverOptions<V extends Vocabulary> {
   readonly messages: Codec<V["Message"]>;
   readonly records: Codec<V["Record"]>;
   /**
-   * Returns what is recovered in place of a record that the disk has lost. Without it, a lost
-   * record prevents the start.
+   * Returns a small stand-in for a record, which is recovered if the disk loses the record itself. Without a stand-in,
+   * a lost record prevents the node from starting.
    */
   readonly placeholderOf?: (record: V["Record"]) => V["Record"] | undefined;
   readonly log: SharedLog;
   readonly transport: SharedTransport;
-  /** Sends a message to a node outside the cluster. Returns false if the receiver is a member. */
+  /**
+   * Sends a message to a node outside the cluster. Returns false if the receiver is a member, and the transport then
+   * sends the message.
+   */
   readonly sendOutside?: (to: NodeId, message: V["Message"]) => boolean;
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
   readonly onOutput: (value: V["Output"]) => void;
   readonly onNote: (note: V["Note"]) => void;
   /** Called when {@link Driver.fault} has changed. */
   readonly onFault?: () => void;
-  /** Receives errors thrown by callbacks of requests. They are faults of the caller and do not end the process. */
+  /** Receives the errors that response callbacks throw. Those are the caller's bugs, so the process keeps running. */
   readonly onError: (error: unknown) => void;
-  /** The process has thrown, and is stopped. */
+  /** Called when the process has thrown an error. The driver has stopped by then. */
   readonly onFatal: (error: unknown) => void;
-  /** The response to requests that are pending when the driver stops: the outcome is unknown. */
+  /**
+   * The response for requests that are still pending when the driver stops. It must say that the outcome is unknown.
+   */
   readonly stopped: V["Response"];
 }
 
-/** An effect that waits for the disk. */
+/** A message, reply or output that is held back until the process's record at `position` is durable. */
 interface Held<V extends Vocabulary> {
   readonly position: Position;
   readonly kind: "send" | "reply" | "output";
@@ -97,19 +109,24 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   private readonly aside = new Writer();
   private readonly asked = new PendingMap<RequestId, (response: V["Response"]) => void>();
   private requests: RequestId = 0;
+  /** How many records the process has persisted since its start. */
   private persisted: Position = 0;
+  /** How many of the persisted records are on disk. Effects are held back while this is less than `persisted`. */
   private durable: Position = 0;
-  /** Positions in the shared log of records that are not durable yet. */
+  /** For each of this process's records that is not durable yet, its position in the shared log. */
   private places: number[] = [];
   private readonly held = new HeldEffects<Held<V>>();
   private idleDue = false;
   private running = false;
-  /** A step or a release of effects is running. Requests that it causes must wait for its end (K1, K4). */
+  /**
+   * True during a step, and while held effects are being released. A request that arrives meanwhile is queued, because
+   * steps must not nest and effects must stay in order (K1, K4).
+   */
   private busy = false;
   private draining = false;
   private readonly waiting: { readonly id: RequestId; readonly request: V["Request"] }[] = [];
   private stopped = false;
-  /** Between {@link defer} and {@link start}, the messages that have arrived. Undefined at other times. */
+  /** The messages that arrived between {@link defer} and {@link start}. Undefined at all other times. */
   private early: { readonly from: NodeId; readonly message: V["Message"] }[] | undefined;
   private readonly idle = (): void => this.onIdle();
   private readonly flush = (): void => {
@@ -122,25 +139,31 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.timers = new Timers((timer) => this.step((process) => process.onTimer?.(this, timer)));
   }
 
-  /** Why the process cannot serve clients although it runs; "" if it can. */
+  /** The reason why the process cannot serve clients although it is running, or "" if it can. */
   get fault(): string {
     return this.stall.fault;
   }
 
-  /** Recovers one record of the log. Call before {@link start}. */
+  /** Passes one record from the log to the process for recovery. Call this before {@link start}. */
   recover(record: V["Record"]): void {
     this.options.process.recover?.(record);
   }
 
-  /** Announces that {@link start} will follow later. Until then requests and messages wait instead of failing. */
+  /**
+   * Announces that {@link start} will be called later. Until then, requests and messages are queued instead of
+   * rejected.
+   */
   defer(): void {
     if (!this.stopped) this.early ??= [];
   }
 
-  /** @param self - The id of the process, if it was not known at the construction. */
+  /**
+   * Runs the process's first step, and then delivers the queued messages.
+   * @param self - The process's id, if it was not known when the driver was created.
+   */
   start(self: NodeId = this.self): void {
     if (this.stopped) return;
-    // Messages that were sent to another id are not for this process.
+    // If the id has changed, drop the queued messages, because they were addressed to the old id.
     const early = self === this.self ? (this.early ?? []) : [];
     this.early = undefined;
     this.self = self;
@@ -170,7 +193,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.early = undefined;
   }
 
-  /** Ends all steps, effects and timers. */
+  /** Stops the process and its timers, and drops its held effects. Pending requests get the `stopped` response. */
   stop(): void {
     this.abandon();
     for (const id of this.asked.keys()) this.answer(id, this.options.stopped);
@@ -190,7 +213,10 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     return id;
   }
 
-  /** Drops the callback of a request whose caller has given up, since a process need never reply (K16). */
+  /**
+   * Drops the callback of a request whose caller has given up. It could leak otherwise, because a process does not have
+   * to reply (K16).
+   */
   forget(id: RequestId): void {
     this.asked.delete(id);
   }
@@ -205,7 +231,10 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.end();
   }
 
-  /** @throws MalformedInput if bytes in the message cannot be decoded (K20). */
+  /**
+   * Delivers a message from another node to the process.
+   * @throws MalformedInput if the process cannot decode bytes inside the message (K20).
+   */
   receive(from: NodeId, message: V["Message"]): void {
     if (!this.running) {
       if (this.early !== undefined && this.early.length < MAX_DEFERRED)
@@ -227,7 +256,10 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.step((process) => process.onUnreachable?.(this, peer));
   }
 
-  /** The shared log is durable up to this position. */
+  /**
+   * Called when the shared log is durable up to `place`. Releases the effects that were waiting for those records, and
+   * then tells the process.
+   */
   onDurable(place: number): void {
     const { places } = this;
     let count = 0;
@@ -322,13 +354,13 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.options.turn.whenDrained(this.idle);
   }
 
-  /** Ends a step and handles the requests that it has caused. */
+  /** Ends a step, and then runs the requests that were queued during it. */
   private end(): void {
     this.busy = false;
     const { waiting } = this;
     if (waiting.length === 0 || this.draining) return;
     this.draining = true;
-    // Each request may cause others, which are added to the queue.
+    // The queue can grow during this loop, because each request may cause further ones.
     for (let i = 0; i < waiting.length && this.running; i++) {
       this.ask(waiting[i]!.id, waiting[i]!.request);
     }
@@ -341,7 +373,8 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     if (!this.running) return;
     this.busy = true;
     this.now = performance.now();
-    // After the steps of all groups, so that their records share one write.
+    // Flush the log at the end of the turn, after all groups have had their steps, so that their records share one
+    // write.
     this.options.turn.atEnd(this.flush);
     try {
       this.options.process.onIdle?.(this);
@@ -362,7 +395,7 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     request: RequestId,
     value: Held<V>["value"],
   ): void {
-    // While the disk hangs, messages are dropped like those to a slow peer (K3).
+    // If the disk hangs, drop messages instead of queueing them without limit. Protocols tolerate lost messages (K3).
     if (kind === "send" && this.held.size >= MAX_HELD) return;
     this.held.hold({ position: this.persisted, kind, to, request, value });
   }
@@ -399,7 +432,10 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   }
 }
 
-/** Records that are encoded on demand. Each result is valid until the next one. */
+/**
+ * Encodes a checkpoint's records one at a time, as the log asks for them. The buffer is reused, so each result is valid
+ * only until the next call.
+ */
 class EncodedRecords<T> implements IterableIterator<Uint8Array> {
   readonly completed: () => void;
   private readonly codec: Codec<T>;
@@ -431,7 +467,7 @@ class EncodedRecords<T> implements IterableIterator<Uint8Array> {
     }
   }
 
-  /** Also closes a source that was never read, so that it can release its resources. */
+  /** Closes the source, even if it was never read, so that it can release its resources. */
   return(): IteratorResult<Uint8Array> {
     this.records.return?.();
     return { done: true, value: undefined };

@@ -1,16 +1,19 @@
-/** Errors between nodes, as data. */
+/** The errors of a node and its groups. Each `HostError` carries a code and the data that belongs to it. */
 
 import type { ChangeProblem } from "@quorate/consensus";
 
 export type HostErrorData =
-  /** `isDataLost`: the data directory was wiped, replaced or set back. */
+  /**
+   * A peer has refused this node. `isDataLost` means that this node's data directory was wiped, replaced or rolled
+   * back.
+   */
   | {
       readonly code: "refused";
       readonly peer: string;
       readonly reason: string;
       readonly isDataLost: boolean;
     }
-  /** The data directory is rolled back, replaced or damaged, and must never take part again. */
+  /** The data directory was rolled back, replaced or damaged, and must never be used in the cluster again. */
   | { readonly code: "directoryRejected"; readonly dataDir: string; readonly reason: string }
   | { readonly code: "configuration"; readonly reason: string }
   /** The cluster has permanently removed this node. */
@@ -23,11 +26,11 @@ export type HostErrorData =
   | { readonly code: "halted"; readonly group: string; readonly reason: string }
   | { readonly code: "stopped" }
   | { readonly code: "overloaded" }
-  /** Number of requests that already wait for a checkpoint. */
+  /** Too many requests are already waiting for a checkpoint. `waiting` is their number. */
   | { readonly code: "checkpointRefused"; readonly waiting: number }
   | { readonly code: "timeout"; readonly afterMs: number }
   | { readonly code: "sessionLost" }
-  /** A change of the members or of the engine was rejected. */
+  /** A membership change, or a switch to another consensus protocol, was rejected. */
   | {
       readonly code: "changeRefused";
       readonly problem: ChangeProblem;

@@ -1,4 +1,4 @@
-/** The state of a cluster moves into new ones: real sockets and disks, one process. */
+/** Tests that move a cluster's state into new clusters, with real sockets and disks in one process. */
 
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -97,14 +97,14 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       }
       await stop(old.values());
 
-      // Nodes with the names and the state of both, under the new identity only.
+      // These nodes reuse the old names and state, but under the new cluster's identity.
       const fresh = await start(directory, founders, { founders, token: TOKEN, engine });
       try {
         const { group: first, address } = fresh.get("n1")!;
         await first.read("linearizable");
         assert.equal(first.machine.digest(), group.machine.digest());
         assert.equal(await first.execute(command(3)), 3);
-        // A node that joins lacks the entries before the state, so it is sent a snapshot.
+        // A joining node cannot get the entries that led to the initial state, so it is sent a snapshot.
         const joined = await start(
           directory,
           ["n3"],
@@ -133,7 +133,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       const founders = ["n1", "n2", "n3"];
       const old = await start(directory, founders, { founders, token: "old", engine });
       const { group } = old.get("n1")!;
-      // The log is checkpointed several times.
+      // Write enough commands for several checkpoints.
       for (let i = 0; i < 1000; i += 100) {
         await Promise.all(
           Array.from({ length: 100 }, (_, each) => group.execute(command(i + each))),

@@ -1,6 +1,7 @@
 /**
- * Data directories of nodes that do not run: writes that of a member of a new cluster, which begins with the state of
- * another one, and reads the state of a member of a cluster that has lost its quorum.
+ * Works on the data directories of stopped nodes, for restore and recovery. `writeMember` creates the directory for a
+ * member of a new cluster that starts from existing state. `readSurvivor` reads that state from a member of a cluster
+ * that has lost its quorum.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -39,11 +40,11 @@ export interface NewMember {
   readonly dataDir: string;
   /** The founders of the new cluster, this node included. */
   readonly founders: readonly NodeId[];
-  /** Distinguishes the new cluster from the one with the same state. */
+  /** The new cluster's token, which distinguishes it from the old cluster with the same state. */
   readonly clusterToken: string;
 }
 
-/** Appended bytes that may wait for the disk. */
+/** The writer pauses when more than this many appended bytes are waiting for the disk. */
 const PENDING_BYTES = 32 << 20;
 
 /**
@@ -79,7 +80,7 @@ export async function writeMember(
   disk.check();
 }
 
-/** Waits for writes to a log and to the values beside it. */
+/** Lets offline code await the writes to a log and its value files, and remembers if one of them has failed. */
 class WaitingDisk {
   private failure: Error | undefined;
   private readonly values: ValueDirectory[] = [];
@@ -102,13 +103,19 @@ class WaitingDisk {
     await Promise.all(this.values.map((values) => values.close()));
   }
 
-  /** Lets values be written. @throws StorageError if a write has failed. */
+  /**
+   * Sleeps briefly so that pending values can be written.
+   * @throws StorageError if a write has failed.
+   */
   async pause(): Promise<void> {
     await sleep(1);
     this.check();
   }
 
-  /** Resolves after the next write. @throws StorageError if it has failed. */
+  /**
+   * Resolves when the next write to the log is durable.
+   * @throws StorageError if a write has failed.
+   */
   async written(): Promise<void> {
     this.check();
     await new Promise<void>((resolve) => (this.wake = resolve));
@@ -123,17 +130,17 @@ class WaitingDisk {
 
 /** The state of a group on the disk of one member. */
 export interface SurvivingGroup extends GroupState {
-  /** Number of entries that cannot be applied: the disk has lost the first of them. */
+  /** Number of entries that cannot be applied, because the disk has lost the first of them. */
   readonly lost: number;
-  /** Why the member had discarded this state; "" if it had not. */
+  /** The reason why the member had discarded this state, or "" if it had not. */
   readonly discarded: string;
-  /** What the state lacks because values are damaged, such as `the value of key "a" at revision 3`. */
+  /** Labels of the damaged values that the state lacks, such as `the value of key "a" at revision 3`. */
   readonly omitted: readonly string[];
-  /** The state machine, only for reading. */
+  /** The recovered state machine. It must only be read. */
   readonly machine: StateMachine<unknown>;
   /** Whether the disk has neither an entry nor a snapshot. */
   readonly isEmpty: boolean;
-  /** Without voters if the log has never contained any. */
+  /** The group's membership. It has no voters if the log never recorded any. */
   readonly configuration: Configuration;
 }
 
@@ -151,9 +158,9 @@ export interface Survivor {
 
 /** What {@link readSurvivor} does about damaged values. By default it throws at the first one. */
 export interface DamageOptions {
-  /** Other members of the same cluster, whose copies take the place of damaged values. */
+  /** Other members of the same cluster, which supply good copies of damaged values. */
   readonly donors?: readonly Survivor[];
-  /** Whether to go on without the values that no donor has, and without the commands in the log that need them. */
+  /** Whether to leave out the damaged values that no donor has, along with the logged commands that need them. */
   readonly omitsDamaged?: boolean;
 }
 
@@ -163,7 +170,9 @@ export interface GroupKind {
   readonly machine: StateMachine<unknown>;
 }
 
-/** The state of a group that no cluster has had yet, for data from other systems. */
+/**
+ * Wraps a filled state machine as the initial state of a group. This is for data that was imported from another system.
+ */
 export function firstState(
   id: number,
   { name, machine }: GroupKind,
@@ -175,10 +184,9 @@ export function firstState(
 }
 
 /**
- * Reads the data directory of a stopped node, and applies all entries in it, committed or not.
- *
- * @param kindOf - Returns undefined for ids that are not those of a group.
- * @throws StorageError; HostError for records of another release, and for a lost value.
+ * Reads a stopped node's data directory, and applies every entry in it, whether committed or not.
+ * @param kindOf - Returns the name and state machine for an id, or undefined if the id is not a replicated group.
+ * @throws StorageError; HostError for records from another release, or for a lost value.
  */
 export async function readSurvivor(
   dataDir: string,
@@ -217,7 +225,7 @@ export async function readSurvivor(
   };
 }
 
-/** A group that is recovered and never started. */
+/** A group that is recovered from disk only to read its state. It is never started. */
 class StoredGroup {
   private readonly id: number;
   private readonly kind: GroupKind;
@@ -238,7 +246,7 @@ class StoredGroup {
   conclude(damage: DamageOptions): SurvivingGroup {
     const { id, kind, log, replica } = this;
     const { name, machine } = kind;
-    // It may be the only state that is left.
+    // Use the state even if the member had discarded it, because it may be the only one left.
     const discarded = replica.execution.stop?.reason ?? "";
     replica.execution.stop = undefined;
     const omitted: string[] = [];
@@ -252,7 +260,7 @@ class StoredGroup {
       throw new HostError({ code: "valueLost", group: name, reason: values.damage });
     const { stop } = this.replica.execution;
     if (stop) throw new HostError({ code: "halted", group: name, reason: stop.reason });
-    // All values are read now, so that the operator learns of the damage before anything is changed.
+    // Read all values now, so that the operator learns of any damage before anything is changed.
     for (const ref of values?.live.after(0, Infinity) ?? []) values!.verify(ref);
     const labels = this.repair(new Set(values?.lost.all.keys()), damage);
     omitted.push(...labels.values());
@@ -266,7 +274,10 @@ class StoredGroup {
     return { ...state, lost, discarded, omitted, machine, isEmpty: lastIndex === 0, configuration };
   }
 
-  /** Replaces lost values by the donors' copies. Returns the labels of those that are omitted. @throws HostError */
+  /**
+   * Replaces lost values with the donors' copies, and returns the labels of the values that had to be left out.
+   * @throws HostError
+   */
   private repair(
     refs: ReadonlySet<ValueRef>,
     damage: DamageOptions,
@@ -291,11 +302,14 @@ class StoredGroup {
       if (!lost.has(ref) || value.status === "obsolete") continue;
       labels.set(ref, this.giveUp(name?.label ?? `value ${ref}`, damage));
     }
-    // Naming a value may reveal further lost ones, which were computed from it.
+    // `nameValues` may have revealed further lost values that were derived from these, so repair those too.
     return new Map([...labels, ...this.repair(new Set(due), damage)]);
   }
 
-  /** Returns the label of a value that is omitted. @throws HostError unless that is allowed. */
+  /**
+   * Gives up on a damaged value, and returns its label.
+   * @throws HostError unless `omitsDamaged` allows this.
+   */
   private giveUp(label: string, { omitsDamaged = false }: DamageOptions): string {
     if (omitsDamaged) return label;
     throw new HostError({

@@ -1,4 +1,7 @@
-/** A process on a node: its driver on the node's log, connections and clock. */
+/**
+ * Connects a protocol process to a node. `HostedProcess` decodes the bytes from the node's log and connections, and
+ * passes the records and messages to the process's driver.
+ */
 
 import { type Codec, demand, type NodeId, type Reader, type Vocabulary } from "@quorate/kernel";
 
@@ -7,11 +10,14 @@ import { decodeRecord } from "./group/records.ts";
 import type { DiskRouting } from "./members/disk-ids.ts";
 
 export interface HostedOptions<V extends Vocabulary> extends DriverOptions<V> {
-  /** For messages. */
+  /** The process's name, for error messages. */
   readonly name: string;
-  /** Files of the process besides the log. */
+  /** The files that the process keeps outside the log. They are closed together with it. */
   readonly files?: { close(): Promise<void> } | undefined;
-  /** Only for a group, whose process knows the members by the ids of their disks. */
+  /**
+   * Translates between member names and disk ids. Only replicated groups have it, because they identify members by
+   * their disks.
+   */
   readonly routing?: DiskRouting | undefined;
 }
 
@@ -32,7 +38,10 @@ export class HostedProcess<V extends Vocabulary> {
     this.driver = new Driver(options);
   }
 
-  /** @throws HostError for a record with an unknown format. */
+  /**
+   * Decodes one record from the log and passes it to the process.
+   * @throws HostError if the record has an unknown format.
+   */
   recover(record: Uint8Array): void {
     this.driver.recover(decodeRecord(this.records, record, this.name));
   }
@@ -42,7 +51,10 @@ export class HostedProcess<V extends Vocabulary> {
     this.driver.defer();
   }
 
-  /** @param diskId - For a group, the id of this node's disk. Default: the node's name. */
+  /**
+   * Starts the process.
+   * @param diskId - For a group, the id of this node's disk. Default: the node's name.
+   */
   start(diskId: NodeId = this.driver.self): void {
     this.routing?.setSelf(diskId);
     this.driver.start(diskId);
@@ -52,7 +64,7 @@ export class HostedProcess<V extends Vocabulary> {
     this.driver.stop();
   }
 
-  /** Call it after {@link stop}. Resolves when another process may open its files. */
+  /** Closes the process's files, and resolves when another process may open them. Call this after {@link stop}. */
   async close(): Promise<void> {
     await this.files?.close();
   }
@@ -75,11 +87,16 @@ export class HostedProcess<V extends Vocabulary> {
   }
 }
 
-/** What a node does with any of its processes. */
+/**
+ * The interface through which a node controls a process, whether that runs in the main thread or in a worker thread.
+ */
 export type Hosted = Pick<
   HostedProcess<Vocabulary>,
   "recover" | "defer" | "start" | "stop" | "close" | "onDurable" | "unreachable" | "accept"
 > & {
-  /** Resolves when the process has read the records that were passed to it. Absent if it does so at once. */
+  /**
+   * Resolves when the process has read all records that were passed to `recover`. Absent if it reads them
+   * synchronously.
+   */
   readonly recovered?: () => Promise<void>;
 };

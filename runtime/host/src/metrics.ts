@@ -97,7 +97,10 @@ const GROUP_GAUGES: readonly (readonly [string, string, (status: GroupStatus) =>
 
 const SYNC_BOUNDS = [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1, 5];
 
-/** Interval of measuring the delay of the event loop. The default, 10 ms, wakes an idle node a hundred times a second. */
+/**
+ * How often the event loop's delay is sampled. The library's default of 10 ms would wake an idle node a hundred times a
+ * second.
+ */
 const SAMPLE_MS = 100;
 
 /** Adds the metrics of this process: its memory, processor time and event loop. */
@@ -109,16 +112,16 @@ export class NodeMetrics {
   readonly registry: Registry = new Registry();
   /** Durations of the durable writes of the log. */
   readonly syncSeconds: Buckets = new Buckets(SYNC_BOUNDS);
-  /** Called with the seconds of each durable write, for services with metrics of their own. */
+  /** Listeners that get the duration of each durable write in seconds. Services use this for their own metrics. */
   readonly syncListeners: Set<(seconds: number) => void> = new Set();
-  /** Called with the seconds of each round trip to a peer, for the same services. */
+  /** Listeners that get each round-trip time to a peer in seconds. Services use this for their own metrics. */
   readonly roundTripListeners: Set<(peer: string, seconds: number) => void> = new Set();
-  /** What the write-ahead log has done; undefined before the node starts. */
+  /** The write-ahead log's statistics. Undefined until the node starts. */
   log: Readonly<WalStatistics> | undefined;
   private transport: Transport | undefined;
   private readonly notes: Counter<"group" | "type">;
   private readonly sampled = new SampledMetrics(this.registry);
-  /** Snapshots that this node has sent to others, of all groups. */
+  /** How many snapshots this node has sent to other members, across all groups. */
   sentSnapshots = 0;
 
   constructor() {
@@ -142,13 +145,13 @@ export class NodeMetrics {
     return this.transport;
   }
 
-  /** The write-ahead log has completed a durable write. */
+  /** Records the duration of a durable write to the write-ahead log. */
   synced(seconds: number): void {
     this.syncSeconds.observe(seconds);
     for (const listener of this.syncListeners) listener(seconds);
   }
 
-  /** Counts a protocol's note. */
+  /** Counts an event that a group's protocol has reported, such as an election. */
   noted(group: string, type: string): void {
     this.notes.inc({ group, type });
     if (type === "snapshotSent") this.sentSnapshots++;

@@ -17,18 +17,20 @@ export interface NodeOptions {
    * Port 0 stands for the port that the member announces (`Node.announce`).
    */
   readonly members: ReadonlyMap<NodeId, Address>;
-  /** Takes precedence over the log. Called before each attempt to connect. */
+  /** Returns an address for a member that overrides the one in the log. Called before each attempt to connect. */
   readonly addressOf?: ((member: NodeId) => Address | undefined) | undefined;
   /**
-   * The founders of the cluster: the same on every node, and never changed. Default: all of
-   * `members`. Any other node joins: it waits until `Group.reconfigure` on a member adds it.
+   * The cluster's initial members. The list must be the same on every node, and must never change. Default: all of
+   * `members`.
+   *
+   * A node that is not a founder joins the cluster: it waits until a member adds it with `Group.reconfigure`.
    */
   readonly founders?: readonly NodeId[];
-  /** The peer port, if it is not at this node's address in `members`. */
+  /** Where to listen for peers, if not at this node's own address in `members`. */
   readonly listen?: Address | PeerPort;
   /** Distinguishes clusters with the same members. */
   readonly clusterToken?: string;
-  /** What members compare, besides the engines of their groups. */
+  /** Settings that members compare in the handshake, in addition to their groups' consensus protocols. */
   readonly settings?: readonly SharedSetting[];
   readonly dataDir: string;
   /**
@@ -42,19 +44,20 @@ export interface NodeOptions {
   readonly segmentBytes?: number;
   readonly tls?: PeerTls | HostTls | undefined;
   /**
-   * If disk or event loop repeatedly take longer than this, the node counts as slow and transfers
-   * leadership. Default 250 ms; half of an election timeout is a good value.
+   * If disk writes or the event loop repeatedly take longer than this, the node counts as slow and hands over its
+   * leadership. Default 250 ms; half an election timeout is a good value.
    */
   readonly slowMs?: number;
   /** The pause between two passes of the scrub, which reads all data to find and repair damage. Default one hour; 0 turns it off. */
   readonly scrubMs?: number;
   readonly logger?: Logger;
-  /** Receives events that are also in the log. */
+  /** Receives the node's events, such as elections. They are also sent to the logger. */
   readonly onEvent?: (event: NodeEvent) => void;
   /**
-   * A process has thrown. Returns true after `Node.suspend` of it, and the node goes on. Otherwise, and by default, the node stops.
+   * Called when a process has thrown. To keep the node running, suspend the process with `Node.suspend` and return
+   * true. Otherwise, and by default, the node stops.
    */
   readonly onThrown?: (id: number, error: unknown) => boolean;
-  /** The node has stopped because of this error. */
+  /** Called when the node has stopped because of an error. */
   readonly onFatal: (error: unknown) => void;
 }

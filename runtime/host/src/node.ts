@@ -1,4 +1,7 @@
-/** A node of a cluster: its data directory, log, connections, and the replicated groups that share them. */
+/**
+ * A `Node` is one running member of a cluster. It owns a data directory, one write-ahead log and one set of peer
+ * connections, and hosts the replicated groups that share them. See docs/internals/tours/host.md for a tour.
+ */
 
 import type { NodeId, Vocabulary } from "@quorate/kernel";
 import { type Address, PeerWarnings, Turn } from "@quorate/net";
@@ -47,7 +50,7 @@ import type { SharedSetting } from "./transport/shared-settings.ts";
 import { Transport } from "./transport/transport.ts";
 import { lastCheckpoint, valuesIn } from "./values/value-directory.ts";
 
-/** A process beside the groups: a protocol of its own, such as that of a blockchain. */
+/** The options for a process that is not a replicated group, but has its own protocol, such as a blockchain. */
 export type ProcessOptions<V extends Vocabulary> = Omit<
   HostedOptions<V>,
   "self" | "log" | "transport" | "turn" | "onFatal"
@@ -61,7 +64,7 @@ const DAMAGE: ReadonlySet<StorageError["code"]> = new Set([
 ]);
 const FRAME_BYTES = 64 << 20;
 const SLOW_MS = 250;
-/** Time for a removed member to receive the commit of its removal. */
+/** How long the link to a removed member stays open, so that it can learn that its removal was committed. */
 const REMOVAL_MS = 1000;
 /** Interval at which the recorded states of other members' disks are saved, if they have changed. */
 const DISK_BOOK_MS = 5000;
@@ -72,9 +75,9 @@ export class Node {
   readonly metrics: NodeMetrics = new NodeMetrics();
   readonly turn: Turn = new Turn();
   readonly logger: Logger;
-  /** Warnings about clients and peers, from all ports of the node. */
+  /** Logs warnings about clients and peers at a limited rate. All of the node's ports share it. */
   readonly warnings: PeerWarnings;
-  /** Ports and URLs for clients that members have announced, this node included. */
+  /** The ports and client URLs that each member has announced, including this node. */
   readonly announced: AnnouncedPorts = new AnnouncedPorts();
   /** The time of day on which the members agree. Services take the time from it, not from `Date`. */
   readonly clock: ClusterClock;
@@ -92,15 +95,18 @@ export class Node {
   private admission: Admission | undefined;
   private recordedDisks: RecordedDisks | undefined;
   private savingDisks: NodeJS.Timeout | undefined;
-  /** Runs from the latest change of the members, so that an earlier one does not shorten {@link REMOVAL_MS}. */
+  /**
+   * The timer that disconnects removed members. Every membership change restarts it, so that each removal gets the full
+   * {@link REMOVAL_MS}.
+   */
   private removal: NodeJS.Timeout | undefined;
   private readonly health: HealthWatch;
   private readonly quorumWatch = new QuorumWatch(this);
   private state: "new" | "starting" | "running" | "stopped" = "new";
-  /** The end of {@link start}, whether it succeeds or not. */
+  /** Resolves when {@link start} has finished, whether or not it succeeded. */
   private starting: Promise<unknown> | undefined;
   private readonly refusals = new Refusals();
-  /** Groups are created before the log is open. */
+  /** Forwards to the write-ahead log. Groups get this wrapper because they are created before the log is open. */
   private readonly log: SharedLog & ThreadSurroundings["log"] = {
     append: (group, record, placeholder) => {
       const place = this.openLog().append(group, record, placeholder);
@@ -153,13 +159,13 @@ export class Node {
     return [...this.processes.groups.values()];
   }
 
-  /** Whether this node can send to each other member. */
+  /** For each other member, whether this node can currently send to it. */
   get peers(): ReadonlyMap<NodeId, boolean> {
     const links = this.transport?.links ?? new Map<NodeId, { isUp: boolean }>();
     return new Map([...links].map(([peer, link]) => [peer, link.isUp]));
   }
 
-  /** The last error of each link to another member that is down. */
+  /** For each peer whose link is down, the link's last error. */
   get linkProblems(): ReadonlyMap<NodeId, string> {
     return this.transport?.problems ?? new Map();
   }
@@ -169,7 +175,7 @@ export class Node {
     return [...(this.options.settings ?? []), ...foundingEngines(this.groups)];
   }
 
-  /** One sentence for each of them in which a peer differs. */
+  /** One sentence for each compared setting in which a peer differs from this node. */
   get differences(): readonly string[] {
     return this.transport?.differences ?? [];
   }
@@ -179,12 +185,12 @@ export class Node {
     return this.recordedDisks?.members ?? [];
   }
 
-  /** The local reason why this node cannot serve a group; "" if there is none. */
+  /** Returns the reason why this node cannot serve a group, or "" if it can. It only looks at this node's own state. */
   faultOf(group: NodeGroup): string {
     return faultOf(this.view, group);
   }
 
-  /** The same, confirmed by the leader of the group. */
+  /** Like {@link faultOf}, but also has the group's leader confirm that this node is up to date. */
   confirmedFaultOf(group: NodeGroup): Promise<string> {
     return confirmedFaultOf(this.view, group);
   }
@@ -193,7 +199,10 @@ export class Node {
     return this.state === "stopped";
   }
 
-  /** Only the log of a group can record a new disk. */
+  /**
+   * Whether this node may replace a lost disk. That needs at least one group, because only a group's log can record the
+   * new disk.
+   */
   private get mayRejoin(): boolean {
     return this.options.rejoin === true && this.groups.length > 0;
   }
@@ -218,19 +227,18 @@ export class Node {
     this.announced.learn(member, ports);
   }
 
-  /** Loses all messages to and from these members, and no others: a partition of the network, for tests. */
+  /** Simulates a network partition for tests: drops all messages to and from exactly these members. */
   separate(members: ReadonlySet<NodeId>): void {
     this.transport?.separate(members);
-    // Ports and addresses that members sent meanwhile were lost, too.
+    // Send the ports and addresses again, because any that were sent during the partition were dropped.
     for (const peer of this.peers.keys()) this.announced.sendTo(peer);
     this.addresses.sendTo(this.peers.keys());
   }
 
   /**
-   * Hosts a replicated state machine, before the start or while the node runs. A group of an
-   * earlier run must be added before the start, which restores it.
-   *
-   * @throws HostError if the id is or was in use.
+   * Hosts a replicated state machine, either before the start or while the node is running. A group that has data from
+   * an earlier run must be added before the start, so that its data is recovered.
+   * @throws HostError if the id is in use, or was used before.
    */
   replicate<Result>(options: GroupOptions<Result>): Group<Result> {
     this.checkId(options.id);
@@ -254,8 +262,8 @@ export class Node {
   }
 
   /**
-   * Hosts any other process, before the start or while the node runs.
-   * @throws HostError if the id is or was in use.
+   * Hosts a protocol process that is not a replicated group, either before the start or while the node is running.
+   * @throws HostError if the id is in use, or was used before.
    */
   host<V extends Vocabulary>(options: ProcessOptions<V>): Driver<V> {
     this.checkId(options.group);
@@ -266,7 +274,7 @@ export class Node {
     return hosted.driver;
   }
 
-  /** Hosts the processes that a `ThreadNode` at the other end of the channel adds. */
+  /** Hosts the processes of a worker thread. A `ThreadNode` in that thread adds them over the channel. */
   hostThread(options: ThreadOptions): ThreadProcesses {
     const surroundings: ThreadSurroundings = {
       node: this,
@@ -282,7 +290,10 @@ export class Node {
     return new ThreadProcesses(surroundings, options);
   }
 
-  /** @throws HostError */
+  /**
+   * Checks that a process with this id can be added now.
+   * @throws HostError
+   */
   private checkId(id: number): void {
     const isReady = this.state === "new" || this.state === "running";
     if (isReady && this.processes.isFree(id)) return;
@@ -301,20 +312,26 @@ export class Node {
     this.processes.start(id);
   }
 
-  /** Stops the processes with these ids and keeps their data. Others that are hosted with the same ids wait for {@link resume}. */
+  /**
+   * Stops the processes with these ids, and keeps their data. New processes can then be hosted under the same ids, and
+   * wait for {@link resume}.
+   */
   suspend(ids: readonly number[]): void {
     for (const id of ids) this.processes.suspend(id, this.wal);
   }
 
-  /** Recovers and starts the processes that replace suspended ones. @throws StorageError, or what a process throws at a record */
+  /**
+   * Recovers and starts the processes that replace suspended ones.
+   * @throws StorageError, or whatever a process throws while it recovers a record.
+   */
   async resume(ids: readonly number[]): Promise<void> {
     await this.processes.resume(ids, this.openLog());
     this.onMembers(false);
   }
 
   /**
-   * Stops hosting a group and deletes its data, including that of an earlier run. If the group
-   * continues elsewhere, remove this node from its members first. The id cannot be reused.
+   * Stops hosting a group and deletes its data, including data from earlier runs. If the group continues on other
+   * nodes, remove this node from its members first. The id cannot be reused.
    */
   async closeGroup(id: number, graceMs: number = 1000): Promise<void> {
     const group = this.processes.groups.get(id);
@@ -369,7 +386,7 @@ export class Node {
       checkDamage(this.wal.statistics.recordsLost, this.groups, this.logger);
       this.metrics.observeLog(this.wal);
       const address = await this.listen(directory);
-      // `stop` waits for this.
+      // `stop` may have been called in the meantime, and is waiting for the start to end.
       if (this.isStopped) throw new HostError({ code: "stopped" });
       this.state = "running";
       for (const id of this.processes.hosted.keys()) this.processes.start(id);
@@ -385,13 +402,17 @@ export class Node {
     }
   }
 
-  /** Whether a start has failed because of damage on the disk, and other members can supply the state. */
+  /**
+   * Whether the start failed because of disk damage that a rejoin can fix, by fetching the state from other members.
+   */
   private isMendedByRejoin(error: unknown): error is StorageError {
     const isDamage = error instanceof StorageError && DAMAGE.has(error.code);
     return isDamage && this.mayRejoin && new RecordedDisks(this.options.dataDir).members.length > 0;
   }
 
-  /** Transfers leadership, then stops. Loses no acknowledged command; may be called twice. */
+  /**
+   * Hands over this node's leaderships, and then stops. No acknowledged command is lost. It is safe to call this twice.
+   */
   async stop({ graceMs = 1000 }: { graceMs?: number } = {}): Promise<void> {
     if (this.state === "running" && this.addresses.current.size > 0) {
       const leading = this.groups.filter((group) => group.isLeader);
@@ -464,7 +485,7 @@ export class Node {
     return transport.listen();
   }
 
-  /** Lets the groups start as soon as this node knows the id of its disk. */
+  /** Creates the `Admission`, which lets the groups start once this node knows its disk's id. */
   private admit(transport: Transport): Admission {
     return new Admission({
       founders: this.founders,
@@ -479,13 +500,13 @@ export class Node {
     });
   }
 
-  /** Another member has rejected this node. */
+  /** Handles a peer's rejection of this node's handshake, and stops the node if the rejection is conclusive. */
   private onRefused(peer: NodeId, { reason, text }: Refused): void {
     const { logger, name } = this;
     if (isJoining(this.groups) && reason === "unknownNode") return logger.debug({ peer }, text);
     if (reason === "leavingNode") return logger.info({ peer }, text);
     if (this.admission?.onRefused(peer, { reason, text }) === true) return;
-    // The link logs a stranger, at a limited rate.
+    // If a stranger answered at the peer's address, the link has already logged that, at a limited rate.
     if (!isStranger(reason)) logger.error({ peer, reason }, text);
     const voters = otherVoters(name, this.groups, this.options.members.keys());
     if (!this.refusals.refuse(peer, reason, voters)) return;
@@ -538,7 +559,7 @@ export class Node {
     clearInterval(this.savingDisks);
     const closed = await Promise.allSettled([this.transport?.close(), this.wal?.close()]);
     await Promise.all([this.processes.close(), this.saveDisks()]);
-    // Last, since it releases the lock.
+    // Close the directory last, because that releases its lock.
     closed.push(...(await Promise.allSettled([this.directory?.close()])));
     for (const result of closed) {
       if (result.status === "rejected")

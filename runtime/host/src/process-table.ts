@@ -1,6 +1,8 @@
 /**
- * The processes of a node, by their ids in the log and in messages. One that fails is suspended: it takes no steps and
- * keeps its records, from which another process with its id can resume while the rest of the node runs.
+ * Holds a node's processes under the ids that mark their records and messages.
+ *
+ * A process that fails is suspended: it takes no more steps, but its records are kept. A new process with the same id
+ * can then recover from them while the rest of the node keeps running.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -13,7 +15,10 @@ import type { NodeGroup } from "./group/node-group.ts";
 
 export class ProcessTable {
   readonly hosted: Map<number, Hosted> = new Map();
-  /** A suspended group stays until it is replaced, since it lists the members. */
+  /**
+   * The replicated groups by id. A suspended group stays here until it is replaced, because the node still needs its
+   * member list.
+   */
   readonly groups: Map<number, NodeGroup> = new Map();
   /** Ids that cannot be used: those of closed groups, and of groups in the log that were not added before the start. */
   private readonly taken = new Set<number>();
@@ -21,13 +26,13 @@ export class ProcessTable {
   /** Resolves when all processes that were removed or suspended have closed their files. */
   private closing: Promise<unknown> = Promise.resolve();
   private readonly unused = new UnusedGroups();
-  /** Ids of the groups of which the log had records at the start. In all others, this disk has never voted. */
+  /** Ids of the groups that had records in the log at startup. This disk has never voted in any other group. */
   readonly recordedGroups: Set<number> = new Set();
   private readonly diskIdIn: (group: number) => NodeId | undefined;
-  /** Groups that wait for the id of this node's disk. */
+  /** The groups that cannot start until this node's disk id is known, with their group ids. */
   private readonly deferred = new Map<Hosted, number>();
 
-  /** @param diskIdIn - Returns the id of this node's disk in a group, which cannot start while that is undefined. */
+  /** @param diskIdIn - Returns this node's disk id in a group. The group cannot start while the result is undefined. */
   constructor(diskIdIn: (group: number) => NodeId | undefined) {
     this.diskIdIn = diskIdIn;
   }
@@ -36,7 +41,10 @@ export class ProcessTable {
     return !this.hosted.has(id) && !this.taken.has(id);
   }
 
-  /** Returns whether the process can start, which one in place of a suspended process cannot before {@link resume}. */
+  /**
+   * Adds a process, and returns whether it can start now. If it replaces a suspended process, it must wait for {@link
+   * resume}.
+   */
   add(id: number, hosted: Hosted, group: NodeGroup | undefined): boolean {
     this.hosted.set(id, hosted);
     if (group !== undefined) this.groups.set(id, group);
@@ -53,7 +61,7 @@ export class ProcessTable {
     this.deferred.set(hosted, id);
   }
 
-  /** Starts the deferred groups in which the id of this node's disk is known by now. */
+  /** Starts the deferred groups for which this node's disk id is now known. */
   startAdmitted(): void {
     for (const [hosted, id] of this.deferred) {
       const diskId = this.diskIdIn(id);
@@ -72,18 +80,19 @@ export class ProcessTable {
     this.taken.add(id);
   }
 
-  /** Passes a record to its process, when the log is opened. */
+  /** Passes a record to its process while the log is being read at startup. */
   recover(id: number, record: Uint8Array): void {
     const hosted = this.hosted.get(id);
     if (hosted === undefined || this.groups.has(id)) this.recordedGroups.add(id);
     if (hosted !== undefined) return hosted.recover(record);
-    // Its earlier records have gone to the process, so the rest must not become a checkpoint.
+    // The process failed during recovery after it had consumed its earlier records. The remaining ones are incomplete,
+    // so they must not be rewritten as a checkpoint.
     if (this.suspended.has(id)) return;
     this.taken.add(id);
     this.unused.recover(id, record);
   }
 
-  /** Ends the recovery of all processes. */
+  /** Waits until all processes have read their records, and then checkpoints the records that no process claimed. */
   async recovered(wal: Wal, logger: Logger): Promise<void> {
     await Promise.all(Array.from(this.hosted.values(), async (each) => each.recovered?.()));
     this.unused.keep(wal, logger);
@@ -96,7 +105,7 @@ export class ProcessTable {
     if (group !== undefined) group.isStopped = true;
     this.hosted.delete(id);
     this.suspended.add(id);
-    // The state may be invalid.
+    // Abandon any checkpoint in progress, because a failed process's state may be invalid.
     wal?.abandonCheckpoints(id);
     this.end(hosted);
   }
@@ -123,7 +132,7 @@ export class ProcessTable {
     await wal.replay(new Set(waiting.keys()), (id, record) => waiting.get(id)!.recover(record));
     for (const [id, hosted] of waiting) {
       await hosted.recovered?.();
-      // It may have been suspended again.
+      // Skip the process if it was suspended again while it recovered.
       if (this.hosted.get(id) !== hosted) continue;
       this.suspended.delete(id);
       this.start(id);

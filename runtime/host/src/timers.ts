@@ -1,14 +1,14 @@
 /**
- * Named timers on top of `setTimeout`. Protocols reset timers far more often than they fire (an election
- * timer with every message), so a later deadline only changes a number, which the underlying timer
- * checks when it fires.
+ * Named timers on top of `setTimeout`. Protocols reset timers far more often than the timers fire: every message resets
+ * an election timer, for example. So postponing a timer only updates its deadline, and the underlying timeout checks
+ * that deadline when it fires.
  */
 
 import { soon } from "@quorate/net/turn";
 
-/** A timer that is later than this has waited for a long task, and so may have messages that would reset it. */
+/** A timer that fires later than this was held up by a long task. Messages that would reset it may be waiting too. */
 const LATE_MS = 50;
-/** Number of turns for which a late timer lets such input go first. */
+/** A late timer waits at most this many turns of the event loop, so that waiting messages are handled first. */
 const MAX_DEFERRALS = 3;
 
 interface Armed {

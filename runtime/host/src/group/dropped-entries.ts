@@ -8,10 +8,14 @@ import { replaceFile } from "@quorate/storage";
 import type { Surroundings } from "./hosted-group.ts";
 
 const DIRECTORY = "dropped";
-/** A leader that is killed under load usually leaves such entries, so only this many files are kept. */
+/**
+ * Only this many files are kept, because nearly every leader that is killed under load leaves dropped entries behind.
+ */
 const MAX_FILES = 100;
 
-/** Returns the function that writes dropped entries to a data directory, as one line of JSON for each. */
+/**
+ * Returns a function that writes dropped entries to a file in the data directory, with one line of JSON for each entry.
+ */
 export function droppedIn(dataDir: string): NonNullable<Surroundings["keepDropped"]> {
   return (group, { index, entries }) => {
     const directory = path.join(dataDir, DIRECTORY);

@@ -1,4 +1,4 @@
-/** The state of a replicated group, with which the same group of another cluster can begin. */
+/** A replicated group's state in a form from which a new cluster can start. Backups and recovery use it. */
 
 import {
   type EngineName,
@@ -17,19 +17,22 @@ export interface GroupState extends Pick<Foundation, "index" | "term" | "timeMs"
   readonly id: number;
   readonly name: string;
   readonly engine: EngineName;
-  /** The state, in pieces. */
+  /** The state machine's snapshot, as a sequence of chunks. */
   readonly pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 }
 
 export interface OpenGroupState extends GroupState {
   /**
-   * Read once. Until the end or `return`, the service keeps everything that they contain. An empty piece means that a damaged value
-   * is being fetched from another member: skip it, and pause before the next one. A value that no member has is marked (`omittedBy`).
+   * The snapshot's chunks, which can be read only once. The service retains all their data until the iterator ends or
+   * `return` is called.
+   *
+   * An empty chunk means that a damaged value is being fetched from another member: skip it, and pause before reading
+   * the next. A value that no member has is marked as omitted (see `omittedBy`).
    */
   readonly pieces: IterableIterator<Uint8Array>;
 }
 
-/** Opens the applied state of a replica. */
+/** Opens a snapshot of the state that a replica has applied so far. */
 export function groupState<L extends LogVocabulary, R>(
   id: number,
   name: string,
@@ -42,9 +45,13 @@ export function groupState<L extends LogVocabulary, R>(
   return { id, name, engine, ...state, pieces: new Pieces(source) };
 }
 
-/** Waits for the repair of a lost value, and then names it if it is still lost. */
+/**
+ * Returns the handler for lost values in a snapshot. It waits while a value is being repaired, and returns the value's
+ * label if it stays lost.
+ */
 function labelsOf({ values }: StateMachine<unknown>): OnLost {
-  // A value that becomes obsolete later may still be readable in the state that is opened now.
+  // Note which values are obsolete right now. One that becomes obsolete later may still be visible in the snapshot that
+  // is being opened.
   const known = [...(values?.lost.all ?? [])];
   const obsolete = new Set(
     known.flatMap(([ref, { status }]) => (status === "obsolete" ? ref : [])),
@@ -57,7 +64,10 @@ function labelsOf({ values }: StateMachine<unknown>): OnLost {
   };
 }
 
-/** Releases the snapshot after the last piece, or on `return`, also if no piece was read. */
+/**
+ * Iterates over a snapshot's chunks. It releases the snapshot after the last chunk or on `return`, even if nothing was
+ * read.
+ */
 class Pieces implements IterableIterator<Uint8Array> {
   private readonly source: Foundation["source"];
   private isClosed = false;

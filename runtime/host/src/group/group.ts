@@ -1,7 +1,7 @@
 /**
- * The interface of a replicated state machine on this node: execute a command exactly once, read at
- * three consistency levels, transfer leadership.
- *
+ * `Group` is how a service uses its replicated state machine on this node. It executes commands exactly once, reads at
+ * several consistency levels, changes the members and transfers leadership. Each of these calls becomes a request to
+ * the replica, through the group's driver.
  * @example
  * const group = node.replicate({ id: 1, name: "journal", machine: new Journal() });
  * await node.start();
@@ -56,11 +56,13 @@ import {
 } from "../values/verify.ts";
 
 /**
- * - `linearizable` sees every command that was answered before the read began. `lease` does so by relying on clocks.
- * - `local` sees this member's state, which may lag but is never older than what the member has shown before. It needs no
- *   quorum, except once after each start: see {@link Group.hasCaughtUp}.
- * - `stale` never needs a quorum. It sees all that this member knows to be committed, which after a restart may be less
- *   than it has shown. Use it only where an operator or a client has asked for that.
+ * How fresh a read must be.
+ * - `linearizable` sees every command that was answered before the read began. `lease` promises the same, but relies on
+ *   clocks.
+ * - `local` sees this member's state, which may lag but is never older than what the member has shown before. It needs
+ *   no quorum, except once after each start: see {@link Group.hasCaughtUp}.
+ * - `stale` never needs a quorum. It sees everything that this member knows to be committed, which after a restart may
+ *   be less than it has shown before. Use it only where an operator or a client has asked for that.
  */
 export type ReadLevel = "linearizable" | "lease" | "local" | "stale";
 
@@ -70,7 +72,10 @@ export const NOT_CAUGHT_UP =
 
 export interface GroupStatus {
   readonly name: string;
-  /** The group's consensus engine, and how many engines it has had. */
+  /**
+   * The consensus protocol that the group uses now. `generation` starts at 1 and increases with each switch to another
+   * one.
+   */
   readonly engine: string;
   readonly generation: number;
   readonly role: Role;
@@ -81,7 +86,7 @@ export interface GroupStatus {
   readonly lastIndex: Index;
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  /** The cluster version in the log, and the latest that this release supports. */
+  /** The cluster version recorded in the log. `supportedVersion` is the highest one that this release supports. */
   readonly version: number;
   readonly supportedVersion: number;
   /** See {@link Group.fault}. */
@@ -90,18 +95,21 @@ export interface GroupStatus {
   readonly hasCaughtUp: boolean;
   /** Whether the leader has been unable to commit for several seconds, although a majority answers its heartbeats. */
   readonly isStalled: boolean;
-  /** Of its large values; undefined if its state machine has none. */
+  /** Sizes of the large values that the state machine keeps on disk. Undefined if it keeps none. */
   readonly values?: ValueSizes | undefined;
   readonly damage?: ValueDamage | undefined;
-  /** Bytes so far of a snapshot that is arriving; undefined if none is. */
+  /** Bytes received so far of an incoming snapshot. Undefined if no snapshot is arriving. */
   readonly receivedBytes?: number | undefined;
 }
 
 export interface Member {
   readonly node: NodeId;
-  /** `promotable`: a learner that votes once it has caught up. `leaving`: votes until the change is committed. */
+  /**
+   * The member's role. A `promotable` member is a learner that becomes a voter once it has caught up. A `leaving`
+   * member still votes until its removal is committed.
+   */
   readonly part: "voter" | "learner" | "promotable" | "leaving";
-  /** `HOST:PORT`, or `""` for founders. */
+  /** The member's peer address as `HOST:PORT`. It is `""` for founders, whose addresses come from the settings. */
   readonly address: string;
   readonly priority: number;
 }
@@ -114,14 +122,14 @@ type GroupDriver<Result> = Pick<
 const DEFAULT_TIMEOUT_MS = 10_000;
 
 export class Group<Result> {
-  /** The same on every node. */
+  /** The group's id, which is the same on every node. */
   readonly id: number;
   readonly name: string;
   /** The state of this node's log. */
   readonly log: GroupLog;
-  /** Durations of commands that were submitted here. */
+  /** Sampled latencies of the commands that were submitted on this node. */
   readonly latencies: LatencySamples = new LatencySamples();
-  /** Whether the group has stopped on this node, which then knows no leader. The node sets it. */
+  /** Set by the node when the group has stopped here. A stopped group reports no leader. */
   isStopped = false;
   private readonly driver: GroupDriver<Result>;
   private readonly replica: ComparingReplica<VirtualLogVocabulary, Result>;
@@ -149,17 +157,20 @@ export class Group<Result> {
     this.virtualLog = virtualLog;
   }
 
-  /** The state machine of this node. Only for reading, after {@link whenReadable}. */
+  /** This node's instance of the state machine. Only read from it, and only after {@link whenReadable}. */
   get machine(): StateMachine<Result> {
     return this.replica.machine;
   }
 
-  /** For the node: the configuration with the ids of disks, where {@link log} has the names of their members. */
+  /**
+   * The group's membership with disk ids, as the consensus protocol sees it; {@link log} shows member names instead.
+   * Only the node should use this.
+   */
   get disks(): Configuration {
     return this.replica.log.configuration;
   }
 
-  /** The engine of this node's log, with its generation number. */
+  /** The consensus protocol that this node's log uses now, with its generation number. */
   get generation(): Generation {
     return this.virtualLog.generation;
   }
@@ -168,44 +179,62 @@ export class Group<Result> {
     return this.replica.applied;
   }
 
-  /** The time that a command gets now, in milliseconds since 1970. Compare times in {@link machine} only with this one. */
+  /**
+   * The timestamp that a command would get now, in milliseconds since 1970. Compare the times in {@link machine} only
+   * with this clock.
+   */
   get nowMs(): number {
     const logMs = this.replica.execution.timeMs;
-    // The command of a node that has just started or is cut off may reach the log later, with the time of a wrong clock.
+    // If this node has just started or is cut off, its clock is unchecked and may be wrong. Its command could still
+    // reach the log later, so use the log's time instead.
     return this.clock.source.isUnchecked === true && !this.isLeader ? logMs : this.clock.now(logMs);
   }
 
-  /** Why this node must send its clients to others; "" if it may serve them. Its state is wrong, or its disk hangs. */
+  /**
+   * The reason why this node must send its clients elsewhere, or "" if it can serve them. Either its state is wrong, or
+   * its disk hangs.
+   */
   get fault(): string {
     const { fault } = this.replica;
     return fault === "" ? (this.driver.fault ?? "") : withNames(fault);
   }
 
   /**
-   * Whether this member has caught up with a majority once since its start. Before that, {@link machine} may be older than
-   * what the member has shown earlier, and must not be shown to anybody. Afterwards this stays true, even without a quorum.
-   * The output `caughtUp` announces the change, and `local` reads wait for it.
+   * Whether this member has caught up with a majority at least once since it started. Until then, {@link machine} may
+   * be older than what the member showed before its restart, so it must not be shown to anybody.
+   *
+   * Once true, this stays true, even without a quorum. The `caughtUp` output announces the change, and `local` reads
+   * wait for it.
    */
   get hasCaughtUp(): boolean {
     return this.replica.hasCaughtUp;
   }
 
-  /** Why {@link machine} must not be shown now; "" if it may. This is for callers that cannot wait for a `local` read. */
+  /**
+   * The reason why {@link machine} must not be shown right now, or "" if it may. This is for callers that cannot wait
+   * for a `local` read.
+   */
   get readFault(): string {
     return this.fault || (this.hasCaughtUp ? "" : NOT_CAUGHT_UP);
   }
 
-  /** The quota in the log: the highest that a majority of the voters allows. Undefined until the log has one. */
+  /**
+   * The agreed limit on the state's size: the highest that a majority of the voters allows. Undefined until the log has
+   * recorded one.
+   */
   get quotaBytes(): number | undefined {
     return this.replica.execution.settings.quotaBytes || undefined;
   }
 
-  /** As {@link quotaBytes}, for the part of the state that is in memory. */
+  /** Like {@link quotaBytes}, but for the part of the state that is kept in memory. */
   get memoryQuotaBytes(): number | undefined {
     return this.replica.execution.settings.memoryQuotaBytes || undefined;
   }
 
-  /** Whether this node has the duties of a leader, which must not follow from a state with a {@link fault}. */
+  /**
+   * Whether this node should perform a leader's duties. It is false on a leader with a {@link fault}, because decisions
+   * must not be based on a wrong state.
+   */
   get isLeader(): boolean {
     return this.replica.log.role === "leader" && !this.isStopped && this.fault === "";
   }
@@ -215,18 +244,18 @@ export class Group<Result> {
     return this.clock.source.now() - this.driver.now;
   }
 
-  /** Whether the log was sealed and no other engine continues it: no command is executed any more. */
+  /** Whether the log was sealed without a successor, so that no more commands will be executed. */
   get hasEnded(): boolean {
     return this.replica.seal !== undefined;
   }
 
   /**
-   * Executes a command once. The hot path: no promise, and no deadline. The command's bytes must
-   * not be changed afterwards. Returns an id for {@link withdraw}.
+   * Executes a command exactly once, and calls `onResponse` with the result. This is the hot path, so there is no
+   * promise and no deadline. Do not change the command's bytes afterwards. Returns an id for {@link withdraw}.
    *
-   * Commands of this node are executed in the order of the calls, except that one which waits for the repair of a damaged
-   * value may be overtaken (replica-S22). During `onResponse`, {@link machine} contains no
-   * later command, unless a snapshot has replaced it (replica-S13).
+   * Commands from this node are executed in the order of the calls, except that one which waits for a damaged value to
+   * be repaired may be overtaken (replica-S22). During `onResponse`, {@link machine} reflects no later command, unless
+   * a snapshot has replaced its state (replica-S13).
    */
   submit(command: Uint8Array, onResponse: (response: ReplicaResponse<Result>) => void): RequestId {
     const timeMs = this.nowMs;
@@ -240,16 +269,16 @@ export class Group<Result> {
   }
 
   /**
-   * Stops sending a command, which this node otherwise repeats until a leader has executed it. It may still be executed
-   * if it has reached the log of any node.
-   *
-   * @param isOrdered - Later commands must not be executed without it, so it stays if it has been sent.
+   * Stops resending a command. Otherwise this node keeps sending it until a leader has executed it. The command may
+   * still be executed if it has already reached any node's log.
+   * @param isOrdered - Set this if later commands must not be executed without this one. It is then only withdrawn if
+   *   it has not been sent yet.
    */
   withdraw(command: RequestId, isOrdered: boolean = false): void {
     this.replica.outbox.withdraw(command, isOrdered);
   }
 
-  /** Calls back when {@link machine} can be read at `level`, or with a rejection. */
+  /** Calls `onResponse` when {@link machine} is fresh enough for a read at `level`, or when the read is rejected. */
   whenReadable(level: ReadLevel, onResponse: (response: ReplicaResponse<Result>) => void): void {
     this.driver.request({ type: "read", level }, onResponse);
   }
@@ -318,8 +347,9 @@ export class Group<Result> {
   }
 
   /**
-   * For the node: gives a new disk the place of its member's lost one. Resolves when that is committed.
-   * @throws HostError as {@link reconfigure}.
+   * Replaces a member's lost disk with a new one in the group's membership, and resolves when the change is committed.
+   * Only the node should call this.
+   * @throws HostError, as in {@link reconfigure}.
    */
   async replaceDisk(diskId: NodeId): Promise<void> {
     await this.reconfigure(replacementIn(this.disks, diskId));
@@ -336,7 +366,8 @@ export class Group<Result> {
     const { number: from } = this.generation;
     const deadlineMs = performance.now() + timeoutMs;
     const response = await this.ask({ type: "seal", data: writeMove({ from, to }) }, timeoutMs);
-    // A follower also reports a lost leader if that has already switched.
+    // An unknown outcome may still be a success: a follower reports that it lost its leader if the leader has already
+    // switched.
     const unknown = response.type === "rejected" && !response.definite;
     if (response.type !== "sealed" && !unknown) throw failure(response);
     const arrived = await this.leaves(from, deadlineMs - performance.now());
@@ -344,7 +375,7 @@ export class Group<Result> {
     throw unknown ? failure(response) : new HostError({ code: "timeout", afterMs: timeoutMs });
   }
 
-  /** Resolves to whether this node has reached a later generation within that time. */
+  /** Resolves to true when this node reaches a later generation than `generation`, or to false after `withinMs`. */
   private leaves(generation: number, withinMs: number): Promise<boolean> {
     const left = (): boolean => this.generation.number > generation;
     if (left()) return Promise.resolve(true);
@@ -355,7 +386,7 @@ export class Group<Result> {
         resolve(left());
       };
       const timer = setTimeout(end, withinMs);
-      // Each generation emits an output when it starts.
+      // Each generation emits an output when it starts, so checking on every output is enough.
       const stop = this.listen(() => {
         if (left()) end();
       });
@@ -367,7 +398,7 @@ export class Group<Result> {
     return membersOf(this.log.configuration);
   }
 
-  /** The leader's replication state of the other members; empty on other nodes. */
+  /** The leader's view of how far each other member has replicated. Empty unless this node is the leader. */
   get peers(): readonly PeerStatus[] {
     return this.log.peers;
   }
@@ -383,10 +414,9 @@ export class Group<Result> {
   }
 
   /**
-   * Writes a checkpoint now instead of when the log has grown enough. If a snapshot is being received, the checkpoint
-   * follows its installation.
-   *
-   * @throws HostError `checkpointRefused` if too many requests wait already, or `timeout`.
+   * Writes a checkpoint now, instead of waiting until the log has grown enough. If a snapshot is being received, the
+   * checkpoint is written after that has been installed.
+   * @throws HostError `checkpointRefused` if too many requests are already waiting, or `timeout`.
    */
   async checkpoint(timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<Index> {
     const response = await this.ask({ type: "checkpoint" }, timeoutMs);
@@ -395,22 +425,25 @@ export class Group<Result> {
   }
 
   /**
-   * Returns the space of released values on this node to the file system, while the group serves. It needs space for a copy.
-   * @throws HostError as {@link checkpoint}; StorageError if the copy fails, which changes nothing.
+   * Shrinks this node's value file by giving the space of deleted values back to the file system. The group keeps
+   * serving, but the disk needs room for a copy of the file.
+   * @throws HostError, as in {@link checkpoint}; StorageError if the copy fails, in which case nothing has changed.
    */
   defragment(timeoutMs: number = 600_000): Promise<void> {
     return defragment(this.machine, (ms) => this.checkpoint(ms), timeoutMs);
   }
 
-  /** For the scrub: reads some large values from the disk. Those that are damaged are then fetched from other members. */
+  /**
+   * Reads some of the large values from disk to check them, as part of the background scrub. Damaged ones are then
+   * fetched from other members.
+   */
   verifyValues(step: ScrubStep): Promise<Verified> {
     return verifyValues(this.machine.values, step);
   }
 
   /**
-   * Discards the state on this node, which has a {@link fault} until the snapshot of another member has replaced it, also
-   * after a restart. Resolves when that is recorded.
-   *
+   * Discards the group's state on this node, and resolves when that decision is recorded. The group then has a {@link
+   * fault}, even across a restart, until a snapshot from another member has replaced the state.
    * @throws HostError `configuration` if no other member has a usable state, or `timeout`.
    */
   async refresh(reason: string, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<void> {
@@ -422,8 +455,8 @@ export class Group<Result> {
   }
 
   /**
-   * Opens the present state on this node, from which the group of another cluster can begin.
-   * @throws HostError `rejected` if it is wrong.
+   * Opens a snapshot of this node's current state, from which a new cluster can start.
+   * @throws HostError `rejected` if the state is known to be wrong.
    */
   openState(): OpenGroupState {
     const reason = this.replica.fault;
@@ -462,15 +495,18 @@ export class Group<Result> {
   }
 
   /**
-   * Calls `listener` for changes of role, applied entries and restored snapshots. Returns a
-   * function that ends this.
+   * Calls `listener` for role changes, applied entries and restored snapshots. Returns a function that removes the
+   * listener.
    */
   listen(listener: (output: ReplicaOutput) => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }
 
-  /** For the node: passes an output of the replica to the listeners. */
+  /**
+   * Passes one of the replica's outputs to the listeners, with member names in place of disk ids. Only the node should
+   * call this.
+   */
   emit(ofDisks: ReplicaOutput): void {
     const output = namedOutput(ofDisks);
     for (const listener of this.listeners) {
@@ -511,9 +547,9 @@ export class ClientSession<Result> {
   }
 
   /**
-   * Executes the next command. After a `timeout`, call again with the same command: it is executed only once.
-   *
-   * @throws HostError as {@link Group.execute}.
+   * Executes the session's next command. After a `timeout`, call this again with the same command, and it will still be
+   * executed only once.
+   * @throws HostError, as in {@link Group.execute}.
    */
   async execute(command: Uint8Array, timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<Result> {
     if (this.busy) {

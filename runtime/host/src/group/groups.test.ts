@@ -15,7 +15,10 @@ import { Node } from "../node.ts";
 const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
 const LOG = { electionMs: 300, heartbeatMs: 50 };
 
-/** @param stop - Stops the nodes that use the directory, before it is removed. */
+/**
+ * Creates a temporary directory for a test.
+ * @param stop - Stops the nodes that use the directory. It is called before the directory is removed.
+ */
 async function directoryFor(t: TestContext, stop: () => Promise<unknown>): Promise<string> {
   const directory = await mkdtemp(path.join(tmpdir(), "quorate-groups-"));
   t.after(async () => {
@@ -86,7 +89,8 @@ test("a restart restores the groups that are added again, and drops closed ones"
 
   const [one] = await restart(1, 3);
   assert.equal(await one!.execute(command("more")), 1);
-  // Its data still exists: a group that has lost its votes must not start again.
+  // The group's data still exists but was not recovered, so the group must not start: it would have forgotten its
+  // votes.
   assert.throws(() => host(node, 2), /add groups of an earlier run before the start/);
   await node.closeGroup(2);
   await node.closeGroup(3);
@@ -170,6 +174,7 @@ test("records that several groups persist in one turn share one write", async (t
   await executeInAll();
   const before = await batches();
   for (let round = 0; round < 50; round++) await executeInAll();
-  // The log also writes when it is idle. With a write for the first group alone there would be 100.
+  // The count is not exact, because the log also writes when it is idle. A separate write for the first group would
+  // bring it to 100.
   assert.ok((await batches()) - before < 100);
 });

@@ -1,4 +1,7 @@
-/** A replicated group on this node: its process, its driver, and its interface for services. */
+/**
+ * Assembles a replicated group on this node: the consensus log, the replica on top of it, the driver that runs them,
+ * and the `Group` that services call.
+ */
 
 import {
   ComparingReplica,
@@ -35,11 +38,11 @@ import type { Log } from "../portable/options.ts";
 import type { valuesIn } from "../values/value-directory.ts";
 
 export interface GroupOptions<Result> {
-  /** Between 1 and 1,000. The same on every node, and never changed. */
+  /** The group's id, between 1 and 1,000. It must be the same on every node, and must never change. */
   readonly id: number;
   readonly name: string;
   readonly machine: StateMachine<Result>;
-  /** The first voters of the group, the same on each of them. Default: the founders of the cluster. */
+  /** The group's initial voters. All of them must use the same list. Default: the cluster's founders. */
   readonly founders?: readonly NodeId[] | undefined;
   /**
    * The protocol that orders commands when the group is founded, the same on each founder. Default
@@ -47,17 +50,20 @@ export interface GroupOptions<Result> {
    * Group.move}).
    */
   readonly engine?: EngineName | undefined;
-  /** The quota that this member asks for: see {@link Group.quotaBytes}. */
+  /** The size limit that this member proposes for the state: see {@link Group.quotaBytes}. */
   readonly quotaBytes?: number | undefined;
-  /** The same for {@link Group.memoryQuotaBytes}. */
+  /** The limit that this member proposes for the in-memory part of the state: see {@link Group.memoryQuotaBytes}. */
   readonly memoryQuotaBytes?: number | undefined;
   readonly log?: LogSettings;
   readonly replica?: Partial<ReplicaConfig>;
 }
 
-/** A note of a group's protocol, such as an election, with the fields of its type; `slow` and `well` of a node. */
+/**
+ * Something that happened on a node: an event from a group's protocol, such as an election, or the node becoming `slow`
+ * or `well` again. `note` has further fields that depend on its type.
+ */
 export interface NodeEvent {
-  /** "" for the node itself. */
+  /** The group that the event concerns, or "" if it concerns the whole node. */
   readonly group: string;
   readonly note: { readonly type: string };
 }
@@ -68,7 +74,10 @@ export interface Surroundings {
   readonly founders: readonly NodeId[];
   /** Opens the files for a group's large values. Without it, they stay in memory. */
   readonly valuesOf?: ReturnType<typeof valuesIn> | undefined;
-  /** Stores entries that the group with this id has dropped, and returns where. Without it, they are only logged. */
+  /**
+   * Saves the entries that a group has dropped from its log, and returns where they were saved. Without it, the drop is
+   * only logged.
+   */
   readonly keepDropped?: ((group: number, dropped: Dropped) => string) | undefined;
   readonly log: SharedLog;
   readonly transport: SharedTransport;
@@ -77,12 +86,15 @@ export interface Surroundings {
   readonly metrics: Pick<NodeMetrics, "noted">;
   readonly logger: { child(facts: { group: string }): Log };
   readonly onEvent: (event: NodeEvent) => void;
-  /** The members of the group have changed. */
+  /** Called when the group's membership has changed. */
   readonly onMembers: (committed: boolean) => void;
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Notes that a peer can cause with each message, or that repeat while there is no quorum: logged once a minute. */
+/**
+ * Types of events that are logged at most once a minute, because a peer can cause them with every message, or because
+ * they repeat while there is no quorum.
+ */
 const PER_MESSAGE: ReadonlySet<string> = new Set([
   "batchRejected",
   "campaigning",

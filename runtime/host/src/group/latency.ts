@@ -1,13 +1,13 @@
-/** Durations of executed commands. One is timed at a time, so that the others cost nothing. */
+/** Samples the latency of commands. Only one command is timed at any moment, so the others have no overhead. */
 
 /** Maximum number of samples between two calls of {@link LatencySamples.take}. */
 const MOST = 5000;
-/** Time after which a command without a response is no longer measured. */
+/** If the timed command gets no response for this long, another command may be timed. */
 const GIVEN_UP_MS = 10_000;
 
 export class LatencySamples {
   private samples: number[] = [];
-  /** No other command is timed until then, by the clock of the group. */
+  /** No other command is timed before this time on the group's clock. */
   private busyUntilMs = 0;
 
   /**
@@ -25,7 +25,7 @@ export class LatencySamples {
     };
   }
 
-  /** The durations in milliseconds since the last call. */
+  /** Returns the latencies in milliseconds that were measured since the last call. */
   take(): readonly number[] {
     const { samples } = this;
     this.samples = [];

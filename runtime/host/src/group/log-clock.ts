@@ -1,12 +1,12 @@
 /**
- * The time of day for the commands of a group: that of the cluster, unless the time of the log is ahead of it.
+ * Supplies the timestamps for a group's commands. Normally it uses the cluster's time of day.
  *
- * The time of a log never decreases. After a majority of the clocks was ahead, it would stand still until they have reached it
- * again, and nothing would expire. So this clock continues from the time of the log, by the monotonic clock. It runs
- * slightly slower than that one, so that the difference shrinks.
+ * But the time in a log never decreases. If a majority of the clocks were once set ahead, the log's time would stand
+ * still until real time caught up, and nothing would expire meanwhile. So while the log is ahead, this clock counts on
+ * from the log's time with the monotonic clock. It runs slightly slow, so that the gap shrinks.
  */
 
-/** A difference of one second ends after 100 seconds. */
+/** The clock's speed while the log is ahead. At this rate, a gap of one second closes in 100 seconds. */
 const RATE = 0.99;
 
 /** A node's monotonic clock and its time of day, in milliseconds. */
@@ -28,7 +28,10 @@ export class LogClock {
     this.source = source;
   }
 
-  /** Whole milliseconds since 1970. @param logMs - The time of the last command that this node has applied. */
+  /**
+   * Returns the time for a new command, in whole milliseconds since 1970.
+   * @param logMs - The timestamp of the last command that this node has applied.
+   */
   now(logMs: number): number {
     const wallMs = this.source.wallMs();
     if (this.baseMs === undefined && logMs <= wallMs) return wallMs;

@@ -1,4 +1,7 @@
-/** The state of a group's log as services see it: with the names of members, where the log has the ids of their disks. */
+/**
+ * Shows services the state of a group's log. The log identifies members by disk ids, and this view translates those to
+ * member names.
+ */
 
 import type { Configuration, Index, PeerStatus, Role, Term, VirtualLog } from "@quorate/consensus";
 import type { NodeId } from "@quorate/kernel";
@@ -35,7 +38,7 @@ export class NamedLog {
     return this.log.lastIndex;
   }
 
-  /** The entries that the disk has lost, until another member has sent them again. */
+  /** Indexes of the entries that the disk has lost and that no other member has resent yet. */
   get damaged(): ReadonlySet<Index> | undefined {
     return this.log.damaged;
   }
@@ -54,7 +57,7 @@ export class NamedLog {
     const { peers, configuration } = this.log;
     return peers.flatMap((peer) => {
       const name = nameOf(peer.node);
-      // For a short time the leader also tracks the disk that it has just replaced.
+      // Skip a disk that has just been replaced, which the leader keeps tracking for a short time.
       return diskIdIn(configuration, name) === peer.node ? [{ ...peer, node: name }] : [];
     });
   }

@@ -1,11 +1,14 @@
-/** What a node can do with each of its groups, in whichever thread the group runs. */
+/**
+ * The part of a group's interface that the node itself uses. It works whether the group runs in the main thread or in a
+ * worker thread.
+ */
 
 import type { ReplicaOutput } from "@quorate/consensus";
 
 import type { Group, GroupStatus } from "./group.ts";
 import type { GroupState } from "./group-state.ts";
 
-/** Properties of a group that are copied from its thread. They must be plain data. */
+/** The properties that are copied from a worker thread's group to the main thread. They must be plain data. */
 const FIELDS = [
   "id",
   "name",
@@ -17,7 +20,7 @@ const FIELDS = [
   "idleMs",
 ] as const;
 const LOG_FIELDS = ["configuration", "configurationIndex", "commitIndex"] as const;
-/** Methods of a group that are called in its thread. */
+/** The methods that the main thread forwards to a group in a worker thread. */
 export const METHODS = [
   "read",
   "transfer",
@@ -29,7 +32,7 @@ export const METHODS = [
   "refresh",
   "verifyValues",
 ] as const;
-/** Outputs that are passed to listeners, with the facts after them. */
+/** The outputs that a worker thread forwards to listeners in the main thread, each with the group's updated state. */
 const OUTPUTS = ["role", "configuration", "fault", "caughtUp"] as const;
 
 export type GroupMethod = (typeof METHODS)[number] | "reportHealth" | "reportArriving";
@@ -46,11 +49,11 @@ interface Fields extends Pick<AnyGroup, (typeof FIELDS)[number]> {
 export interface GroupFacts {
   readonly fields: Fields;
   readonly status: GroupStatus;
-  /** Since the last facts. */
+  /** The command latencies that were sampled since the previous update. */
   readonly latencies: readonly number[];
 }
 
-/** The state of a group for a backup. Its pieces must be read to the end, or ended with `return`. */
+/** A group's state, opened for a backup. Either read `pieces` to the end or call its `return`. */
 export interface SavedState extends GroupState {
   readonly pieces: (IterableIterator<Uint8Array> | AsyncIterableIterator<Uint8Array>) & {
     /** If this is false, the state machine is still writing the snapshot, and no piece may be read yet. */
@@ -61,7 +64,7 @@ export interface SavedState extends GroupState {
 export interface NodeGroup
   extends Fields, Pick<AnyGroup, GroupMethod | "status" | "isLeader" | "isStopped"> {
   readonly latencies: Pick<AnyGroup["latencies"], "take">;
-  /** Only the outputs in {@link OUTPUTS} are certain to arrive. */
+  /** Listens to the group's outputs. If the group is in a worker thread, only the types in {@link OUTPUTS} arrive. */
   listen(listener: (output: ReplicaOutput) => void): () => void;
   openState(): SavedState | Promise<SavedState>;
 }
@@ -78,6 +81,6 @@ export function isGroupOutput(output: ReplicaOutput): output is GroupOutput {
 }
 
 function pick<T, Key extends keyof T>(from: T, keys: readonly Key[]): Pick<T, Key> {
-  // It has exactly these keys.
+  // The cast is safe because the result has exactly these keys.
   return Object.fromEntries(keys.map((key) => [key, from[key]])) as Pick<T, Key>;
 }

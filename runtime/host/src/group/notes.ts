@@ -1,4 +1,4 @@
-/** Log messages that explain some notes of a group to operators. */
+/** Turns a group's notes (the events that its protocol reports) into log messages for operators. */
 
 import type { LeaderNote, ReplicaNote, VirtualLogNote } from "@quorate/consensus";
 
@@ -7,9 +7,9 @@ export function isWarning(note: { readonly type: string; readonly reason?: unkno
   return note.type === "stalled" || note.type === "valueDamaged" || note.reason === "cannotCommit";
 }
 
-/** Returns undefined for notes that need no explanation. */
+/** Returns the log message for a note, or undefined if the note needs no explanation. */
 export function sentence(note: { readonly type: string }): string | undefined {
-  // Notes of engines have other types.
+  // The engines' own notes have other types, and end up in the default case.
   const known = note as VirtualLogNote | ReplicaNote | LeaderNote<string>;
   switch (known.type) {
     case "moved":

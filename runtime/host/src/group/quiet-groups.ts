@@ -1,6 +1,7 @@
 /**
- * The log deletes its oldest files first, so a group that writes nothing would keep all later ones: a quiet one, and
- * one without a running service.
+ * Keeps inactive groups from blocking the cleanup of the shared write-ahead log. The log deletes its oldest files
+ * first, so a group that never writes a checkpoint would keep all later files alive. This applies to groups with few
+ * writes, and to groups whose service is disabled.
  */
 
 import type { Logger } from "@quorate/net/logging";
@@ -8,16 +9,22 @@ import type { Wal } from "@quorate/storage";
 
 import type { Group } from "./group.ts";
 
-/** From this number of files on, the groups that need the oldest one write checkpoints. */
+/** Once the log has more files than this, the groups that still need the oldest file are asked for a checkpoint. */
 const MAX_SEGMENTS = 16;
-/** Maximum size of a group without a service that is written again. */
+/** A disabled service's records are copied into a new checkpoint only if they are at most this large. */
 const MAX_BYTES = 64 << 20;
 
 export class QuietGroups {
-  /** Groups that were asked for a checkpoint. If it led to requests to others, quiet groups would ask each other forever. */
+  /**
+   * The groups that have been asked for a checkpoint. Their checkpoints trigger no further requests, or quiet groups
+   * would keep asking each other forever.
+   */
   private readonly asked = new Set<number>();
 
-  /** Called when a group writes a checkpoint. Asks those for one that need the oldest file. */
+  /**
+   * Called when the group `busy` writes a checkpoint. If the log has too many files, it asks the groups that need the
+   * oldest file for a checkpoint too.
+   */
   shortenLog(
     { oldestGroups, segmentCount }: Pick<Wal, "oldestGroups" | "segmentCount">,
     groups: ReadonlyMap<number, Pick<Group<unknown>, "checkpoint">>,
@@ -34,13 +41,16 @@ export class QuietGroups {
     group: Pick<Group<unknown>, "checkpoint"> | undefined,
   ): Promise<void> {
     this.asked.add(id);
-    // If it fails, the next checkpoint of the busy group leads here again.
+    // A failure can be ignored, because the busy group's next checkpoint triggers another attempt.
     await group?.checkpoint().catch(() => {});
     this.asked.delete(id);
   }
 }
 
-/** Recovered records of groups without a running service. They become checkpoints when the node starts. */
+/**
+ * Collects the recovered records of groups whose service is disabled. When the node starts, it rewrites them as
+ * checkpoints, so that the old log files can be deleted.
+ */
 export class UnusedGroups {
   private readonly groups = new Map<number, { records: Uint8Array[]; bytes: number }>();
 
@@ -48,7 +58,7 @@ export class UnusedGroups {
     const known = this.groups.get(group) ?? { records: [], bytes: 0 };
     this.groups.set(group, known);
     known.bytes += record.length;
-    // The bytes of the record are overwritten later.
+    // Copy the record, because the log reuses its buffer.
     if (known.bytes <= MAX_BYTES) known.records.push(new Uint8Array(record));
     else known.records = [];
   }

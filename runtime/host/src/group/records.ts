@@ -1,4 +1,4 @@
-/** The encoding of records in the log of a node. */
+/** Encodes and decodes the records in a node's write-ahead log. */
 
 import {
   engines,
@@ -11,17 +11,18 @@ import { type Codec, decode, MalformedInput } from "@quorate/kernel";
 
 import { HostError } from "../errors.ts";
 
-/** Of all replicated groups. */
+/** The codec for the records of every replicated group. */
 export const groupRecordCodec: Codec<ReplicaVocabulary<VirtualLogVocabulary, unknown>["Record"]> =
   replicaRecordCodec(virtualLogRecordCodec(engines));
 
 /**
- * @param name - Of the process, for the message.
- * @throws HostError for a record with an unknown format.
+ * Decodes a record that was recovered from the log.
+ * @param name - The process's name, for the error message.
+ * @throws HostError if the record has an unknown format.
  */
 export function decodeRecord<T>(codec: Codec<T>, record: Uint8Array, name: string): T {
   try {
-    // Decoded values refer to the bytes, which are overwritten later.
+    // Copy the record, because the decoded values point into its bytes and the log reuses that buffer.
     return decode(codec, record.slice());
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;

@@ -1,6 +1,7 @@
 /**
- * A group of one member for unit tests. Group, driver, replica and log are those of production, so commands are
- * batched, ordered and answered as on a node. The disk stores nothing, and the test can decide when a turn ends.
+ * A single-member group for unit tests. It uses the production `Group`, driver, replica and log, so commands are
+ * batched, ordered and answered as on a real node. Its disk stores nothing, and the test can decide when a turn of the
+ * event loop ends.
  */
 
 import type { PeerStatus, StateMachine } from "@quorate/consensus";
@@ -21,8 +22,8 @@ export class TestGroup<Result> {
   private isHeld = false;
 
   /**
-   * Resolves when the member, `n1`, leads.
-   * @param test - The group stops with it.
+   * Starts a group, and resolves when its only member, `n1`, is the leader.
+   * @param test - The test's context. The group is stopped when the test ends.
    */
   static async start<Result>(
     test: { after(stop: () => void): void },
@@ -65,7 +66,7 @@ export class TestGroup<Result> {
     hosted.start();
   }
 
-  /** Commands and linearizable reads wait from now on, as without a quorum, until the test ends a turn. */
+  /** Makes commands and linearizable reads wait, as if there were no quorum, until the test lets them proceed. */
   hold(): void {
     this.isHeld = true;
   }
@@ -76,13 +77,13 @@ export class TestGroup<Result> {
     this.settle();
   }
 
-  /** Executes the waiting commands, but not those that their responses cause. */
+  /** Executes the waiting commands, but not the new ones that their callbacks submit. */
   commit(): void {
     const { appliedIndex } = this.group;
     while (this.due.length > 0 && this.group.appliedIndex === appliedIndex) this.step();
   }
 
-  /** Executes all waiting commands, and those that their responses cause. */
+  /** Executes all waiting commands, including the new ones that their callbacks submit. */
   settle(): void {
     while (this.due.length > 0) this.step();
   }

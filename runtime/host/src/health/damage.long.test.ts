@@ -1,6 +1,6 @@
 /**
- * Real nodes of every engine on disks that have lost acknowledged entries: a lost entry is unknown, not absent
- * (raft-R36, paxos-M27, zab-B24).
+ * Runs real nodes with each consensus protocol on disks that have lost acknowledged entries. A node must treat a lost
+ * entry as unknown, not as one that never existed (raft-R36, paxos-M27, zab-B24).
  */
 
 import assert from "node:assert/strict";
@@ -61,7 +61,7 @@ class Cluster {
     for (const name of names) this.up.delete(name);
   }
 
-  /** Inverts a number of bytes at several positions of a node's log, given as fractions of its length. */
+  /** Inverts `length` bytes at several positions in a node's log. The positions are fractions of the log's size. */
   damage(name: string, length: number, ...fractions: readonly number[]): void {
     const wal = path.join(this.directory, name, "wal");
     const file = path.join(
@@ -133,7 +133,8 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       await execute(cluster.up.get("n1")!.group, 100);
       await until("n2 has all", () => executed(cluster.up.get("n2")!.group) === 120);
       await cluster.stop("n1", "n2");
-      // Most entries are only on n1 and n2, and now n2 has lost some of them: n2 and n3 form a majority without these.
+      // Most entries are only on n1 and n2. Once n2 loses some of them, n2 and n3 form a majority that lacks those
+      // entries.
       cluster.damage("n2", 2_000, 0.3, 0.65);
       const damaged = await cluster.start("n2");
       const behind = await cluster.start("n3");

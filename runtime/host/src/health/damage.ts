@@ -1,4 +1,4 @@
-/** What a node does at its start about records that the disk has lost. */
+/** Checks at startup whether the records that the disk has lost can be repaired. */
 
 import { members } from "@quorate/consensus";
 import type { Logger } from "@quorate/net/logging";
@@ -6,7 +6,10 @@ import type { Logger } from "@quorate/net/logging";
 import { HostError } from "../errors.ts";
 import type { NodeGroup } from "../group/node-group.ts";
 
-/** Other members will resend lost entries. @throws HostError if there are none. */
+/**
+ * Warns about damaged records, whose entries other members will resend.
+ * @throws HostError if a damaged group has no other member.
+ */
 export function checkDamage(records: number, groups: readonly NodeGroup[], logger: Logger): void {
   if (records > 0) {
     logger.warn(

@@ -23,7 +23,10 @@ const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
 
 type Record = ReplicaVocabulary<VirtualLogVocabulary, number>["Record"];
 
-/** A data directory with a log of two entries: an empty one, and a seal without a successor. */
+/**
+ * Writes a data directory whose log has two entries: an empty one, and a seal that ends the log without naming a
+ * successor.
+ */
 async function writeSealedLog(dataDir: string, clusterId: string): Promise<void> {
   const codec = replicaRecordCodec<VirtualLogVocabulary>(virtualLogRecordCodec(engines));
   const inner = (record: { readonly type: string }): Record => {

@@ -1,4 +1,4 @@
-/** The health of a group on this node, with the same result at the health checks of all ports. */
+/** Decides whether a group is healthy on this node. The health checks on all ports use it, so they always agree. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -11,21 +11,24 @@ type ObservedGroup = Pick<Group<unknown>, "name" | "members" | "hasEnded" | "sta
 export interface NodeView {
   readonly name: NodeId;
   readonly dataDir: string;
-  /** Duration of the current write of the disk, if it is too long. */
+  /** How long the current disk write has been running, if that is too long; otherwise 0. */
   readonly stalledMs: number;
 }
 
 /** Time for the leader to confirm that it still leads. */
 const CONFIRM_MS = 1000;
 
-/** Returns the local reason why the group is unavailable, in one sentence; "" if there is none. */
+/**
+ * Returns one sentence that says why the group is unavailable, or "" if it is available. It only looks at this node's
+ * own state.
+ */
 export function faultOf(node: NodeView, group: ObservedGroup): string {
   const fault = lastingFaultOf(node, group);
   if (fault !== "" || group.status().hasCaughtUp) return fault;
   return `${group.name} serves no client: ${NOT_CAUGHT_UP}`;
 }
 
-/** The reasons that waiting for a read would not remove. */
+/** Returns a reason for unavailability that would remain even after waiting for a read, or "". */
 function lastingFaultOf(node: NodeView, group: ObservedGroup): string {
   const { name, members, hasEnded } = group;
   if (node.stalledMs > 0) {
@@ -42,7 +45,10 @@ function lastingFaultOf(node: NodeView, group: ObservedGroup): string {
   return leader === undefined ? `${name} has no leader` : "";
 }
 
-/** As {@link faultOf}, and confirmed by a linearizable read, since a partitioned node does not detect the partition at once. */
+/**
+ * Like {@link faultOf}, but also makes a linearizable read, because a node does not notice at once that it is
+ * partitioned.
+ */
 export async function confirmedFaultOf(
   node: NodeView,
   group: ObservedGroup & Pick<Group<unknown>, "read">,

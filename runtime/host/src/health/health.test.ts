@@ -10,7 +10,7 @@ class Clock {
     return new HealthWatch(250, () => this.now);
   }
 
-  /** Simulates seconds, with `each` in every one. Returns the changed verdicts. */
+  /** Simulates `count` seconds and calls `each` in every one. Returns the verdict each time that it changed. */
   seconds(watch: HealthWatch, count: number, each: () => void): readonly boolean[] {
     const verdicts: boolean[] = [];
     for (let i = 0; i < count; i++) {

@@ -1,11 +1,10 @@
 /**
- * Detects that this node's disk or event loop has become slow. A slow leader
- * still sends heartbeats, so the other members cannot detect it (consensus
- * PROTOCOL.md, log-D12).
+ * Detects that this node's disk or event loop has become slow. The other members cannot detect this, because a slow
+ * leader still sends heartbeats (consensus PROTOCOL.md, log-D12).
  *
- * A node is slow if in each of three consecutive seconds a write or the event loop took longer than
- * the limit, and healthy again after ten seconds without. A single long pause, such as a garbage
- * collection, changes nothing.
+ * A node counts as slow if, in each of three consecutive seconds, a write or a turn of the event loop took longer than
+ * the limit. It counts as healthy again after ten seconds without such a delay. So a single long pause, such as a
+ * garbage collection, changes nothing.
  */
 
 const SLOW_AFTER = 3;
@@ -13,7 +12,7 @@ const HEALTHY_AFTER = 10;
 /** Interval at which the event loop is measured. */
 const TICK_MS = 200;
 const TICKS_PER_VERDICT = 1000 / TICK_MS;
-/** Waiting time of a write after which the disk is reported as stalled. */
+/** The disk is reported as stalled when a write has been waiting for this long. */
 const STALLED_MS = 3000;
 
 export class HealthWatch {
@@ -29,9 +28,8 @@ export class HealthWatch {
   private timer: NodeJS.Timeout | undefined;
 
   /**
-   * @param limitMs - Maximum duration of a write or of a turn of the event loop. Half an election
-   * timeout is a good limit.
-   * @param clock - Milliseconds, monotonic.
+   * @param limitMs - The longest acceptable write or turn of the event loop. Half an election timeout is a good limit.
+   * @param clock - Returns a monotonic time in milliseconds.
    */
   constructor(limitMs: number, clock: () => number) {
     this.limitMs = limitMs;
@@ -62,28 +60,28 @@ export class HealthWatch {
     this.worstMs = Math.max(this.worstMs, durationMs);
   }
 
-  /** A record was appended to the log. */
+  /** Called when a record has been appended to the log at position `place`. */
   written(place: number): void {
     this.newest = place;
     this.waitingSince ??= this.clock();
   }
 
-  /** Records up to `place` are durable. */
+  /** Called when the records up to `place` have become durable. */
   durable(place: number): void {
     const now = this.clock();
     if (this.waitingSince !== undefined) this.observe(now - this.waitingSince);
     this.waitingSince = place >= this.newest ? undefined : now;
   }
 
-  /** How long the oldest write has been waiting; 0 while that is not unusual. */
+  /** How long the oldest pending write has been waiting, if the disk counts as stalled; otherwise 0. */
   get stalledMs(): number {
     const waitedMs = this.waitingSince === undefined ? 0 : this.clock() - this.waitingSince;
     return waitedMs > STALLED_MS ? waitedMs : 0;
   }
 
-  /** Ends a second. Returns the verdict if it has changed. */
+  /** Evaluates the past second. Returns whether the node is now slow, or undefined if that has not changed. */
   judge(): boolean | undefined {
-    // A write that hangs never reports its duration.
+    // Count the pending write too, because a write that hangs never reports its duration.
     if (this.waitingSince !== undefined) this.observe(this.clock() - this.waitingSince);
     const over = this.worstMs > this.limitMs;
     this.worstMs = 0;

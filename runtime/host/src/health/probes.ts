@@ -1,6 +1,7 @@
 /**
- * Measures the round-trip time to each peer and reads its clock, once a second. A probe and its echo use the connections
- * of the groups, so the time includes waiting behind their messages and for both event loops.
+ * Measures the round-trip time to each peer and reads its clock, once a second. Probes and their echoes use the same
+ * connections as the groups, so the measured time includes waiting behind the groups' messages and for both event
+ * loops.
  */
 
 import { bool, type Codec, int, type NodeId, type Reader, struct, uint } from "@quorate/kernel";
@@ -11,7 +12,9 @@ import type { Receiver, Transport } from "../transport/transport.ts";
 
 interface Probe {
   readonly isEcho: boolean;
-  /** By the monotonic clock of the node that measures. */
+  /**
+   * When the probe was sent, by the monotonic clock of the node that measures. The echo returns this value unchanged.
+   */
   readonly sentMicros: number;
   /** The time of day by the sender's own clock. */
   readonly wallMs: number;
@@ -19,7 +22,7 @@ interface Probe {
 
 type Listener = (peer: NodeId, seconds: number) => void;
 
-/** Groups have lower ids. */
+/** The id that marks probe messages on the transport. Groups have lower ids, so it cannot collide with theirs. */
 const CHANNEL = 1002;
 const PROBE_MS = 1000;
 /** Number of round trips that are kept for each peer. */
@@ -36,7 +39,7 @@ export class Probes implements Receiver {
   private transport: Transport | undefined;
   private timer: NodeJS.Timeout | undefined;
 
-  /** @param listeners - Called for each round trip. */
+  /** @param listeners - Called with each measured round-trip time. */
   constructor(clock: ClusterClock, logger: Logger, listeners: Iterable<Listener>) {
     this.clock = clock;
     this.logger = logger;
@@ -51,12 +54,12 @@ export class Probes implements Receiver {
     );
   }
 
-  /** The members with a wrong clock, and the milliseconds by which it is ahead; negative if behind. */
+  /** For each member with a wrong clock, how many milliseconds that clock is ahead. Negative if it is behind. */
   get wrongClocksMs(): ReadonlyMap<NodeId, number> {
     return new Map([...this.clock.offsets()].filter(([member]) => this.wrong.has(member)));
   }
 
-  /** Called before the transport connects. */
+  /** Registers with the transport and starts probing. Call this before the transport connects. */
   attach(transport: Transport): void {
     this.transport = transport;
     transport.register(CHANNEL, this);
@@ -87,7 +90,10 @@ export class Probes implements Receiver {
     this.judgeClocks();
   }
 
-  /** Without a connection the message would wait for one, and that time would be measured. */
+  /**
+   * Sends a probe or an echo only if the link is up. Otherwise the message would wait for a connection, and that wait
+   * would be measured too.
+   */
   private send(peer: NodeId, isEcho: boolean, sentMicros: number): void {
     if (!this.isUp(peer)) return;
     this.transport?.send(peer, CHANNEL, codec, { isEcho, sentMicros, wallMs: Date.now() });
@@ -105,7 +111,7 @@ export class Probes implements Receiver {
         const error = `${(differenceMs / 1000).toFixed(1)} s ${offsetMs > 0 ? "ahead of" : "behind"}`;
         this.logger.warn({ member, offsetMs }, `the clock of ${member} is ${error} the others`);
       }
-      // The lower limit avoids repeated warnings.
+      // Clear the warning only at half the tolerance, so that a clock near the limit does not cause repeated warnings.
       if (differenceMs < CLOCK_TOLERANCE_MS / 2 && this.wrong.delete(member)) {
         this.logger.info({ member }, `the clock of ${member} agrees with the others again`);
       }

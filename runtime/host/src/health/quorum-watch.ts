@@ -19,26 +19,26 @@ interface WatchedNode {
   readonly name: NodeId;
   readonly logger: Pick<Logger, "warn" | "info">;
   readonly groups: readonly WatchedGroup[];
-  /** Why each link that is down is down. */
+  /** For each peer whose link is down, the reason why. */
   readonly linkProblems: ReadonlyMap<NodeId, string>;
 }
 
 interface Outage {
   /** Number of checks in a row that have found no leader. */
   checks: number;
-  /** The check at which the last warning was logged, and the voters that it named. */
+  /** The number of the check that logged the last warning, and the missing voters that the warning named. */
   warned?: { readonly check: number; readonly missing: string };
 }
 
 const CHECK_MS = 1000;
 /** An ordinary election or the start of a cluster ends within this number of checks, and deserves no warning. */
 const QUIET_CHECKS = 3;
-/** The warning is repeated after this number of checks, or earlier if other voters are missing. */
+/** The warning is repeated after this many checks, or earlier if the set of missing voters changes. */
 const REPEAT_CHECKS = 60;
 
 export class QuorumWatch {
   private readonly node: WatchedNode;
-  /** By the group's name. */
+  /** The current outages, by group name. */
   private readonly outages = new Map<string, Outage>();
   private timer: NodeJS.Timeout | undefined;
 

@@ -23,20 +23,26 @@ const FIRST_PASS_MS = 5000;
 const BYTES_PER_MS = 8000;
 /** Finding a value costs about as much as reading this many bytes, so that many small values are not read too fast. */
 const LOOKUP_BYTES = 2048;
-/** Values are verified in steps of about this size, and of at most this number, so that no request waits long for a step. */
+/**
+ * Values are verified in steps of about `STEP_BYTES` and at most `STEP_VALUES` values, so that no request waits long
+ * for a step.
+ */
 const STEP_BYTES = 256 << 10;
 const STEP_VALUES = 128;
-/** The time that new checkpoints get before the damaged files are looked at again. It doubles with each attempt. */
+/** How long to wait for new checkpoints before checking the damaged files again. The wait doubles with each attempt. */
 const REPAIR_MS = 500;
 
 export interface ScrubStatus {
-  /** When the last complete pass finished, in milliseconds since 1970. Undefined before the first one of this run. */
+  /**
+   * When the last complete pass finished, in milliseconds since 1970. Undefined until a pass has finished since the
+   * node started.
+   */
   readonly finishedMs?: number | undefined;
   /** Bytes that the scrub has read since the node started. */
   readonly bytes: number;
-  /** The number of files of the log that it has found damaged since then. */
+  /** How many damaged log files the scrub has found since the node started. */
   readonly foundFiles: number;
-  /** The paths of those that are not replaced yet. */
+  /** The paths of the damaged files that have not been replaced yet. */
   readonly damagedFiles: readonly string[];
 }
 
@@ -60,7 +66,7 @@ export class Scrub implements ScrubStatus {
     this.options = options;
   }
 
-  /** Undefined if the scrub is turned off. */
+  /** The scrub's progress and findings, or undefined if it is turned off. */
   get status(): ScrubStatus | undefined {
     const { finishedMs, bytes, foundFiles, damagedFiles, options } = this;
     return options.intervalMs === 0 ? undefined : { finishedMs, bytes, foundFiles, damagedFiles };
@@ -70,7 +76,7 @@ export class Scrub implements ScrubStatus {
     if (this.options.intervalMs > 0) this.running = this.run(wal);
   }
 
-  /** Resolves when the scrub has no file of the log open. */
+  /** Stops the scrub, and resolves once it has closed all log files. */
   async stop(): Promise<void> {
     this.stopping.abort();
     await this.running;
@@ -144,7 +150,10 @@ export class Scrub implements ScrubStatus {
     }
   }
 
-  /** A group in a thread that is being ended may never answer. */
+  /**
+   * Waits for a group's answer, but rejects when the scrub stops, because a group whose thread is being terminated may
+   * never answer.
+   */
   private unlessStopped<T>(answer: Promise<T>): Promise<T> {
     const { signal } = this.stopping;
     return new Promise((resolve, reject) => {

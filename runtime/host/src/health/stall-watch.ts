@@ -1,18 +1,26 @@
-/** Detects that the records of a process no longer become durable. Its node then falls behind the others. */
+/**
+ * Detects that the disk has stopped making a process's records durable, which makes this node fall behind the others.
+ */
 
 import { unref } from "@quorate/net/turn";
 
 const TICK_MS = 500;
-/** Ticks instead of a time, since a pause of the event loop is no fault of the disk. */
+/**
+ * The disk counts as stalled after this many timer ticks without a completed write. Counting ticks instead of time
+ * avoids blaming the disk for a pause of the event loop.
+ */
 const STALLED_TICKS = 6;
 
 export class StallWatch {
-  /** Why the process cannot serve clients; "" if it can. */
+  /** The reason why the process cannot serve clients, or "" if it can. */
   fault = "";
   private ticks = 0;
   private timer: NodeJS.Timeout | undefined;
 
-  /** @param onChange - Called when {@link fault} has changed. */
+  /**
+   * Starts the watch. `isWaiting` tells whether any record is waiting for the disk.
+   * @param onChange - Called when {@link fault} has changed.
+   */
   start(isWaiting: () => boolean, onChange: () => void): void {
     this.timer = setInterval(() => {
       this.ticks = isWaiting() ? this.ticks + 1 : 0;
@@ -25,7 +33,7 @@ export class StallWatch {
     unref(this.timer);
   }
 
-  /** A write is complete. */
+  /** Called when a write has completed. */
   progress(): void {
     this.ticks = 0;
   }

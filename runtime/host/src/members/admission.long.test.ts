@@ -1,4 +1,4 @@
-/** Empty, replaced and rolled-back disks, on nodes in this process that are connected over TCP. */
+/** Tests empty, replaced and rolled-back disks, with nodes that run in this process and talk over TCP. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -28,7 +28,7 @@ interface Member {
 
 class Cluster {
   readonly addresses = new Map(NAMES.map((name) => [name, ANY_PORT]));
-  /** All notes of all groups, as JSON. */
+  /** The events that all groups have reported, as JSON. */
   readonly events: string[] = [];
   /** Whether the members that start from now on have a second group. */
   hasAddedGroup = false;
@@ -91,7 +91,7 @@ class Cluster {
     return path.join(this.directory, disk);
   }
 
-  /** Waits until all members have committed that the present disk of `name` votes. */
+  /** Waits until every member has committed the change that makes the current disk of `name` a voter. */
   async votes(name: string): Promise<void> {
     const tag = fs.readFileSync(path.join(this.dataDir(name), "REPLACEMENT"), "utf8").trim();
     await until(() => {
@@ -141,7 +141,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       [],
     );
 
-    // Two new disks are a majority, also after a restart, and they reject each former disk of the third member.
+    // The two new disks form a majority, even after a restart, and they reject every former disk of the third member.
     await cluster.stop("n1", "n2");
     await cluster.start("n2");
     await cluster.member("n3").group.execute(utf8("without n1"), { timeoutMs: 40_000 });
@@ -252,7 +252,7 @@ test("an empty member that hears nobody starts no group, and rejoins when the ot
     cluster.events.filter((event) => event.includes("journal")),
     [],
   );
-  // A restart in between must not turn the silence into a decision.
+  // A node that has heard from nobody must not conclude that it is a founder, even after a restart.
   await cluster.stop("n2");
   const { group: again, journal } = await cluster.start("n2");
   await Promise.all([cluster.start("n1"), cluster.start("n3")]);

@@ -1,15 +1,15 @@
 /**
- * Admits disks to the groups of a cluster, over the connections between the members. Every node plays three parts:
+ * Decides when a disk may take part in the cluster's groups, by exchanging messages over the peer connections. Every
+ * node has three jobs here:
+ * - While its own disk is empty, it collects confirmations that this is its member's first disk (first-start.ts). If
+ *   some member knows it with another disk instead, the empty disk becomes a replacement.
+ * - It confirms the other members' disks, once the handshake has recorded them.
+ * - In the groups that it leads, it swaps a lost disk for its replacement (disk-ids.ts). The leader checks such a
+ *   request against the handshake of a connection that it dialled itself. So nobody can displace a member without
+ *   answering at that member's address, and with its certificate if TLS is on.
  *
- * - While its own disk is empty, it collects the confirmations that let it start as a first disk (first-start.ts).
- *   If a member knows it with another disk instead, it becomes a replacement.
- * - It confirms the disks of the others, once the handshake has recorded them.
- * - In the groups that it leads, it gives a replacement disk the place of the lost one (disk-ids.ts). The leader checks
- *   that request against the handshake of the connection that it has dialled itself, so that nobody can displace a
- *   member without answering at that member's address, with its certificate if there is TLS.
- *
- * A group that is added to a running cluster begins with the names of the founders as its voters, whichever disks they
- * have by then. So a replacement disk uses its member's plain name in a group that all other members find empty, too.
+ * A group that is added to a running cluster starts with the founders' plain names as its voters, whichever disks they
+ * have by then. So a replacement disk uses its member's plain name in a group that is still empty on all other members.
  */
 
 import { members } from "@quorate/consensus";
@@ -24,12 +24,12 @@ import { diskIdOf, isReplaced, replacementIn } from "./disk-ids.ts";
 import { foundedGroups, markFounded, markReplacement, rejectDirectory } from "./disk-standing.ts";
 import { isConfirmed } from "./first-start.ts";
 
-/** The sender has never met another disk under the receiver's id. */
+/** Confirms that the sender has never seen a different disk under the receiver's id. */
 interface Confirmation {
   readonly type: "confirm";
-  /** The voters in the sender's logs; none if those are empty. */
+  /** The voters according to the sender's logs. Empty if its logs are empty. */
   readonly voters: readonly NodeId[];
-  /** Ids of the sender's groups that have entries, and of those that have none. */
+  /** Ids of the sender's groups that have log entries. `empty` lists those that have none. */
   readonly written: readonly number[];
   readonly empty: readonly number[];
 }
@@ -37,7 +37,7 @@ interface Confirmation {
 type Message =
   | { readonly type: "ask" }
   | Confirmation
-  /** The sender's disk wants the place of its predecessor in a group. */
+  /** Asks a group's leader to replace the sender's lost disk with its new one. */
   | { readonly type: "replace"; readonly diskId: NodeId; readonly group: number };
 
 const CHANNEL = 1010;
@@ -47,14 +47,20 @@ const codec: Codec<Message> = union<Message>({
   replace: [3, { diskId: text, group: uint }],
 });
 
-/** Interval at which questions and replacements are repeated, since messages can be lost and leaders can change. */
+/** How often `ask` and `replace` messages are repeated, because messages can be lost and leaders can change. */
 const RETRY_MS = 200;
-/** Number of these intervals after which the node logs what it waits for. */
+/** After this many retry intervals, the node logs what it is waiting for. */
 const QUIET_TICKS = 15;
-/** Number of these intervals for which a majority waits for members whose handshake has no outcome yet. */
+/**
+ * Even with a majority of confirmations, the node waits this many retry intervals for members whose handshake has not
+ * finished.
+ */
 const GRACE_TICKS = 5;
 
-/** Time for which a rejected node keeps its port open, so that the other members can record the finding, too. */
+/**
+ * How long a rejected node keeps its port open, so that the other members can see the problem in a handshake and record
+ * it too.
+ */
 const REJECTED_MS = 200;
 
 export interface AdmissionOptions {
@@ -66,13 +72,13 @@ export interface AdmissionOptions {
   >;
   readonly logger: Logger;
   readonly dataDir: string;
-  /** Ids of the groups that have written to this disk. Without any, it has never voted. */
+  /** Ids of the groups that have records on this disk. If there are none, the disk has never voted. */
   readonly recordedGroups: ReadonlySet<number>;
   /** Whether an empty disk may take the place of a lost one. */
   readonly mayRejoin: boolean;
-  /** {@link Admission.diskIdIn} has a result for further groups, which can start now. */
+  /** Called when {@link Admission.diskIdIn} may have a result for more groups, which can then start. */
   readonly onAdmitted: () => void;
-  /** The node must stop its processes now, and report the error after `lingerMs`. */
+  /** Called when the node must stop its processes at once. It should report the error after `lingerMs`. */
   readonly onFatal: (error: unknown, lingerMs?: number) => void;
 }
 
@@ -82,11 +88,13 @@ export class Admission implements Receiver {
   /** The id of this node's disk, or undefined while it waits for confirmations. */
   private diskId: NodeId | undefined;
   private readonly confirmations = new Map<NodeId, Confirmation>();
-  /** For a replacement disk, its id in each group for which that is decided. */
+  /**
+   * If this disk is a replacement, the id that it uses in each group. A group is missing until that has been decided.
+   */
   private readonly ids = new Map<number, NodeId>();
-  /** Members that this node has dialled with some outcome, be it a connection or a failure. */
+  /** The members that this node has finished dialling at least once, whether or not it connected. */
   private readonly tried = new Set<NodeId>();
-  /** Ids of the groups in which this node has requested a replacement that is not answered yet. */
+  /** Ids of the groups in which this node, as the leader, is in the middle of replacing a disk. */
   private readonly replacing = new Set<number>();
   private timer: NodeJS.Timeout | undefined;
   private ticks = 0;
@@ -118,14 +126,17 @@ export class Admission implements Receiver {
     this.timer = undefined;
   }
 
-  /** An attempt to connect to a member has succeeded or failed. */
+  /** Called when an attempt to connect to a member has succeeded or failed. */
   onDialled(peer: NodeId): void {
     this.tried.add(peer);
     this.confirm(peer);
     this.decide();
   }
 
-  /** Handles a member's rejection of this node's disk, if that one rejection decides. Returns whether it does. */
+  /**
+   * Acts on a member's rejection of this node's disk, in the cases where a single rejection is enough. Returns whether
+   * it acted.
+   */
   onRefused(peer: NodeId, { reason, text: why }: Omit<Refused, "type">): boolean {
     if (reason !== "replacedDirectory" && reason !== "outdatedDirectory") return false;
     const { groups, mayRejoin, onFatal } = this.options;
@@ -134,13 +145,14 @@ export class Admission implements Receiver {
       else onFatal(new HostError({ code: "refused", peer, reason: why, isDataLost: true }));
       return true;
     }
-    // A member that knows another directory may have met a stray one first, so it takes a majority to stop a disk with data.
+    // A member that knows a different directory may have met a stray one first. So it takes a majority of such
+    // rejections to stop a disk that has data.
     if (reason === "replacedDirectory") return false;
     this.reject(`according to ${peer}, ${why}`);
     return true;
   }
 
-  /** Stops the node, and marks its directory so that no later start takes part with it. */
+  /** Stops the node, and marks its data directory so that it is never used in the cluster again. */
   reject(reason: string): void {
     if (this.timer === undefined) return;
     const { dataDir, onFatal } = this.options;
@@ -159,7 +171,9 @@ export class Admission implements Receiver {
     this.decide();
   }
 
-  /** Makes the empty disk the replacement of the one that `peer` has known. The leaders then give it that disk's place. */
+  /**
+   * Marks the empty disk as the replacement for the one that `peer` knows. The leaders then swap it into their groups.
+   */
   private rejoin(peer: NodeId): void {
     if (this.timer === undefined) return;
     const { self } = this;
@@ -182,7 +196,7 @@ export class Admission implements Receiver {
     // A link is up only after the peer's disk has passed the check and is recorded.
     if (transport.links.get(peer)?.isUp !== true) return;
     const written = groups().filter(hasEntries);
-    // An empty replacement knows that the cluster is not new, and it knows nothing else.
+    // An empty replacement disk confirms nothing: it knows that the cluster is not new, but not which disks it had met.
     if (written.length === 0 && (this.diskId ?? self) !== self) return;
     const voters = [...new Set(written.flatMap(({ log }) => log.configuration.voters))];
     const empty = groups().flatMap((group) => (written.includes(group) ? [] : [group.id]));
@@ -194,7 +208,8 @@ export class Admission implements Receiver {
     if (this.timer === undefined || this.diskId === this.self) return;
     if (this.diskId !== undefined) return this.decideGroups(this.diskId);
     if (!this.hasMajority) return;
-    // If two of three members have lost their disks, they must not outrun the rejection by the third.
+    // Wait briefly for the members that have not answered yet. If two of three members have lost their disks, they
+    // could otherwise confirm each other before the third one rejects them.
     const isPending = [...this.options.transport.links].some(([peer, { address }]) => {
       return !this.tried.has(peer) && address.port !== 0;
     });
@@ -203,7 +218,10 @@ export class Admission implements Receiver {
     this.options.onAdmitted();
   }
 
-  /** Decides for a replacement disk which groups it rejoins, and which are so new that no predecessor took part in them. */
+  /**
+   * For a replacement disk, decides which groups it must rejoin, and which are so new that the lost disk never took
+   * part in them.
+   */
   private decideGroups(diskId: NodeId): void {
     const { groups, transport, dataDir, onAdmitted, onFatal } = this.options;
     const answers = [...transport.links.keys()].map((peer) => this.confirmations.get(peer));

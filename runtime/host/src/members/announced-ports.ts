@@ -1,15 +1,16 @@
 /**
- * The ports that nodes announce to each other: those that neither the configuration nor the log contains, such as
- * free ports chosen by the system. A node sends its own ports on each new connection to a peer, and again when they
- * change. The same message has its URLs for clients, if they do not follow from its address and ports, and its alias:
- * the name for clients, if it is not that in the log.
+ * Lets nodes tell each other the ports that neither the configuration nor the log contains, such as free ports that the
+ * operating system chose. A node sends its ports on each new peer connection, and again when they change.
+ *
+ * The same message carries the node's client URLs, if they do not follow from its address and ports. It also carries an
+ * alias: the name that clients see, if that differs from the name in the log.
  */
 
 import { type Codec, list, type NodeId, type Reader, struct, text, uint } from "@quorate/kernel";
 
 import type { Receiver, Transport } from "../transport/transport.ts";
 
-/** Port numbers by purpose; `peer` is the one for other nodes. */
+/** Port numbers by name. `peer` is the port for other nodes. */
 export type Ports = Readonly<Record<string, number>>;
 
 interface Entry {
@@ -23,7 +24,7 @@ interface Announcement {
   readonly alias: string;
 }
 
-/** Groups have ids from 1. */
+/** The id that marks announcements on the transport. Group ids start at 1, so it cannot collide with theirs. */
 const CHANNEL = 0;
 const portsCodec: Codec<readonly Entry[]> = list(struct<Entry>({ name: text, port: uint }));
 const announcementCodec = struct<Announcement>({
@@ -34,14 +35,14 @@ const announcementCodec = struct<Announcement>({
 
 export class AnnouncedPorts implements Receiver {
   readonly ports: Map<NodeId, Ports> = new Map();
-  /** Empty for a member without URLs of its own. */
+  /** The client URLs that each member has announced. The list is empty if a member has no special URLs. */
   readonly clientUrls: Map<NodeId, readonly string[]> = new Map();
-  /** "" for a member without one. */
+  /** The alias that each member has announced, or "" if it has none. */
   readonly aliases: Map<NodeId, string> = new Map();
   private own: Announcement | undefined;
   private transport: Transport | undefined;
 
-  /** Called before the transport connects. */
+  /** Registers with the transport. Call this before the transport connects. */
   attach(transport: Transport): void {
     this.transport = transport;
     transport.register(CHANNEL, this);

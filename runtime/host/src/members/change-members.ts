@@ -1,20 +1,19 @@
-/** One change of the members of a cluster, as services request it from the node that embeds them. */
+/** The function through which a service asks its node to change the cluster's membership. */
 
 import type { ChangeProblem, MembershipChange } from "@quorate/consensus";
 
 import { HostError } from "../errors.ts";
 
-/** Why the members were not changed; `quorum`: too few members are available to commit the change. */
+/** The reason why a membership change was refused. `quorum` means that too few members are available to commit it. */
 export type MemberProblem = ChangeProblem | "quorum";
 
 /**
- * Changes the members of the cluster. Resolves to the reason if they were not changed.
- *
+ * Changes the cluster's membership. Resolves to undefined on success, or to the reason for a refusal.
  * @throws HostError if the outcome is unknown.
  */
 export type ChangeMembers = (change: MembershipChange) => Promise<MemberProblem | undefined>;
 
-/** Changes the members of one group: of the cluster if it has only one. */
+/** Implements {@link ChangeMembers} for a single group, which is enough if the cluster has no other group. */
 export function changeGroup(group: {
   reconfigure(changes: readonly MembershipChange[]): Promise<unknown>;
 }): ChangeMembers {

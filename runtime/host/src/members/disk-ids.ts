@@ -21,7 +21,7 @@ import {
 import type { SharedTransport } from "../driver.ts";
 import type { NodeGroup } from "../group/node-group.ts";
 
-/** Number of random bytes in a tag, which shows them in hexadecimal after a `#`. */
+/** Number of random bytes in a tag. The tag is a `#` followed by these bytes in hexadecimal. */
 export const TAG_BYTES = 6;
 const LAST_TAG = /#[0-9a-f]{12}$/;
 const ANY_TAG = /#[0-9a-f]{12}\b/g;
@@ -36,7 +36,7 @@ export function nameOf(id: NodeId): NodeId {
   return id.includes("#") ? id.replace(LAST_TAG, "") : id;
 }
 
-/** Returns the id of the disk that a node presents in its handshake, where the tag follows the directory's id. */
+/** Returns a node's disk id from its handshake, in which the tag is appended to the directory's id. */
 export function diskIdOf({ node, disk }: { node: NodeId; disk: DiskState }): NodeId {
   return node + tagOf(disk.directory);
 }
@@ -63,8 +63,8 @@ export function isReplaced(
 }
 
 /**
- * Returns the change that gives the place of a member's present disk to the disk `id`, which starts as a learner and
- * votes once it has caught up. The list is empty if the disk has that place already, or can never get it.
+ * Returns the membership change that replaces a member's current disk with the disk `id`. The new disk starts as a
+ * learner, and votes once it has caught up. The list is empty if the disk is already in place, or can never be.
  */
 export function replacementIn(
   configuration: Configuration,
@@ -82,7 +82,7 @@ export function replacementIn(
   ];
 }
 
-/** Translates a change that names members into one that names their present disks. */
+/** Rewrites a membership change so that it refers to the members' current disk ids instead of their names. */
 export function withDiskIds(
   configuration: Configuration,
   change: MembershipChange,
@@ -92,7 +92,10 @@ export function withDiskIds(
   return { ...change, node: idOf(change.node) };
 }
 
-/** Callers compare configurations by identity to notice changes, so each is translated only once. */
+/**
+ * Caches translated configurations. Callers detect changes by object identity, so each configuration must be translated
+ * only once.
+ */
 const translated = new WeakMap<Configuration, Configuration>();
 
 /** Returns a configuration with names in place of disk ids. A member whose disk was replaced does not count as removed. */
@@ -106,7 +109,10 @@ export function namedConfiguration(configuration: Configuration): Configuration 
   return named;
 }
 
-/** Returns a copy of plain data, such as a note or a sentence for the log, in which names replace all disk ids. */
+/**
+ * Returns a copy of plain data, such as an event or a log message, in which every disk id is replaced by its member's
+ * name.
+ */
 export function withNames<T>(value: T): T {
   // Each cast is safe because the copy has the same shape as the original.
   if (typeof value === "string") return value.replace(ANY_TAG, "") as T;
@@ -116,12 +122,13 @@ export function withNames<T>(value: T): T {
   return Object.fromEntries(Object.entries(value).map(([k, v]) => [k, withNames(v)])) as T;
 }
 
-/** The first byte of a message to or from a replacement disk. No message of a replica begins with it. */
+/** The first byte of a message to or from a replacement disk. No ordinary replica message begins with this byte. */
 const TAGGED = 0xff;
 
 /**
- * Carries the messages of one group over connections that only know names. If either end is a replacement disk, the
- * message begins with the tags of both, so that a disk never answers or counts what was meant for its predecessor.
+ * Routes a group's messages, which are addressed to disk ids, over connections that only know member names. If either
+ * end is a replacement disk, the message begins with the tags of both disks. So a disk never answers or counts a
+ * message that was meant for its predecessor.
  */
 export class DiskRouting implements SharedTransport {
   private readonly transport: SharedTransport;

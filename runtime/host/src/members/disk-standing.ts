@@ -35,8 +35,8 @@ const FOUNDED = "founded";
 const lineageCodec = struct<Lineage>(lineageFields);
 
 /**
- * Names the present start of a directory, and stores that durably. Returns what the node presents to the other members.
- *
+ * Gives this start of the node a random id, and stores it durably. Returns the disk's state and history, which the node
+ * presents in its handshakes.
  * @param position - The last durable position of the directory's log.
  * @throws HostError `directoryRejected` if the directory no longer knows which member it is.
  */
@@ -47,7 +47,8 @@ export function beginRun({ path: dataDir, identity }: DataDirectory, position: n
   const last = readLineage(file);
   const lineage = {
     disk: { directory, starts, start: randomBytes(8).toString("hex"), position },
-    // A copy that was made file by file during a start may have a later history than its counter.
+    // Ignore a saved history that is not older than the start counter. A directory that was copied file by file during
+    // a start can have one.
     earlier: last && last.disk.starts < starts ? earlierRuns(last, starts, position) : [],
   };
   const content = Buffer.concat([Buffer.alloc(4), encode(lineageCodec, lineage)]);
@@ -56,7 +57,10 @@ export function beginRun({ path: dataDir, identity }: DataDirectory, position: n
   return lineage;
 }
 
-/** Returns undefined if the file is missing or damaged. The other members then rely on the counters alone. */
+/**
+ * Reads the history of earlier starts. Returns undefined if the file is missing or damaged, and the other members then
+ * rely on the counters alone.
+ */
 function readLineage(file: string): Lineage | undefined {
   if (!fs.existsSync(file)) return undefined;
   const content = fs.readFileSync(file);
@@ -76,7 +80,7 @@ export function rejectionOf(dataDir: string): string | undefined {
   return readIfPresent(path.join(dataDir, REJECTED));
 }
 
-/** Durably makes an empty directory the replacement of a lost one. Returns the tag of its new disk id. */
+/** Durably marks an empty directory as the replacement for a lost one. Returns the tag of its new disk id. */
 export function markReplacement(dataDir: string): string {
   const tag = `#${randomBytes(TAG_BYTES).toString("hex")}`;
   replaceFile(path.join(dataDir, REPLACEMENT), `${tag}\n`);
@@ -95,21 +99,23 @@ function replacementTagOf(dataDir: string): string {
   return tag;
 }
 
-/** Returns the ids of the groups in which a replacement disk is the member's first one. */
+/**
+ * Returns the ids of the groups that were created after this disk replaced a lost one. In those groups, it counts as
+ * the member's first disk.
+ */
 export function foundedGroups(dataDir: string): readonly number[] {
   return readIfPresent(path.join(dataDir, FOUNDED))?.split(" ").map(Number) ?? [];
 }
 
-/** Durably adds a group to those of {@link foundedGroups}. */
+/** Durably adds a group to the list that {@link foundedGroups} returns. */
 export function markFounded(dataDir: string, group: number): void {
   replaceFile(path.join(dataDir, FOUNDED), `${[...foundedGroups(dataDir), group].join(" ")}\n`);
 }
 
 /**
- * Moves the data of a rejected directory into a subdirectory, and leaves an empty replacement, which can rejoin its
- * cluster but never founds one. The directory itself stays in place, because it may be a mount point. After a crash
- * the next call continues the work.
- *
+ * Moves a rejected directory's data into a subdirectory. What remains is an empty replacement, which can rejoin its
+ * cluster but never founds one. The directory itself stays in place, because it may be a mount point. After a crash,
+ * the next call resumes the work.
  * @param kept - Names of the caller's own files that stay valid without the data. They are copied instead of moved.
  * @returns The subdirectory, or undefined if the directory is not rejected or another process still uses it.
  */

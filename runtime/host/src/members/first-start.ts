@@ -1,9 +1,10 @@
 /**
- * Decides whether a node with an empty disk may take part as the first disk of its member.
+ * Decides whether a node with an empty disk may take part as its member's first disk.
  *
- * An empty disk cannot tell a new cluster from one whose votes it has lost, and silence proves nothing, because the
- * other members may only be unreachable. So its groups wait until a majority confirms that they have never met another
- * disk of this member. A member that has met one does not confirm: it rejects the connection (kernel K21).
+ * A node with an empty disk cannot tell whether the cluster is new, or whether it has lost its own votes. Silence
+ * proves nothing, because the other members may only be unreachable. So its groups wait until a majority confirms that
+ * they have never seen another disk of this member. A member that has seen one rejects the connection instead (kernel
+ * K21).
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -17,8 +18,9 @@ export interface Evidence {
 }
 
 /**
- * Whether a majority has confirmed. If all that have answered are empty, the node founds a cluster, which needs a
- * majority of the founders. Otherwise it comes late to a running cluster, and needs a majority of that cluster's voters.
+ * Whether a majority has confirmed this disk. If every member that has answered is empty too, the cluster is being
+ * founded, which needs a majority of the founders. Otherwise the node is a latecomer to a running cluster, and needs a
+ * majority of that cluster's voters.
  */
 export function isConfirmed({ self, founders, confirmations }: Evidence): boolean {
   const running = [...confirmations.values()].filter((voters) => voters.length > 0);

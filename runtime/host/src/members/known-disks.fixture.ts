@@ -1,4 +1,4 @@
-/** The recorded positions of other members' disks, in memory, for tests of connections. */
+/** An in-memory record of the other members' disk states, for tests of the transport. */
 
 import type { DiskState, SeenDisk } from "@quorate/kernel";
 
@@ -12,7 +12,7 @@ export class DisksInMemory extends Map<string, SeenDisk> implements KnownDisks {
   }
 }
 
-/** The first start from a directory. */
+/** Returns the state of a disk at its first start. */
 export function freshDisk(directory: string): DiskState {
   return { directory, starts: 1, start: `start of ${directory}`, position: 0 };
 }

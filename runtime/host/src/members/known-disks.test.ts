@@ -22,7 +22,7 @@ test("disks are remembered, and a damaged file stops only the node that owns it"
   const text = readFileSync(file, "utf8");
   writeFileSync(file, text.replace("ab12", "ab13"));
   assert.throws(() => new RecordedDisks(directory), HostError);
-  // Without a checksum.
+  // A file without a checksum counts as damaged.
   writeFileSync(file, '{ "n2": "ab12" }');
   assert.throws(() => new RecordedDisks(directory), HostError);
 });

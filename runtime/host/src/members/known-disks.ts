@@ -1,5 +1,5 @@
 /**
- * Stores the latest known state of each other member's data directory. A member is rejected if its
+ * Stores the latest known state of every other member's data directory. The handshake uses it to reject a member whose
  * directory was wiped, replaced or restored from an older copy (kernel K21).
  */
 
@@ -15,7 +15,7 @@ import type { KnownDisks } from "../transport/handshake.ts";
 import { nameOf } from "./disk-ids.ts";
 
 const FILE = "members.json";
-/** Not a node's name. */
+/** The key under which the file's checksum is stored. No node can have this name. */
 const CHECKSUM = "#crc32c";
 
 type Disks = Readonly<Record<NodeId, SeenDisk>>;
@@ -24,9 +24,9 @@ export class RecordedDisks implements KnownDisks {
   readonly isReplaced: (disk: NodeId) => boolean;
   private readonly directory: string;
   private readonly known: Map<NodeId, SeenDisk>;
-  /** Counts changes. */
+  /** Increases with every change to `known`. */
   private version = 0;
-  /** The version on disk. */
+  /** The `version` that was last written to disk. */
   private saved = 0;
   private readonly saves = new OneAtATime();
 
@@ -46,7 +46,10 @@ export class RecordedDisks implements KnownDisks {
     return this.known.get(node);
   }
 
-  /** Writes synchronously: once for each start of a member. */
+  /**
+   * Records a member's disk and saves the file. A synchronous write is acceptable, because this happens only once for
+   * each start of a member.
+   */
   set(node: NodeId, state: SeenDisk): void {
     this.known.set(node, state);
     this.version++;
@@ -54,7 +57,7 @@ export class RecordedDisks implements KnownDisks {
     this.saved = this.version;
   }
 
-  /** Takes note of a later position, which is on disk after the next {@link save}. */
+  /** Records that a member's log has reached a later position. The next {@link save} writes it to disk. */
   advance(node: NodeId, position: number): void {
     const state = this.known.get(node);
     if (state === undefined || position <= state.position) return;
@@ -62,7 +65,7 @@ export class RecordedDisks implements KnownDisks {
     this.version++;
   }
 
-  /** Writes positions without blocking the event loop. */
+  /** Saves the recorded positions without blocking the event loop. */
   save(): Promise<void> {
     return this.saves.run(() => this.write());
   }
@@ -79,7 +82,7 @@ export class RecordedDisks implements KnownDisks {
     } finally {
       await handle.close();
     }
-    // What was set meanwhile is on disk already and must not be replaced.
+    // If `set` has written a newer version in the meantime, do not replace it with this older one.
     if (this.saved > version) return;
     renameSync(aside, file);
     this.saved = version;

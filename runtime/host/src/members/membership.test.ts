@@ -58,7 +58,10 @@ class Cluster {
     this.running.delete(name);
   }
 
-  /** The error of a removed node: from its own log, or from a member that rejected it. */
+  /**
+   * Starts a removed node and returns the error with which it stops. The error comes from its own log, or from a member
+   * that rejects it.
+   */
   async refusal(name: string): Promise<unknown> {
     try {
       await this.start(name);
@@ -78,7 +81,7 @@ class Cluster {
     return `${host}:${port}`;
   }
 
-  /** Repeats a change at `name` until it succeeds, since there may be an election. */
+  /** Requests a change through the node `name`, and retries until it succeeds, because there may be an election. */
   async reconfigure(name: string, ...changes: readonly MembershipChange[]): Promise<void> {
     for (;;) {
       try {
@@ -134,7 +137,7 @@ test("an earlier change does not shorten the time of a removed node to receive i
     await cluster.reconfigure("n1", { type: "add", node: "n4", as: "learner", address });
     await until(() => partOf(cluster.group("n4").members, "n4") === "learner");
     await delay(500);
-    // Half of the second after the first change has passed. A slow machine only makes the measured time longer.
+    // Half a second has now passed since the first change. A slow machine can only make the measured time longer.
     const startMs = performance.now();
     await cluster.reconfigure("n4", { type: "remove", node: "n4" });
     await until(() => cluster.fatal.length > 0);

@@ -10,7 +10,7 @@ import type { SharedSetting } from "../transport/shared-settings.ts";
 import type { Departure } from "../transport/handshake.ts";
 import { isUnstartedMember } from "./unstarted-member.ts";
 
-/** The members of a group object that are needed here. */
+/** The part of a group that the functions in this file read. */
 export interface Configured {
   readonly log: Pick<Group<unknown>["log"], "configuration" | "configurationIndex" | "commitIndex">;
 }
@@ -23,14 +23,16 @@ export function memberAddress(text: string | undefined): Address | undefined {
   return parseAddress((text ?? "").replace(/#.*$/, ""));
 }
 
-/** Whether no log contains members yet, so that this node waits to be added. */
+/**
+ * Whether this node is still waiting to be added to the cluster, which is the case while none of its logs lists any
+ * voters.
+ */
 export function isJoining(groups: readonly Configured[]): boolean {
   return groups.every(({ log }) => log.configuration.voters.length === 0);
 }
 
 /**
- * The members and their addresses. A node that joins uses those it was configured with.
- *
+ * Returns the members and their addresses. A node that is still joining uses the members from its configuration.
  * @param configured - Addresses for members without one in the log.
  */
 export function addressesOf(
@@ -40,9 +42,10 @@ export function addressesOf(
   const configurations = groups
     .map(({ log }) => log.configuration)
     .filter(({ voters }) => voters.length > 0);
-  // Most groups have the same members.
+  // A set removes the duplicates, since most groups have the same members.
   const named = new Set(configurations.flatMap(members));
-  // A new disk knows only the founders, which may all have left the cluster by now.
+  // Include the configured members on a new disk. Its logs list only the founders, which may all have left the cluster
+  // by now.
   const isFirst = groups.every(({ log }) => log.configurationIndex === 0 && log.commitIndex === 0);
   if (isJoining(groups) || isFirst) for (const member of configured.keys()) named.add(member);
   const addresses = new Map<NodeId, Address>();
@@ -56,9 +59,8 @@ export function addressesOf(
 }
 
 /**
- * The voters of all groups without this node.
- *
- * @param configured - Members of the cluster, for a node that joins.
+ * Returns the voters of all groups, except for this node.
+ * @param configured - The members to assume while this node is still joining.
  */
 export function otherVoters(
   self: NodeId,
@@ -71,7 +73,10 @@ export function otherVoters(
   return voters;
 }
 
-/** Whether a node was removed from all groups that it was a member of. */
+/**
+ * Tells whether a node was removed from all of its groups: `certain` once that is committed, `pending` before, and
+ * undefined if it was not.
+ */
 export function departureOf(node: NodeId, groups: readonly Configured[]): Departure {
   const former = groups.filter(({ log }) => log.configuration.removed.includes(node));
   const isMember = groups.some(
@@ -83,7 +88,10 @@ export function departureOf(node: NodeId, groups: readonly Configured[]): Depart
   return isCertain ? "certain" : "pending";
 }
 
-/** The engines with which the groups were founded. A node that joins has none yet, and later ones follow from the log. */
+/**
+ * Lists the consensus protocol with which each group was founded, for members to compare in the handshake. It skips
+ * groups that this node is still joining, and groups that have switched protocols, since the log determines those.
+ */
 export function foundingEngines(groups: readonly NodeGroup[]): readonly SharedSetting[] {
   return groups
     .filter((group) => group.generation.number === 1 && group.members.length > 0)

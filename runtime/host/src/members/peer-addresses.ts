@@ -1,9 +1,9 @@
 /**
- * The addresses of the other members: from the log, the configuration, or other members.
+ * Keeps track of the other members' addresses, which come from the log, from the configuration, or from other members.
  *
- * The log of a node that was down does not contain members that were added meanwhile. If one of them leads, the node
- * must accept its connection and connect to it to receive the rest of the log. So members send each other the addresses
- * in their logs.
+ * A node that was down does not know the members that were added meanwhile. If one of them is now the leader, the node
+ * must accept its connection and dial it in order to receive the rest of the log. That is why members send each other
+ * the addresses from their logs.
  */
 
 import { type Codec, list, type NodeId, type Reader, struct, text } from "@quorate/kernel";
@@ -18,7 +18,7 @@ interface Entry {
   readonly address: string;
 }
 
-/** Groups have lower ids. */
+/** The id that marks address lists on the transport. Groups have lower ids, so it cannot collide with theirs. */
 const CHANNEL = 1001;
 const codec: Codec<readonly Entry[]> = list(struct<Entry>({ member: text, address: text }));
 
@@ -27,10 +27,10 @@ type Carrier = Pick<Transport, "register" | "send" | "admit">;
 export interface PeerAddressesOptions {
   readonly self: NodeId;
   readonly groups: () => readonly Configured[];
-  /** Addresses for members without one in the log. Port 0 stands for the announced one. */
+  /** Addresses for the members that have none in the log. Port 0 means the port that the member announces. */
   readonly configured: ReadonlyMap<NodeId, Address>;
   readonly ports: ReadonlyMap<NodeId, Ports>;
-  /** As in `NodeOptions`. */
+  /** Overrides a member's address: see `addressOf` in `NodeOptions`. */
   readonly addressOf?: ((member: NodeId) => Address | undefined) | undefined;
 }
 
@@ -43,13 +43,13 @@ export class PeerAddresses implements Receiver {
     this.options = options;
   }
 
-  /** Called before the transport connects. */
+  /** Registers with the transport. Call this before the transport connects. */
   attach(transport: Carrier): void {
     this.transport = transport;
     transport.register(CHANNEL, this);
   }
 
-  /** The other members. Their addresses in this node's log take precedence over received ones. */
+  /** The other members' addresses. An address in this node's log takes precedence over one that a peer has sent. */
   get current(): ReadonlyMap<NodeId, Address> {
     const groups = this.options.groups();
     const added = [...this.received].filter(([peer]) => departureOf(peer, groups) === undefined);
@@ -58,7 +58,7 @@ export class PeerAddresses implements Receiver {
     return peers;
   }
 
-  /** Sends the members in this node's log. */
+  /** Sends the member addresses from this node's log to these peers. */
   sendTo(peers: Iterable<NodeId>): void {
     if (isJoining(this.options.groups())) return;
     const entries = [...this.own]
@@ -70,17 +70,18 @@ export class PeerAddresses implements Receiver {
   accept(from: NodeId, reader: Reader): void {
     for (const { member, address } of codec.read(reader)) {
       const parsed = parseAddress(address);
-      // Other members may have an outdated log.
+      // A peer's log may be out of date, so it may only overwrite a known address if the address is its own.
       const isNewer = member === from || !this.received.has(member);
       if (parsed !== undefined && isNewer) this.received.set(member, parsed);
     }
     const { own } = this;
-    // Members in this node's log are connected already, and another call could close their connections.
+    // Admit only the members that are missing from this node's log. The others are connected already, and admitting
+    // them again could close their connections.
     const added = [...this.current.keys()].filter((peer) => !own.has(peer));
     for (const peer of added) this.transport?.admit(peer);
   }
 
-  /** The members in this node's log, or in its configuration if it joins. */
+  /** The member addresses from this node's log, or from its configuration while it is joining. */
   private get own(): ReadonlyMap<NodeId, Address> {
     const { groups, configured, ports, addressOf } = this.options;
     const addresses = new Map(addressesOf(groups(), configured));

@@ -5,29 +5,31 @@ import type { NodeId } from "@quorate/kernel";
 import { isStranger, type Refusal } from "../transport/handshake.ts";
 
 export class Refusals {
-  /** The last reason of each member that rejects this node. */
+  /** For each member that currently rejects this node, the last reason that it gave. */
   private readonly reasons = new Map<NodeId, Refusal>();
   private accepted = false;
 
-  /** A member has accepted this node. */
+  /** Records that a member has accepted this node. */
   accept(member: NodeId): void {
     this.accepted = true;
     this.reasons.delete(member);
   }
 
   /**
-   * A member has rejected this node. Returns whether the node must stop. This needs rejections by a majority of the
-   * other voters, since a single member may be wrong, and without a majority the node cannot be part of a quorum. A
-   * node that was accepted since its start only stops if they reject it as removed.
+   * Records that a member has rejected this node, and returns whether the node must stop.
    *
-   * One rejection suffices if the cluster was replaced: its other members may be a majority, and would accept writes
-   * beside the new cluster.
+   * Usually that takes rejections by a majority of the other voters. A single member may be wrong, but a node that a
+   * majority rejects cannot be part of any quorum. Once any member has accepted the node since its start, only
+   * rejections that say "removed" count.
    *
+   * One rejection is enough if the cluster was replaced by a recovered one. The old cluster's members could still form
+   * a majority, and would accept writes alongside the new cluster.
    * @param voters - The voters without this node.
    */
   refuse(member: NodeId, reason: Refusal, voters: ReadonlySet<NodeId>): boolean {
     if (reason === "replacedCluster") return true;
-    // A stranger at the member's address cannot speak for the member.
+    // Ignore the rejection if some other node answered at the member's address, because it cannot speak for that
+    // member.
     if (isStranger(reason)) return false;
     this.reasons.set(member, reason);
     const refusing = [...voters].filter((voter) => {

@@ -1,19 +1,19 @@
 /**
- * Members with the name of a removed one, as etcd allows. Every member needs a unique name in the log, so such a member
- * is `n1+2` there, then `n1+3`. Its settings, its certificate and etcd's list of members have `n1`. Names in
- * settings cannot contain a plus sign.
+ * Lets a new member reuse a removed member's name, as etcd allows. Names in the log must be unique, so the log calls
+ * the second `n1` `n1+2`, and the third `n1+3`. The member's settings, its certificate and etcd's member list still say
+ * `n1`. This is unambiguous because a configured name cannot contain a plus sign.
  */
 
 import type { NodeId } from "@quorate/kernel";
 
-/** The first name in the log for a node called `name` that is not among the `used` ones. */
+/** Returns the first of `name`, `name+2`, `name+3`, … that is not in `used`. */
 export function unusedName(name: string, used: readonly NodeId[]): NodeId {
   let node = name;
   for (let number = 2; used.includes(node); number++) node = `${name}+${number}`;
   return node;
 }
 
-/** The name of a member in its settings. */
+/** Returns a member's configured name, without the `+N` suffix that it may have in the log. */
 export function givenName(node: NodeId): string {
   return node.replace(/\+\d+$/, "");
 }

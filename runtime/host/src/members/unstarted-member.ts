@@ -1,12 +1,12 @@
 /**
- * Members that were added by address only, as etcd's clients do. Every member needs a unique name
- * in the log, so such a member has a generated one. When a node starts at the address, one change
- * removes the unstarted member and adds the node.
+ * An "unstarted member" is one that was added by address only, as etcd's clients do. Every member needs a unique name
+ * in the log, so it gets a generated one. When a node starts at that address, a single membership change removes the
+ * unstarted member and adds the node.
  */
 
 import type { NodeId } from "@quorate/kernel";
 
-/** Names of nodes cannot begin with this. */
+/** The prefix of an unstarted member's name. No real node's name can begin with it. */
 const MARK = "~";
 
 /** The name of an unstarted member; `id` must be unique, also among removed members. */

@@ -20,7 +20,7 @@ async function open(blocks: Blocks, onChange: () => void = () => {}) {
   const log = await blockLog({
     ...inner,
     write: (index, block) => (void inner.write(index, block), onChange()),
-    // Deletes from the back, so that a crash leaves a gap.
+    // Delete the newest blocks first, so that a crash in between leaves a gap.
     deleteBefore(end) {
       for (const index of [...blocks.keys()].toReversed())
         if (index < end && blocks.delete(index)) onChange();

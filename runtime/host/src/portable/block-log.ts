@@ -25,14 +25,17 @@ import { HostError } from "../errors.ts";
 import type { CheckpointSource, MemberLog, OpenLog } from "./member-log.ts";
 import type { Storage } from "./options.ts";
 
-/** The first byte of each block. Another layout needs another number. */
+/** The format version, which is the first byte of each block. Change it if the layout changes. */
 const FORMAT = 1;
-/** A block ends with the first entry that takes it beyond this size. */
+/** A block is closed as soon as an entry brings it to this size. */
 const BLOCK_BYTES = 1 << 20;
-/** A checkpoint lets other work run after this time, so that a large one delays no heartbeat. */
+/** A checkpoint yields to other work after this long, so that a large one does not delay heartbeats. */
 const SLICE_MS = 3;
 
-/** A checkpoint is known by `begin`, the first block whose records it does not replace. */
+/**
+ * An entry in a block. A checkpoint's entries are identified by `begin`: the index of the first block whose records the
+ * checkpoint does not replace.
+ */
 type Entry =
   | { readonly type: "record"; readonly group: number; readonly record: Uint8Array }
   | {
@@ -41,7 +44,7 @@ type Entry =
       readonly begin: number;
       readonly record: Uint8Array;
     }
-  /** `keepFrom` is the first block that any group still needs. */
+  /** Makes a checkpoint valid. `keepFrom` is the first block that any group still needs. */
   | {
       readonly type: "commit";
       readonly group: number;
@@ -62,7 +65,7 @@ interface PendingCheckpoint {
   readonly source: CheckpointSource;
 }
 
-/** Opens the log in a storage. */
+/** Returns the function that opens a log on this storage and recovers its records. */
 export function blockLog(storage: Storage): OpenLog {
   return async (listener) => {
     await storage.open?.();
@@ -83,22 +86,22 @@ class BlockLog implements MemberLog {
 
   private readonly storage: Storage;
   private readonly listener: Parameters<OpenLog>[0];
-  /** The entries of the block that is being filled, and its index. */
+  /** The entries of the block that is being filled. `next` is that block's index. */
   private readonly filling = new Writer();
   private next = 1;
   /** Complete blocks that are not durable yet, in order. */
   private readonly queue: Uint8Array[] = [];
   /** The first block that each group needs for its recovery. */
   private readonly needs = new Map<number, number>();
-  /** The writer deletes the blocks before this one when it has time. 0 if there is nothing to delete. */
+  /** The blocks before this index are waiting to be deleted. 0 if there is nothing to delete. */
   private obsoleteBefore = 0;
   private writing: Promise<void> | undefined;
-  /** The latest checkpoint of each group that has not begun. */
+  /** For each group, the latest checkpoint that is queued and has not been started. */
   private readonly waiting = new Map<number, PendingCheckpoint>();
   private isCheckpointing = false;
-  /** Wakes the checkpoint that waits for a write. */
+  /** Wakes the checkpoint writer when it is waiting for a block to become durable. */
   private wake: (() => void) | undefined;
-  /** The log has failed or is closed, and writes nothing more. */
+  /** True once the log has failed or been closed. It writes nothing after that. */
   private isOver = false;
 
   constructor(storage: Storage, listener: Parameters<OpenLog>[0]) {
@@ -142,14 +145,15 @@ class BlockLog implements MemberLog {
   }
 
   checkpoint(group: number, source: CheckpointSource): void {
-    // The checkpoint begins with a block of its own, so that the index separates the replaced records from later ones.
+    // Start a new block, so that a block index separates the records that the checkpoint replaces from later ones.
     this.cut();
     if (!this.needs.has(group)) this.needs.set(group, this.next);
     this.waiting.get(group)?.items.return?.();
     this.waiting.set(group, { group, begin: this.next, items: source[Symbol.iterator](), source });
     if (this.isCheckpointing) return;
     this.isCheckpointing = true;
-    // The caller is in the middle of a step, in which the records must not be read.
+    // Defer the work, because the caller is in the middle of a step, during which the checkpoint's records must not be
+    // read.
     soon(() => void this.writeCheckpoints().catch((error: unknown) => this.fail(error)));
   }
 
@@ -167,7 +171,7 @@ class BlockLog implements MemberLog {
     return isDue && !this.isOver;
   }
 
-  /** Returns the index of the entry's block. */
+  /** Adds an entry to the current block, and returns that block's index. */
   private put(entry: Entry): number {
     const index = this.next;
     entryCodec.write(this.filling, entry);
@@ -180,7 +184,7 @@ class BlockLog implements MemberLog {
     this.filling.length = 0;
   }
 
-  /** Makes all calls of the storage, one at a time. */
+  /** The write loop. All writes and deletions go through it, so the storage gets one call at a time. */
   private async write(): Promise<void> {
     try {
       while (this.hasWork) {
@@ -196,7 +200,8 @@ class BlockLog implements MemberLog {
         this.wake?.();
       }
     } catch (error) {
-      // A synchronous storage may throw before `flush` has stored the promise of this call.
+      // Yield first, because a synchronous storage can throw before `flush` has assigned this call's promise to
+      // `writing`.
       await Promise.resolve();
       this.fail(error);
     }
@@ -215,7 +220,7 @@ class BlockLog implements MemberLog {
     this.isCheckpointing = false;
   }
 
-  /** Resolves to false if the log has ended before the last piece. */
+  /** Appends a checkpoint's records to the log. Resolves to false if the log fails or closes before the last one. */
   private async writePieces({ group, begin, items }: PendingCheckpoint): Promise<boolean> {
     let sliceEndMs = performance.now() + SLICE_MS;
     while (!this.isOver) {
@@ -245,7 +250,7 @@ class BlockLog implements MemberLog {
     this.flush();
   }
 
-  /** Resolves when the block is durable, or the log has ended. */
+  /** Resolves when the block with this index is durable, or when the log has failed or closed. */
   private async durable(index: number): Promise<void> {
     this.flush();
     while (this.durablePosition < index && !this.isOver) {
@@ -253,7 +258,7 @@ class BlockLog implements MemberLog {
     }
   }
 
-  /** A failure is final, because nobody knows what the storage holds after it. */
+  /** Stops the log for good, because after a failure nobody knows what the storage contains. */
   private fail(error: unknown): void {
     if (this.isOver) return;
     this.isOver = true;
@@ -291,7 +296,10 @@ class Replay {
   }
 }
 
-/** A block is the format, a checksum and the entries. The checksum includes the index, which exposes a misplaced block. */
+/**
+ * Builds a block from the format byte, a checksum and the entries. The checksum covers the index too, so a block stored
+ * under the wrong index is detected.
+ */
 function seal(index: number, entries: Uint8Array): Uint8Array {
   const block = new Uint8Array(5 + entries.length);
   block[0] = FORMAT;
@@ -300,7 +308,10 @@ function seal(index: number, entries: Uint8Array): Uint8Array {
   return block;
 }
 
-/** @throws HostError if the block is damaged. */
+/**
+ * Verifies a block and decodes its entries.
+ * @throws HostError if the block is damaged.
+ */
 function entriesOf(index: number, block: Uint8Array): readonly Entry[] {
   const reader = new Reader(block);
   const entries: Entry[] = [];

@@ -19,7 +19,7 @@ test("the portable host bundles for a browser without a module of Node or of ano
     Object.keys(metafile.inputs).filter((file) => file.includes("node_modules")),
     [],
   );
-  // `soon` and `unref` test for these before they use them.
+  // Only `soon` and `unref` may use Node's APIs, because they check first that the API exists.
   const uses = outputFiles[0]!.text.match(
     /\bsetImmediate\(|\.unref\(|\bBuffer\b|\bprocess\.(?:env|nextTick)/g,
   );

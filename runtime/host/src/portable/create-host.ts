@@ -1,4 +1,7 @@
-/** Turns the options of an application into a node, and fills in TCP and the write-ahead log where they are not replaced. */
+/**
+ * Creates a node from an application's options. It uses TCP and the on-disk write-ahead log unless the options supply
+ * another transport or storage.
+ */
 
 import type { Vocabulary } from "@quorate/kernel";
 
@@ -20,7 +23,7 @@ export interface Host {
   stop(options?: { graceMs?: number }): Promise<void>;
 }
 
-/** Options that were checked, with their defaults. */
+/** The host options after validation, with defaults filled in. */
 export interface Settings extends Omit<HostOptions, "members"> {
   readonly members: ReadonlyMap<string, string>;
   readonly founders: readonly string[];
@@ -31,13 +34,12 @@ export interface Settings extends Omit<HostOptions, "members"> {
 
 const SILENT: Log = { debug() {}, info() {}, warn() {}, error() {} };
 
-/** In a browser the package resolves this name to `no-defaults.ts`, so that no bundler meets a module of Node. */
+/** In a browser, the package resolves this import to `no-defaults.ts`, so that bundlers never see a Node module. */
 const nodeDefaults = () => import("@quorate/host/node-defaults");
 
 /**
- * Creates the host of replicated groups. With TCP and a data directory that is the server's own `Node`, which can also
- * repair a damaged disk.
- *
+ * Creates a node that can host replicated groups. With TCP and a data directory, this is the server's own `Node`, which
+ * can also repair a damaged disk. Otherwise it is a `PortableNode`.
  * @param onFatal - Is called if the host stops because of an error after its start. Call `stop` to release its resources.
  * @throws HostError `configuration`, which names the wrong option.
  */
@@ -53,7 +55,8 @@ export async function createHost(
 }
 
 /**
- * @param isPersistent - False if the processes stay correct when they lose their records, so that a storage is optional.
+ * Creates a `PortableNode`, with TCP or the on-disk log for whichever of `transport` and `storage` is not given.
+ * @param isPersistent - False if the processes stay correct when they lose their records, which makes storage optional.
  * @throws HostError `configuration`, which names the wrong option.
  */
 export async function createPortableNode(
@@ -113,7 +116,7 @@ function settingsOf(
   );
   const { cluster = "quorate", logger = SILENT } = options;
   checkMethods("logger", logger, ["debug", "info", "warn", "error"]);
-  // Members that may forget everything have no founding, so their lists may differ.
+  // Members that keep no data do not found a cluster together, so their member lists may differ.
   return { ...options, members, founders: isPersistent ? founders : [], cluster, logger, onFatal };
 }
 

@@ -1,4 +1,4 @@
-/** The part of the host that also loads in a browser. `browser.test.ts` checks that it imports nothing of Node. */
+/** The part of the host that also loads in a browser. `browser.test.ts` checks that it imports no Node module. */
 
 export { soon, unref } from "@quorate/net/turn";
 

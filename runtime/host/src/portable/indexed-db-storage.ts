@@ -45,10 +45,10 @@ interface Store {
 const STORE = "blocks";
 /** Blocks are read in pages of this many, because the whole log may not fit in memory. */
 const PAGE_BLOCKS = 64;
-/** A tab that is reloaded waits this long for its former self to release the lock. */
+/** How long to wait for the lock. After a reload, the previous page may still hold it for a moment. */
 const LOCK_MS = 3000;
 
-// Each member is checked before its use.
+// The cast is safe because the code checks that IndexedDB and Web Locks exist before it uses them.
 const browser = globalThis as unknown as Browser;
 
 /**
@@ -89,7 +89,8 @@ export function indexedDbStorage(name: string): Storage {
         unlock?.();
         throw error;
       });
-      // Somebody deletes the database, and would wait for ever. The next write then fails, which stops the member.
+      // Close the connection if somebody deletes the database, or the deletion would wait forever. The next write then
+      // fails, which stops the member.
       database.addEventListener("versionchange", () => database?.close());
     },
     async *read() {
@@ -116,7 +117,10 @@ export function indexedDbStorage(name: string): Storage {
   };
 }
 
-/** Resolves to the function that releases the lock. The browser also releases it when the tab ends. */
+/**
+ * Takes a Web Lock for the database, and resolves to the function that releases it. The browser also releases it when
+ * the tab closes.
+ */
 function lock(name: string): Promise<() => void> {
   const locks = browser.navigator?.locks;
   // Only secure contexts have locks: HTTPS and localhost.

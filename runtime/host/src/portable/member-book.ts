@@ -1,7 +1,7 @@
 /**
- * What a member must remember to notice lost data (K21): the state of its own storage, and the latest state that each
- * other member has reported of theirs. The book is kept in the log itself, so that it is lost or rolled back together with
- * the votes that it guards.
+ * Holds what a member must remember in order to detect lost data (K21): the state of its own storage, and the latest
+ * state that each other member has reported for theirs. This "book" is kept in the log itself, so that it is lost or
+ * rolled back together with the votes that it guards.
  */
 
 import {
@@ -24,7 +24,7 @@ import { decodeRecord } from "../group/records.ts";
 import { diskIdOf, TAG_BYTES } from "../members/disk-ids.ts";
 import type { MemberLog } from "./member-log.ts";
 
-/** The id of the book's records in the log. Processes have higher ones. */
+/** The group id under which the book's records are stored in the log. Processes have higher ids. */
 export const BOOK = 0;
 /** The book is checkpointed after this many records, in case no process ever asks for a checkpoint. */
 const CHECKPOINT_RECORDS = 1000;
@@ -51,12 +51,12 @@ export class MemberBook {
   readonly name: NodeId;
   /** Identifies the cluster: its name and its founders. */
   readonly cluster: string;
-  /** This member's storage at the present start. */
+  /** The state of this member's own storage at the current start. */
   disk: DiskState = { directory: randomId(), starts: 0, start: "", position: 0 };
   earlier: Lineage["earlier"] = [];
   /** Whether this storage may take part, either as its member's first one or as a replacement. */
   isEstablished = false;
-  /** Why another member has found this storage outdated, or "". The finding is final. */
+  /** The reason why another member found this storage to be outdated, or "". Once set, it is never cleared. */
   rejection = "";
   /** The storages of the other members, by their disk ids. */
   readonly known: Map<NodeId, DiskState> = new Map();
@@ -90,7 +90,9 @@ export class MemberBook {
     for (const { member, disk } of page.known) this.known.set(member, disk);
   }
 
-  /** Counts a start. The member must not announce it before `onSaved` is called. */
+  /**
+   * Records a new start of this member. The member must not announce that start to others until `onSaved` is called.
+   */
   begin(log: MemberLog, onSaved: () => void): void {
     this.log = log;
     const { directory, starts } = this.disk;
@@ -99,7 +101,10 @@ export class MemberBook {
     this.save(onSaved);
   }
 
-  /** Makes this empty storage the replacement of a lost one. That counts as a start, so the rule of {@link begin} applies. */
+  /**
+   * Marks this empty storage as the replacement for a lost one. This counts as a new start, so it must not be announced
+   * until `onSaved` is called.
+   */
   replace(onSaved: () => void): void {
     this.disk = { ...this.disk, directory: `${this.disk.directory}#${randomId()}` };
     this.isEstablished = true;
@@ -131,7 +136,7 @@ export class MemberBook {
   }
 }
 
-/** 48 random bits. Every message carries two of these ids, so they are short. */
+/** Returns 48 random bits in hexadecimal. The ids are short because every message carries two of them. */
 function randomId(): string {
   const random = crypto.getRandomValues(new Uint8Array(TAG_BYTES));
   return Array.from(random, (byte) => byte.toString(16).padStart(2, "0")).join("");

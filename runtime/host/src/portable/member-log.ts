@@ -1,4 +1,7 @@
-/** What a {@link PortableNode} needs of a log. The node's write-ahead log and the log on a user's storage both provide it. */
+/**
+ * The log interface that a {@link PortableNode} needs. Both the on-disk write-ahead log and `BlockLog`, which runs on a
+ * user's storage, implement it.
+ */
 
 import type { CheckpointItem, Visitor } from "@quorate/storage";
 
@@ -18,6 +21,6 @@ export interface MemberLog extends Omit<SharedLog, "checkpoint"> {
 export type OpenLog = (listener: {
   readonly onRecord: Visitor;
   readonly onDurable: (position: number) => void;
-  /** The log has failed for good. */
+  /** Called when the log has failed permanently. */
   readonly onFailure: (error: unknown) => void;
 }) => Promise<MemberLog>;

@@ -14,7 +14,7 @@ export const NAMES = ["a", "b", "c"];
 
 export interface TestMember {
   readonly group: Group<number>;
-  /** Resolves to the number of earlier words. */
+  /** Appends a word to the journal, and resolves to the number of words before it. */
   readonly write: (word?: string) => Promise<number>;
   /** The errors that have stopped the member, at its start or later. */
   readonly errors: readonly unknown[];

@@ -1,4 +1,7 @@
-/** The defaults of a member in Node: the server's TCP transport and its write-ahead log, together or one at a time. */
+/**
+ * The default transport and storage under Node.js: the server's TCP transport and its write-ahead log. A member can use
+ * both, or just one of them.
+ */
 
 import { scryptSync } from "node:crypto";
 
@@ -29,14 +32,14 @@ export function createNode(settings: Settings): Node {
     founders,
     clusterToken,
     dataDir,
-    // Instances of an application come and go, often without their disks.
+    // Always allow a rejoin, because instances of an application come and go, often without their disks.
     rejoin: true,
     logger,
     onFatal,
   });
 }
 
-/** The node's TCP transport behind the public interface. */
+/** Wraps the server's TCP transport in the public `Transport` interface. */
 export function tcpTransport(settings: Settings): Transport {
   const { members, listen, tls } = tcpOptions(settings);
   const warnings = new PeerWarnings((peer, text) => settings.logger.warn({ peer }, text));
@@ -44,7 +47,8 @@ export function tcpTransport(settings: Settings): Transport {
   let links: TcpLinks | undefined;
   return {
     async open({ name, receive }) {
-      // The sessions above this transport compare the members' storage, so its own handshake has nothing to record.
+      // Use a dummy disk state. `Sessions`, the layer above, already checks the members' storage, so the TCP handshake
+      // has nothing to record.
       const disk = { directory: "", starts: 0, start: "", position: 0 };
       links = new TcpLinks({
         identity: { node: name, cluster: portableId(settings), disk },
@@ -106,12 +110,19 @@ export function diskLog(settings: Settings): OpenLog {
   };
 }
 
-/** It differs from the id of a `Node` with the same founders, because the two can share neither connections nor files. */
+/**
+ * Returns a portable node's cluster id. It differs from that of a `Node` with the same founders, because the two kinds
+ * cannot share connections or files.
+ */
 function portableId({ founders, cluster }: Settings): string {
   return clusterIdOf(founders, `portable ${cluster}`);
 }
 
-/** @throws HostError for an address that cannot be parsed, and for plain TCP between machines that was not asked for. */
+/**
+ * Parses the addresses and chooses the TLS settings for TCP.
+ * @throws HostError if an address cannot be parsed, or if members on different machines would use plain TCP without
+ *   `tls: false`.
+ */
 function tcpOptions(settings: Settings): {
   members: ReadonlyMap<string, Address>;
   listen: Address;
@@ -161,7 +172,7 @@ function sharedKeyTls(secret: string): HostTls {
     ...PRE_SHARED_KEYS,
     pskCallback: () => ({ psk, identity: "member" }),
     keyOf: () => psk,
-    // The cipher excludes certificates, and only a member knows the key.
+    // No certificate needs checking: the cipher uses none, and only members know the key.
     checkServerIdentity: () => undefined,
   };
 }

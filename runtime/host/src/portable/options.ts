@@ -20,7 +20,10 @@
 export interface Transport {
   /** Starts to receive. It is called once, before the other methods, and must not wait for other members. */
   open(endpoint: Endpoint): void | Promise<void>;
-  /** Announces the members and their addresses, this one included: after `open`, and again whenever they change. */
+  /**
+   * Tells the transport the addresses of all members, including this one. It is called after `open`, and whenever they
+   * change.
+   */
   setMembers?(addresses: ReadonlyMap<string, string>): void;
   /**
    * Sends a message without waiting. The transport may keep `message`, which nobody else uses afterwards. If the
@@ -32,8 +35,8 @@ export interface Transport {
 }
 
 /**
- * The member for which a transport works.
- *
+ * What a transport gets when it is opened: the local member's name, and the function that delivers messages to that
+ * member.
  * @example
  * socket.onmessage = ({ data }) => endpoint.receive("b", new Uint8Array(data));
  */
@@ -63,7 +66,7 @@ export interface Storage {
    * of its founders instead of a majority. Otherwise two members that restart together could found a second cluster.
    */
   readonly isVolatile?: boolean;
-  /** Is called first. This is the place to take a lock, because two members must never share a storage. */
+  /** Called before any other method. Take a lock here, because two members must never share a storage. */
   open?(): void | Promise<void>;
   /** Returns all blocks with their indexes, in ascending order. A member calls it twice when it starts. */
   read(): AsyncIterable<readonly [number, Uint8Array]> | Iterable<readonly [number, Uint8Array]>;
@@ -102,7 +105,7 @@ export interface HostOptions {
   readonly founders?: readonly string[] | undefined;
   /** A name for the cluster, which keeps two clusters apart if their members have the same names. */
   readonly cluster?: string | undefined;
-  /** Replaces TCP. */
+  /** A transport to use instead of TCP. */
   readonly transport?: Transport | undefined;
   /** The `host:port` at which TCP listens, if that is not this member's address: behind NAT, or in a container. */
   readonly listen?: string | undefined;
@@ -116,7 +119,7 @@ export interface HostOptions {
     | { readonly cert: string; readonly key: string; readonly ca: string }
     | false
     | undefined;
-  /** Replaces the write-ahead log in `dataDir`. */
+  /** A storage to use instead of the write-ahead log in `dataDir`. */
   readonly storage?: Storage | undefined;
   /** The directory for the write-ahead log. It belongs to this member alone, and is created if it does not exist. */
   readonly dataDir?: string | undefined;
@@ -124,7 +127,7 @@ export interface HostOptions {
   readonly logger?: Log | undefined;
 }
 
-/** The names of these options, with which `open` and `run` detect a misspelled one. */
+/** The names of all host options. `open` and `run` use them to detect a misspelled option. */
 export const HOST_OPTIONS: Readonly<Record<keyof HostOptions, true>> = {
   name: true,
   members: true,

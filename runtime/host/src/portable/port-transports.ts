@@ -30,7 +30,7 @@ export function messagePortTransport(
   }
   const attached = new Map<string, { readonly port: Port; readonly detach: () => void }>();
   let endpoint: Endpoint | undefined;
-  // The test for a map narrows no read-only type.
+  // The casts are needed because `instanceof Map` does not narrow a `ReadonlyMap`.
   const record = ports as Readonly<Record<string, Port>>;
   const map = ports instanceof Map ? (ports as ReadonlyMap<string, Port>) : undefined;
   const attach = (peer: string): Port | undefined => {

@@ -1,4 +1,4 @@
-/** Replicated groups on replaced transports and storages, and the guard against lost data (K21). */
+/** Tests replicated groups on custom transports and storages, and the protection against lost data (K21). */
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -67,7 +67,7 @@ class Tabs {
     return members as Three;
   }
 
-  /** Resolves when `from` has sent this many more frames to `to`, which takes some rounds of hellos. */
+  /** Resolves when `from` has sent `count` more frames to `to`, which takes several rounds of hello messages. */
   async sends(from: string, to: string, count: number): Promise<void> {
     const known = this.sent.length;
     await until(
@@ -159,7 +159,7 @@ describe("a portable node", { concurrency: 3 }, () => {
     const refused = await tabs.start("c");
     await isRefusedForLostData(refused, /older copy.*Delete that storage/);
     await refused.stop();
-    // The finding is final, even where nobody repeats it.
+    // The rejection is permanent: the storage stays refused even when no other member is reachable to repeat it.
     tabs.isolated.add("c");
     await isRefusedForLostData(await tabs.start("c"), /older copy/);
   });

@@ -1,8 +1,9 @@
 /**
- * Runs processes and replicated groups on any transport and any log, in Node or in a browser.
+ * Runs processes and replicated groups on any transport and any log, in Node.js or in a browser.
  *
- * The driver and the groups are those of `Node`. What differs is the surroundings: a `Node` owns TCP connections and a
- * data directory, with their metrics and repairs, whereas this class knows only a {@link Transport} and a {@link MemberLog}.
+ * It uses the same driver and groups as `Node`. The difference is what surrounds them: a `Node` owns TCP connections
+ * and a data directory, with metrics and repairs, whereas this class knows only a {@link Transport} and a {@link
+ * MemberLog}.
  */
 
 import { members, traitsOf } from "@quorate/consensus";
@@ -35,18 +36,24 @@ export interface PortableNodeOptions {
   readonly openLog: OpenLog;
   /** False if the processes stay correct when they lose their records, so that a member may come back with an empty log. */
   readonly isPersistent: boolean;
-  /** Whether the log ends with the program. */
+  /** Whether the log is lost when the program exits. */
   readonly isVolatile: boolean;
   readonly logger: Log;
-  /** The node has stopped because of this error, after its start. */
+  /** Called if the node stops because of an error after it has started. */
   readonly onFatal: (error: unknown) => void;
 }
 
-/** How long a start waits for a first answer, so that a refusal is usually an error of the start instead of a later one. */
+/**
+ * How long `start` waits for a first answer from a peer, so that a refusal usually makes `start` throw instead of
+ * stopping the node later.
+ */
 const ANSWER_MS = 500;
-/** A founder logs whom it waits for after this time. */
+/** A founder that is still waiting for confirmations after this long logs which members it is waiting for. */
 const PATIENCE_MS = 5000;
-/** Time for a removed member to receive the commit of its removal, and for a removed leader to hand over. */
+/**
+ * How long a removed member stays connected, so that it can learn that its removal was committed and hand over any
+ * leadership.
+ */
 const REMOVAL_MS = 1000;
 
 export class PortableNode {
@@ -66,22 +73,25 @@ export class PortableNode {
   private reachable: ReadonlyMap<NodeId, string> = new Map();
   /** Groups that wait until the id of this node's storage is known. */
   private readonly deferred = new Set<Hosted>();
-  /** Groups in which this node has requested a replacement that is not answered yet. */
+  /** Groups in which this node, as the leader, is in the middle of replacing a member's storage. */
   private readonly replacing = new Set<Group<unknown>>();
   private log: MemberLog | undefined;
   private isTransportOpen = false;
-  /** The positions of the last record that a process has appended, and of the last such record that is durable. */
+  /**
+   * The log position of the last record that a process has appended. `durable` is the position of the last such record
+   * that is on disk.
+   */
   private appended = 0;
   private durable = 0;
   private state: "new" | "starting" | "running" | "stopped" = "new";
   private starting: Promise<void> | undefined;
   private stopping: Promise<void> | undefined;
-  /** Ends the present wait of {@link start}. Undefined after the start. */
+  /** Ends whatever {@link start} is currently waiting for. Undefined once the start has finished. */
   private wake: (() => void) | undefined;
   private failure: unknown = new HostError({ code: "stopped" });
   private ticker: NodeJS.Timeout | undefined;
   private removal: NodeJS.Timeout | undefined;
-  /** Processes are created before the log is open. */
+  /** Forwards to the log. Processes get this wrapper because they are created before the log is open. */
   private readonly sharedLog: SharedLog = {
     append: (group, record) => (this.appended = this.log!.append(group, record)),
     flush: () => this.log!.flush(),
@@ -200,7 +210,8 @@ export class PortableNode {
     this.isTransportOpen = true;
     await this.options.transport.open({
       name: this.name,
-      // A transport may deliver from within `send`, in the middle of a step, which must not be interrupted (K1).
+      // Deliver in a microtask. A transport may call `receive` from within `send`, in the middle of a step, and steps
+      // must not nest (K1).
       receive: (from, message) => queueMicrotask(() => this.receive(from, message)),
     });
     this.checkNotStopped();
@@ -221,7 +232,10 @@ export class PortableNode {
     this.explainWait();
   }
 
-  /** Waits during the start until `wake` is called. @throws The error that has stopped the node in the meantime. */
+  /**
+   * Suspends the start until `wake` is called.
+   * @throws The error that stopped the node in the meantime, if any.
+   */
   private async until(begin: (wake: () => void) => void): Promise<void> {
     this.checkNotStopped();
     await new Promise<void>((resolve) => begin((this.wake = resolve)));
@@ -242,7 +256,7 @@ export class PortableNode {
     for (const group of this.groups) if (group.isLeader) this.replaceDisks(group);
   }
 
-  /** Gives the new storage of a member the place of its lost one. The next tick tries again if that fails. */
+  /** Swaps a member's new storage into the group in place of its lost one. If that fails, the next tick tries again. */
   private replaceDisks(group: Group<unknown>): void {
     const { logger } = this.options;
     const id = this.sessions.connectedDisks.find(
@@ -287,11 +301,14 @@ export class PortableNode {
     for (const each of this.hosted.values()) each.onDurable(position);
   }
 
-  /** The protocols cope with a lost message (K3), whereas an error would end the process that sent it, or the application. */
+  /**
+   * Sends a frame, and only logs any error. The protocols cope with a lost message (K3), whereas a thrown error would
+   * stop the sending process or the application.
+   */
   private send(to: NodeId, frame: Uint8Array): void {
     if (this.state !== "running") return;
     try {
-      // The interface has no result, but nothing keeps a user's method from being `async`.
+      // `send` is declared to return nothing, but a user's method may still be `async` and reject.
       const result: unknown = this.options.transport.send(to, frame);
       if (result instanceof Promise) result.catch((error: unknown) => this.onSendError(to, error));
     } catch (error) {
@@ -356,7 +373,8 @@ export class PortableNode {
 
   private onMembers(): void {
     if (this.state !== "running") return;
-    // This is called within a step of the group, which a failure of the transport must not interrupt.
+    // Defer the call, because this runs inside a step of the group, and a failing transport must not interrupt the
+    // step.
     soon(() => this.connect(new Map([...this.reachable, ...this.currentMembers()])));
     clearTimeout(this.removal);
     this.removal = setTimeout(() => {
@@ -394,9 +412,10 @@ export class PortableNode {
       return this.sessions.rejoin();
     }
     this.warnings.warn(peer, text);
-    // The peer's log may lag behind.
+    // Being unknown is no reason to stop, because the peer's log may just lag behind.
     if (reason === "unknownNode") return;
-    // A peer that knows another storage may have met a stray one first, so it takes a majority to stop one that has data.
+    // A peer that knows a different storage may have met a stray one first. So it takes a majority of such refusals to
+    // stop a storage that has data.
     const isProven = reason === "outdatedDirectory" || (isDataLost && !this.book.isEstablished);
     const voters = otherVoters(this.name, this.groups, this.options.members.keys());
     if (!isProven && !this.refusals.refuse(peer, reason, voters)) return;
@@ -430,7 +449,7 @@ export class PortableNode {
       { err: error },
       error instanceof Error ? error.message : String(error),
     );
-    // A start that is under way throws the error instead.
+    // If `start` is still running, it throws the error instead.
     if (this.wake === undefined) this.options.onFatal(error);
   }
 

@@ -42,16 +42,22 @@ import type { MemberBook } from "./member-book.ts";
 export const TICK_MS = 100;
 /** A hello is repeated after this many ticks, since any of them may be lost. */
 const HELLO_TICKS = 10;
-/** The positions of other members are written to the book at this interval, if they have changed. */
+/** Every this many ticks, the other members' log positions are saved in the book if they have changed. */
 const SAVE_TICKS = 50;
-/** Messages wait for a handshake up to this size and number of ticks, so that the first ones after a start are not lost. */
+/**
+ * Messages are queued during a handshake, so that the first ones after a start are not lost. These are the limits on
+ * the queue's size and on a message's age.
+ */
 const WAITING_BYTES = 256 << 10;
 const WAITING_TICKS = 100;
 
-/** A majority of confirmations waits this many ticks for the other founders, any of whom might refuse. */
+/**
+ * Even with a majority of confirmations, a new storage waits this many ticks for the other founders, because any of
+ * them might refuse it.
+ */
 const GRACE_TICKS = 10;
 
-/** The node's handshake has the same reasons, and explains them. */
+/** The reasons for a refusal. `transport/handshake.ts` uses the same ones, and explains them. */
 const REASONS = [
   "cluster",
   "unknownNode",
@@ -68,13 +74,13 @@ export interface Refusal {
 interface Hello extends Lineage {
   readonly type: "hello";
   readonly cluster: string;
-  /** The receiver's start that the sender has admitted, or "". */
+  /** The id of the receiver's start that the sender has admitted, or "" if it has admitted none. */
   readonly admitted: string;
   /** Whether the sender still waits to hear that the receiver has admitted it. */
   readonly wantsAnswer: boolean;
-  /** Whether the sender, if its storage is new, waits for all founders. */
+  /** Whether the sender's storage is in memory. If so, it waits for all founders while it is new. */
   readonly isVolatile: boolean;
-  /** The voters in the sender's log. The list is empty while that log is. */
+  /** The voters according to the sender's log. Empty if that log is empty. */
   readonly voters: readonly NodeId[];
   /** The members in the sender's log. A receiver that was down learns from it who was added in the meantime. */
   readonly members: readonly { readonly member: NodeId; readonly address: string }[];
@@ -84,7 +90,7 @@ type Frame =
   | Hello
   | ({ readonly type: "refusal"; readonly to: string } & Refusal)
   | { readonly type: "position"; readonly from: string; readonly position: number }
-  /** The bytes of a process's message follow. */
+  /** The header of a process's message. The message's own bytes follow it. */
   | {
       readonly type: "message";
       readonly from: string;
@@ -112,9 +118,9 @@ const frameCodec: Codec<Frame> = union<Frame>({
 });
 
 interface Session {
-  /** The peer's start that this member has admitted, or "". */
+  /** The id of the peer's start that this member has admitted, or "" if there is none. */
   admitted: string;
-  /** The peer's start that is being written to the book. */
+  /** The id of the peer's latest start, which is admitted once it is durable in the book. */
   admitting: string;
   /** Whether the peer has admitted this member's present start. */
   isAdmittedThere: boolean;
@@ -130,27 +136,30 @@ export interface SessionsOptions {
   readonly founders: readonly NodeId[];
   /** False if the processes stay correct when they lose their records, so that a new storage is no danger. */
   readonly isPersistent: boolean;
-  /** Whether the storage ends with the program. */
+  /** Whether the storage is lost when the program exits. */
   readonly isVolatile: boolean;
-  /** The voters in this member's log, or none while that is empty. */
+  /** Returns the voters according to this member's log, or none while that log is empty. */
   readonly voters: () => readonly NodeId[];
-  /** Whether the groups have given the place of this disk to another one. */
+  /** Whether the groups have replaced this disk with another one. */
   readonly isReplaced: (diskId: NodeId) => boolean;
   readonly onEstablished: () => void;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   /**
-   * The position of the last durable record of a process. The book's own records must not count, because two idle members
-   * would keep each other writing for ever.
+   * Returns the position of the last durable record that a process wrote. The book's own records must not count, or two
+   * idle members would keep recording each other's positions forever.
    */
   readonly durablePosition: () => number;
   /** The members in this member's log, with their addresses. */
   readonly members: () => ReadonlyMap<NodeId, string>;
-  /** Returns the reason why a sender is no member, or undefined if it is one. */
+  /** Returns a refusal if the sender is not a member, or undefined if it is one. */
   readonly refusalOf: (peer: NodeId) => Refusal | undefined;
   readonly onMembers: (from: NodeId, members: Hello["members"]) => void;
   readonly onAdmitted: (by: NodeId) => void;
   readonly onRefused: (by: NodeId, refusal: Refusal) => void;
-  /** @throws MalformedInput */
+  /**
+   * Delivers a message to the process with the id `group`.
+   * @throws MalformedInput
+   */
   readonly onMessage: (from: NodeId, group: number, reader: Reader) => void;
 }
 
@@ -162,7 +171,7 @@ export class Sessions implements SharedTransport {
   private ticks = 0;
   /** The tick at which a majority had confirmed this storage. */
   private confirmedAt: number | undefined;
-  /** While a replacement's new id is not durable yet, nothing is sent or received. */
+  /** True while this storage's new id as a replacement is not durable yet. Nothing is sent or received meanwhile. */
   private isReplacing = false;
   private reportedPosition = 0;
   private hasUnsavedPositions = false;
@@ -172,7 +181,7 @@ export class Sessions implements SharedTransport {
     this.book = options.book;
   }
 
-  /** The founders that have not admitted this member yet, if it still needs some of them. */
+  /** The founders that have not admitted this member yet. Empty once the member is established. */
   get awaited(): readonly NodeId[] {
     if (this.isEstablished) return [];
     return this.options.founders.filter(
@@ -189,7 +198,7 @@ export class Sessions implements SharedTransport {
     });
   }
 
-  /** Turns this new storage into the replacement of a lost one, and introduces it again. */
+  /** Turns this new storage into the replacement for a lost one, and then greets all peers again under its new id. */
   rejoin(): void {
     this.isReplacing = true;
     for (const session of this.sessions.values()) session.isAdmittedThere = false;
@@ -221,7 +230,8 @@ export class Sessions implements SharedTransport {
     const isHelloDue = ++this.ticks % HELLO_TICKS === 0;
     const position = this.options.durablePosition();
     for (const [peer, session] of this.sessions) {
-      // Right after a start, the transport is probably still connecting, and has dropped the first hello.
+      // Repeat the hello on every tick at first. Right after a start, the transport is probably still connecting and
+      // has dropped it.
       if (isHelloDue || (this.ticks < HELLO_TICKS && !session.isAdmittedThere))
         this.greet(peer, session);
       if (session.isAdmittedThere && (isHelloDue || position !== this.reportedPosition)) {
@@ -262,7 +272,10 @@ export class Sessions implements SharedTransport {
     }
   }
 
-  /** @throws MalformedInput */
+  /**
+   * Handles a frame from the transport.
+   * @throws MalformedInput
+   */
   receive(from: NodeId, data: Uint8Array): void {
     if (this.isReplacing) return;
     const reader = new Reader(data);
@@ -343,7 +356,8 @@ export class Sessions implements SharedTransport {
       return { reason: "outdatedDirectory", text: `${subject} was replaced by another one` };
     const seen = book.known.get(id);
     if (!options.isPersistent || seen === undefined || !hasLostData(hello, seen)) return undefined;
-    // This member has relied on no vote so far, and the sender will also ask every founder that may have.
+    // Accept the sender anyway. This member is new, so it has not relied on any of the sender's votes, and the sender
+    // must also get past every founder that may have.
     if (!book.isEstablished && hello.isVolatile) return undefined;
     return seen.directory === hello.disk.directory
       ? {
@@ -358,9 +372,10 @@ export class Sessions implements SharedTransport {
 
   private record(diskId: NodeId, { disk }: Hello): void {
     const { known } = this.book;
-    // The logs of the groups remember replaced disks, so the book need not grow with each restart of a member in memory.
+    // Forget replaced disks, which the groups' logs remember anyway. Otherwise the book would grow with each restart of
+    // an in-memory member.
     for (const id of known.keys()) if (this.options.isReplaced(id)) known.delete(id);
-    // A repeated hello must not take back the positions that were reported after it.
+    // A repeated hello must not overwrite the later positions that the peer has reported since.
     if (known.get(diskId)?.start !== disk.start) known.set(diskId, disk);
   }
 
@@ -374,7 +389,7 @@ export class Sessions implements SharedTransport {
   private establish(): void {
     if (this.isEstablished || !this.isConfirmed()) return;
     this.book.isEstablished = true;
-    // Nothing waits for this record, because any vote is appended after it and so cannot be durable without it.
+    // There is no need to wait for this record. Any vote is appended after it, so no vote can be durable without it.
     this.book.save();
     this.options.onEstablished();
     this.release();
@@ -388,7 +403,8 @@ export class Sessions implements SharedTransport {
     const confirmations = new Map<NodeId, readonly NodeId[]>();
     for (const [node, { hello, isAdmittedThere }] of this.sessions) {
       if (hello === undefined || !isAdmittedThere) continue;
-      // An empty replacement knows that the cluster is not new, and it knows nothing else.
+      // An empty replacement cannot confirm anything: it knows that the cluster is not new, but not which storages it
+      // had met.
       const isReplacement = diskIdOf({ node, disk: hello.disk }) !== node;
       if (hello.voters.length > 0 || !isReplacement) confirmations.set(node, hello.voters);
     }
@@ -438,7 +454,7 @@ export class Sessions implements SharedTransport {
   }
 }
 
-/** Bytes that are encoded already, and take up the rest of their frame. */
+/** A codec for bytes that are already encoded. They take up the rest of their frame. */
 export const RAW: Codec<Uint8Array> = {
   write: (writer, body) => writer.raw(body),
   read: (reader) => reader.take(reader.left),

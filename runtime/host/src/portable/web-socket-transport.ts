@@ -27,18 +27,21 @@ export type WebSocketLike = {
 };
 
 export interface WebSocketOptions {
-  /** The relay of the members that have no address of their own: `wss://example.com/relay?token=…`. */
+  /** The URL of the relay for members that have no address of their own, such as `wss://example.com/relay?token=…`. */
   readonly url?: string | undefined;
   /** Opens a connection. Pass it to add headers or certificates, and on Node 20, which has no `WebSocket` built in. */
   readonly connect?: ((url: string) => WebSocketLike) | undefined;
 }
 
 const OPEN = 1;
-/** Messages to a peer are dropped while this much waits in its socket, so that a slow one cannot fill the memory. */
+/** Messages are dropped while this many bytes are queued in a socket, so that a slow peer cannot exhaust the memory. */
 const UNSENT_BYTES = 64 << 20;
 const FIRST_RETRY_MS = 50;
 const LAST_RETRY_MS = 1000;
-/** A relay echoes an empty frame. A connection that stays silent from one such probe to the next is replaced. */
+/**
+ * How often a member sends an empty frame, which the relay echoes. A connection that stays silent from one probe to the
+ * next is replaced.
+ */
 const PROBE_MS = 10_000;
 
 /**
@@ -93,7 +96,7 @@ function builtIn(): (url: string) => WebSocketLike {
   );
 }
 
-/** A member's connection to one relay, which is opened again whenever it ends. */
+/** A member's connection to one relay. It reconnects whenever the socket closes. */
 class RelayConnection {
   private readonly connect: () => WebSocketLike;
   private readonly endpoint: Endpoint;
@@ -139,13 +142,16 @@ class RelayConnection {
       if (frame !== undefined && frame.name !== "")
         this.endpoint.receive(frame.name, frame.message);
     });
-    // Not every runtime follows a failed attempt with `close`.
+    // Listen for `error` too, because not every runtime emits `close` after a failed attempt.
     for (const type of ["close", "error"] as const) {
       socket.addEventListener(type, () => socket === this.socket && this.reconnect());
     }
   }
 
-  /** A connection whose other end has vanished reports nothing, and a browser cannot send a ping. */
+  /**
+   * Checks that the relay is still alive. A socket reports nothing when its other end vanishes, and a browser cannot
+   * send WebSocket pings.
+   */
   private probe(): void {
     if (this.socket === undefined) return;
     if (!this.hasHeard && this.socket.bufferedAmount === 0) return this.reconnect();
@@ -228,7 +234,8 @@ function frameOf(name: string, message: Uint8Array): Uint8Array<ArrayBuffer> {
 /** Returns undefined if the event holds no frame of this protocol. */
 function parse(event: object): { readonly name: string; readonly message: Uint8Array } | undefined {
   if (!("data" in event) || typeof event.data !== "object") return undefined;
-  // The socket's `binaryType` makes it an ArrayBuffer, though in Jest one of another realm, which fails `instanceof`.
+  // The socket's `binaryType` guarantees an `ArrayBuffer`. `instanceof` would not work, because in Jest it comes from
+  // another realm.
   const reader = new Reader(new Uint8Array(event.data as ArrayBuffer));
   try {
     return { name: text.read(reader), message: reader.take(reader.left) };

@@ -1,24 +1,28 @@
 /**
- * Calls between two threads. They arrive in the order in which they were made, and those of one task travel together.
- * Arguments and results are copied, so they must be plain data. An error keeps its class if that is listed.
+ * Remote procedure calls between two threads. Calls arrive in the order in which they were made, and all calls from one
+ * task are sent as one batch. Arguments and results are copied, so they must be plain data. An error keeps its class if
+ * that class is in the `errors` option.
  */
 
 import type { MessagePort } from "node:worker_threads";
 
 type Methods<T> = { readonly [Name in keyof T]: (...parameters: never[]) => unknown };
 
-/** The methods that the other thread serves. */
+/** A proxy for the methods that the other thread serves. */
 export interface Far<T extends Methods<T>> {
   /** Calls a method without waiting for it. */
   tell<Name extends keyof T & string>(name: Name, ...parameters: Parameters<T[Name]>): void;
-  /** Rejects with the method's error, or with that of {@link Channel.close}. */
+  /**
+   * Calls a method and resolves to its result. Rejects with the method's error, or with the error passed to {@link
+   * Channel.close}.
+   */
   call<Name extends keyof T & string>(
     name: Name,
     ...parameters: Parameters<T[Name]>
   ): Promise<Awaited<ReturnType<T[Name]>>>;
 }
 
-/** A call, with the id 0 if it gets no response, or a response. */
+/** A call or a response. A call with the id 0 expects no response. */
 type Message =
   | readonly [type: "call", id: number, name: string, parameters: readonly unknown[]]
   | readonly [type: "pause", id: number, gate: SharedArrayBuffer]
@@ -26,7 +30,7 @@ type Message =
   | readonly [type: "error", id: number, error: PlainError];
 
 export interface PlainError {
-  /** Index of its class in {@link ChannelOptions.errors}; -1 for others. */
+  /** Index of the error's class in {@link ChannelOptions.errors}, or -1 if the class is not listed. */
   readonly kind: number;
   readonly fields: object;
 }
@@ -47,9 +51,9 @@ export interface ChannelOptions {
   readonly port: Pick<MessagePort, "postMessage"> & {
     on(event: "message", listener: (messages: readonly Message[]) => void): unknown;
   };
-  /** The same list in both threads. */
+  /** The error classes to preserve between the threads. Both threads must pass the same list. */
   readonly errors: readonly (new (...parameters: never[]) => Error)[];
-  /** A method that was called by `tell` has thrown. */
+  /** Called when a method that was invoked with `tell` throws, since there is no caller to report to. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -68,9 +72,9 @@ export class Channel {
     });
   }
 
-  /** Adds methods for the other thread. Their names must differ from those of earlier ones. */
+  /** Registers methods that the other thread can call. Their names must differ from those registered earlier. */
   serve<T extends Methods<T>>(methods: T): void {
-    // `Far` checks the parameters of each call.
+    // The cast is safe because `Far` type-checks the parameters of each call.
     for (const [name, method] of Object.entries(methods)) this.methods.set(name, method as never);
   }
 
@@ -81,7 +85,10 @@ export class Channel {
     };
   }
 
-  /** Pauses the other thread while the 32-bit number in `gate` is 1. Resolves when it runs no further code. */
+  /**
+   * Blocks the other thread for as long as the 32-bit number in `gate` is 1. Resolves once that thread has stopped
+   * running code.
+   */
   pause(gate: SharedArrayBuffer): Promise<void> {
     return this.request((id) => ["pause", id, gate]);
   }
@@ -93,7 +100,7 @@ export class Channel {
     this.calls.clear();
   }
 
-  /** An error as a parameter of a call. */
+  /** Converts an error to plain data, so that it can be passed to the other thread. */
   plain(thrown: unknown): PlainError {
     const error = thrown instanceof Error ? thrown : new Error(String(thrown));
     const names = ERROR_FIELDS.filter((name) => name in error);
@@ -103,10 +110,10 @@ export class Channel {
     return { kind: this.options.errors.findIndex((each) => error instanceof each), fields };
   }
 
-  /** The error that the other thread has passed to {@link plain}. */
+  /** Rebuilds an error that the other thread converted with {@link plain}. */
   errorOf({ kind, fields }: PlainError): Error {
     const { prototype } = this.options.errors[kind] ?? Error;
-    // The constructors have parameters of their own.
+    // Set the prototype instead of calling the constructor, because each error class takes different parameters.
     return Object.setPrototypeOf(Object.assign(new Error(), fields), prototype as Error) as Error;
   }
 

@@ -1,12 +1,12 @@
 /**
- * Terminates a worker thread where it is safe. A call of `lmdb` 3.5.9 that begins while its thread is being terminated
- * aborts the process, so the thread is paused between two tasks first.
+ * Terminates a worker thread at a safe point. With `lmdb` 3.5.9, a call that begins while its thread is being
+ * terminated aborts the whole process. So the thread is first paused between two tasks.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Worker } from "node:worker_threads";
 
-/** A thread that does not pause within this time is in a long computation, and is terminated there. */
+/** A thread that does not pause within this time is in a long computation, and is terminated anyway. */
 const PAUSE_MS = 1000;
 
 /** @param pause - Pauses the thread while the 32-bit number in `gate` is 1. It settles when the thread is paused or has ended. */

@@ -1,4 +1,7 @@
-/** A group that runs in another thread, as the rest of the node sees it: a recent copy of its facts, and methods that ask it. */
+/**
+ * The main thread's proxy for a group that runs in a worker thread. It holds a recent copy of the group's status, and
+ * forwards method calls to the thread.
+ */
 
 import type { ReplicaOutput } from "@quorate/consensus";
 
@@ -14,7 +17,7 @@ import {
 import type { Far } from "./channel.ts";
 import type { ToThread } from "./messages.ts";
 
-/** Deadline of a call that has none as its last parameter. */
+/** The timeout for a call that does not have one as its last parameter. */
 const CALL_MS = 15_000;
 const MAX_LATENCIES = 5000;
 
@@ -33,7 +36,7 @@ export class GroupCopy {
     const methods = METHODS.map((name) => [name, (...all: unknown[]) => this.ask(name, all)]);
     this.group = {
       ...fields,
-      // Each has the parameters and the result of the group's method.
+      // The cast is safe because each forwarding function takes and returns the same as the group's method.
       ...(Object.fromEntries(methods) as Pick<NodeGroup, (typeof METHODS)[number]>),
       isStopped: false,
       get isLeader() {
@@ -65,7 +68,10 @@ export class GroupCopy {
     if (output !== undefined) for (const listener of this.listeners) listener(output);
   }
 
-  /** The deadline of the method passes only when the thread has time for it, so this one has another. */
+  /**
+   * Forwards a call to the thread. It has a timer of its own, because the timeout in the thread cannot fire while that
+   * thread is busy.
+   */
   private ask(method: GroupMethod, parameters: readonly unknown[]): Promise<unknown> {
     const { id, isStopped } = this.group;
     if (isStopped) return Promise.reject(stopped(true));
@@ -92,7 +98,8 @@ export class GroupCopy {
         ({ isLast } = slice);
       }
     }
-    // A generator that has not begun would not run a `finally` block.
+    // Override `return` to release the snapshot, because a generator that has not started would not run a `finally`
+    // block.
     return Object.assign(all(), {
       return: () => {
         far.tell("endSequence", sequence);

@@ -1,4 +1,4 @@
-/** What the two ends of a thread with processes ask of each other: `ThreadProcesses` in the node, and `ThreadNode`. */
+/** The calls between `ThreadProcesses` in the main thread and `ThreadNode` in a worker thread. */
 
 import type { NodeId } from "@quorate/kernel";
 
@@ -7,7 +7,7 @@ import type { NodeEvent } from "../group/hosted-group.ts";
 import type { PlainError } from "./channel.ts";
 import type { GroupFacts, GroupMethod, GroupOutput } from "../group/node-group.ts";
 
-/** What changes in the node, and is read in the thread. */
+/** The node state that the worker thread needs to read. The node sends it with each poll. */
 export interface Environment {
   readonly peers: ReadonlyMap<NodeId, boolean>;
   /** The time of day of the cluster, minus {@link processMs}. */
@@ -15,42 +15,48 @@ export interface Environment {
   readonly isClockUnchecked: boolean;
 }
 
-/** A part of a sequence of byte arrays that the thread generates: a checkpoint, or a state for a backup. */
+/** A batch of byte arrays from a long sequence that the thread generates: a checkpoint, or a snapshot for a backup. */
 export interface Slice {
   readonly items: readonly Uint8Array[];
   readonly isLast: boolean;
 }
 
-/** Methods of the thread. `id` is that of a process. */
+/** The methods that the worker thread serves. `id` is always a process's id. */
 export interface ToThread {
   recover(id: number, record: Uint8Array): void;
   defer(id: number): void;
   start(id: number, diskId: NodeId | undefined): void;
   stop(id: number): void;
   closeFiles(id: number): Promise<void>;
-  /** The first `count` records of this run of the process are durable. */
+  /** Reports that the first `count` records that the process has written since its start are durable. */
   durable(id: number, count: number): void;
   unreachable(id: number, peer: NodeId): void;
   receive(id: number, from: NodeId, message: Uint8Array): void;
-  /** Sends the facts of all groups before it returns. */
+  /** Updates the thread's environment. The thread sends the status of all its groups before it returns. */
   poll(environment: Environment): void;
   askGroup(id: number, method: GroupMethod, parameters: readonly unknown[]): Promise<unknown>;
   openState(id: number): Omit<GroupState, "pieces"> & { readonly sequence: number };
   nextSlice(sequence: number): Slice;
   endSequence(sequence: number): void;
-  /** The checkpoint with this sequence is complete. */
+  /** Reports that the checkpoint with this sequence id is completely on disk. */
   checkpointed(id: number, sequence: number): void;
 }
 
-/** Methods of the node. */
+/** The methods that the main thread serves. */
 export interface FromThread {
-  /** @param group - Undefined for a process that is no group. */
+  /**
+   * Registers a process with the node.
+   * @param group - The group's initial status, or undefined if the process is not a replicated group.
+   */
   add(id: number, group: GroupFacts | undefined): void;
   append(id: number, record: Uint8Array, placeholder: Uint8Array | undefined): void;
   flush(): void;
   checkpoint(id: number, sequence: number): void;
   send(id: number, to: NodeId, message: Uint8Array, kind: MessageKind): void;
-  /** @param output - What has changed them, if it is for the listeners of the group. */
+  /**
+   * Updates the main thread's copy of a group's status.
+   * @param output - The output that caused the update, if the group's listeners should get it.
+   */
   facts(id: number, facts: GroupFacts, output?: GroupOutput): void;
   members(committed: boolean): void;
   noted(group: string, type: string): void;
@@ -59,10 +65,13 @@ export interface FromThread {
   fail(error: PlainError): void;
 }
 
-/** Monotonic milliseconds that are the same in all threads. */
+/** Returns a monotonic time in milliseconds that is the same in all threads. */
 export function processMs(): number {
   return Number(process.hrtime.bigint() / 1000n) / 1000;
 }
 
-/** A heartbeat is an urgent message of a group's log. Other urgent ones, such as those of reads, reset no election timer. */
+/**
+ * `heartbeat` marks an urgent message from a group's consensus protocol, which the main thread repeats while the worker
+ * is busy. Other urgent messages, such as those for reads, do not reset election timers.
+ */
 export type MessageKind = "ordinary" | "urgent" | "heartbeat";

@@ -1,4 +1,7 @@
-/** A thread with a journal. A command is a number of milliseconds for which applying it blocks the thread. */
+/**
+ * A worker thread that hosts a journal. Each command is a number, and applying it blocks the thread for that many
+ * milliseconds.
+ */
 
 import { parentPort, workerData } from "node:worker_threads";
 

@@ -1,6 +1,7 @@
 /**
- * The node as a service in a worker thread sees it. The service's processes run here, with their own drivers and timers. Their
- * records and messages go to the log and the connections of the node, through `ThreadProcesses`.
+ * Stands in for the node inside a service's worker thread. The service's processes run in this thread, with their own
+ * drivers and timers. Their records and messages go through `ThreadProcesses` in the main thread to the node's log and
+ * connections.
  */
 
 import type { ReplicaVocabulary, VirtualLogVocabulary } from "@quorate/consensus";
@@ -35,7 +36,7 @@ import {
   type ToThread,
 } from "./messages.ts";
 
-/** What a service can use of its node in any thread. */
+/** The part of a node that a service can use, whether it runs in the main thread or in a worker. */
 export interface ServiceNode extends Pick<
   Node,
   "name" | "turn" | "logger" | "peers" | "replicate" | "host"
@@ -53,7 +54,9 @@ export interface ThreadNodeOptions {
   readonly logger: Logger;
 }
 
-/** Limits of a slice of a sequence. */
+/**
+ * A checkpoint or snapshot is sent to the main thread in batches, each limited to about this size and this much work.
+ */
 const SLICE_BYTES = 1 << 20;
 const SLICE_MS = 3;
 
@@ -72,9 +75,9 @@ export class ThreadNode implements ServiceNode {
   private readonly groups = new Map<number, Group<unknown>>();
   private readonly sequences = new Map<number, Iterator<Uint8Array>>();
   private lastSequence = 0;
-  /** Checkpoints that may still be completed, by their sequences. */
+  /** The checkpoints that are still being written, by sequence id. */
   private readonly checkpoints = new Map<number, { id: number; records: Checkpoint<Uint8Array> }>();
-  /** The node sends the first one before anything else. */
+  /** A placeholder until the node's first poll, which arrives before any other call. */
   private environment: Environment = { peers: new Map(), clockOffsetMs: 0, isClockUnchecked: true };
   private readonly writer = new Writer();
   private readonly transport: SharedTransport = {
@@ -170,7 +173,7 @@ export class ThreadNode implements ServiceNode {
     return hosted.driver;
   }
 
-  /** The log of one process. Its positions count the records of that process. */
+  /** Creates one process's view of the node's log. Its positions count only that process's records. */
   private log(): SharedLog {
     const { far } = this;
     let count = 0;
@@ -244,7 +247,7 @@ export class ThreadNode implements ServiceNode {
 }
 
 function kindOfUrgent(message: unknown): MessageKind {
-  // Only replicas have urgent messages.
+  // The cast is safe because only replicas send urgent messages.
   const { type } = message as ReplicaVocabulary<VirtualLogVocabulary, unknown>["Message"];
   return type === "log" ? "heartbeat" : "urgent";
 }
@@ -255,9 +258,10 @@ function sliceOf(sequence: Iterator<Uint8Array>): Slice {
   for (let bytes = 0; bytes < SLICE_BYTES && (bytes === 0 || performance.now() < deadline);) {
     const next = sequence.next();
     if (next.done === true) return { items, isLast: true };
-    // The next item may overwrite these bytes.
+    // Copy the item, because the next one may reuse its buffer.
     items.push(new Uint8Array(next.value));
-    // A backup waits for the repair of a value, which needs further turns of this thread.
+    // An empty item means that a backup is waiting for a value to be repaired. Stop here, because the repair needs this
+    // thread's event loop.
     if (next.value.length === 0) break;
     bytes += next.value.length;
   }

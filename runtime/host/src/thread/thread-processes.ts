@@ -1,8 +1,10 @@
 /**
- * The processes of a worker thread, on their node: passes events to the `ThreadNode` there, and carries out its effects.
+ * Represents a worker thread's processes in the main thread. It passes their input to the `ThreadNode` in the worker,
+ * and writes their records and sends their messages for them.
  *
- * While the thread is busy with one long task, such as a large document, the node repeats the last heartbeat that each process has
- * sent to each peer. So a task that all members compute causes no election. This is safe, since the network may repeat any message (K3).
+ * While the worker is busy with one long task, such as a large document, this class keeps repeating the last heartbeat
+ * that each process sent to each peer. So a task that all members compute causes no election. That is safe, because the
+ * network may duplicate any message (K3).
  */
 
 import type { Codec, NodeId } from "@quorate/kernel";
@@ -39,26 +41,32 @@ export interface ThreadSurroundings {
 
 export interface ThreadOptions {
   readonly channel: Channel;
-  /** The thread cannot go on. Its processes must be suspended during this call. */
+  /** Called when the thread cannot continue. The callback must suspend the thread's processes before it returns. */
   readonly onFailure: (error: unknown) => void;
-  /** The last of its processes has stopped. */
+  /** Called when the last of the thread's processes has stopped. */
   readonly onStopped: () => void;
 }
 
-/** A process of the thread that has not stopped. */
+/** What the main thread tracks for each running process in the worker. */
 interface Link {
   readonly copy: GroupCopy | undefined;
-  /** Positions in the log of its records that are not durable yet, and the number of those that are. */
+  /** The log positions of the process's records that are not durable yet. `durable` counts those that are. */
   readonly places: number[];
   durable: number;
-  /** Its last heartbeat to each peer. */
+  /** The last heartbeat that the process sent to each peer. */
   readonly heartbeats: Map<NodeId, Uint8Array>;
 }
 
 const POLL_MS = 100;
-/** After this time in one task, the other members may replace the leaders of this thread. */
+/**
+ * Heartbeats are repeated for at most this long. If the thread is still busy then, the other members may elect new
+ * leaders.
+ */
 const REPEAT_MS = 30_000;
-/** Messages for a busy thread; further ones are dropped (K3). */
+/**
+ * Limit on the bytes of messages that are queued for a busy thread. Further messages are dropped, which protocols
+ * tolerate (K3).
+ */
 const UNREAD_BYTES = 64 << 20;
 
 const ENCODED: Codec<Uint8Array> = {
@@ -72,7 +80,7 @@ export class ThreadProcesses {
   private readonly far: Far<ToThread>;
   private readonly links = new Map<number, Link>();
   private readonly timer = setInterval(() => this.tick(), POLL_MS).unref();
-  /** Time of the tick that the thread has not answered yet. */
+  /** When the poll that the thread has not answered yet was sent. Undefined if there is none. */
   private polledMs: number | undefined;
   private unreadBytes = 0;
 
@@ -89,12 +97,15 @@ export class ThreadProcesses {
     return this.links.size;
   }
 
-  /** For how long the thread has not answered. */
+  /** How long the thread has been leaving a poll unanswered. */
   get busyMs(): number {
     return this.polledMs === undefined ? 0 : performance.now() - this.polledMs;
   }
 
-  /** Resolves when the thread has handled all earlier events and the copies of its groups are current, or it has ended. */
+  /**
+   * Resolves when the thread has handled all earlier events and has sent its groups' current status, or when it has
+   * exited.
+   */
   poll(): Promise<void> {
     const { peers, clock } = this.surroundings.node;
     const time = {
@@ -104,7 +115,7 @@ export class ThreadProcesses {
     return this.far.call("poll", { peers, ...time }).catch(() => {});
   }
 
-  /** The thread has ended. */
+  /** Stops polling. Call this when the thread has exited. */
   close(): void {
     clearInterval(this.timer);
   }
@@ -132,7 +143,8 @@ export class ThreadProcesses {
     const { node, log, transport, onEvent, onMembers } = this.surroundings;
     const { channel, onFailure } = this.options;
     const { links } = this;
-    // A process that has stopped here may have taken further steps in the thread. They are lost, as in a crash.
+    // A process that has stopped here may still have taken steps in the thread. Their effects are dropped, as in a
+    // crash.
     return {
       add: (id, facts) => this.add(id, facts),
       append: (id, record, placeholder) => {
@@ -163,7 +175,7 @@ export class ThreadProcesses {
     const copy = facts && new GroupCopy(facts, far);
     const link: Link = { copy, places: [], durable: 0, heartbeats: new Map() };
     const hosted: Hosted = {
-      // The bytes of records and messages are overwritten later.
+      // Copy records and messages before sending them, because their buffers are reused.
       recover: (record) => far.tell("recover", id, new Uint8Array(record)),
       recovered: () => this.poll(),
       defer: () => far.tell("defer", id),
@@ -172,7 +184,7 @@ export class ThreadProcesses {
         far.tell("stop", id);
         if (links.delete(id) && links.size === 0) this.options.onStopped();
       },
-      // It fails if the thread ends first, which closes them, too.
+      // The call fails if the thread exits first. That is harmless, because exiting closes the files too.
       close: () => far.call("closeFiles", id).catch(() => {}),
       onDurable: (place) => {
         const count = link.places.findLastIndex((each) => each <= place) + 1;
@@ -205,7 +217,7 @@ export class ThreadProcesses {
     return {
       next: () => {
         if (at < slice.items.length) return { value: slice.items[at++]! };
-        // The suspension of the process abandons the checkpoint.
+        // If fetching a batch fails, `onFailure` suspends the process, which abandons this checkpoint.
         return slice.isLast ? end() : { value: load().catch(options.onFailure) };
       },
       return: end,

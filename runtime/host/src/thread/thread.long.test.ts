@@ -61,7 +61,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
     const { nodes, sleep } = await start(t, ["n1", "n2", "n3"], engine);
     const terms = async (): Promise<readonly number[]> => {
       await sleep(0);
-      // The responses are the leader's last urgent messages before the command, and are no heartbeats.
+      // These reads make the leader's last urgent messages read responses, which must not be mistaken for heartbeats.
       await Promise.all(nodes.map(({ groups }) => groups[0]!.read("linearizable", 60_000)));
       return nodes.map(({ groups }) => groups[0]!.status().term);
     };

@@ -1,4 +1,4 @@
-/** The certificates of nodes at connections between them. */
+/** TLS settings and certificate checks for the connections between nodes. */
 
 import { constants } from "node:crypto";
 import type {
@@ -16,8 +16,8 @@ import { givenName } from "../members/reused-name.ts";
 import type { Refused } from "./handshake.ts";
 
 /**
- * Certificates for connections between nodes: both sides show one signed by
- * `ca`, issued to the node's name (as a DNS name in its subjectAltName).
+ * Certificates for connections between nodes. Each side presents a certificate that is signed by `ca`, and that has the
+ * node's name as a DNS name in its subjectAltName.
  */
 export interface PeerTls {
   readonly cert: string;
@@ -26,20 +26,24 @@ export interface PeerTls {
   readonly revoked?: RevocationLists | undefined;
 }
 
-/** Certificates that are issued to the hosts in the members' addresses instead of their names, or pre-shared keys. */
+/**
+ * An alternative to {@link PeerTls}: certificates that are issued to the members' hosts instead of their names, or
+ * pre-shared keys.
+ */
 export interface HostTls extends SecureContextOptions, CommonConnectionOptions {
   /** Returns an error if a member at `host` must not have this certificate. Both ends of a connection call it. */
   readonly checkServerIdentity: (host: string, certificate: PeerCertificate) => Error | undefined;
   /** The identity and pre-shared key with which this node connects. `ciphers` must then exclude certificates. */
   readonly pskCallback?: ConnectionOptions["pskCallback"];
-  /** The pre-shared key of an identity that may connect to this node. */
+  /** Returns the pre-shared key for an identity, or undefined if that identity may not connect to this node. */
   readonly keyOf?: (identity: string) => Uint8Array | undefined;
 }
 
 /**
  * The TLS settings for members that share a key instead of having certificates.
- * The only cipher suite has no certificates, whereas in TLS 1.3 a server may ignore the key and show a certificate.
- * Its key exchange gives forward secrecy, which a session ticket would undo.
+ *
+ * They force TLS 1.2 with a cipher suite that uses no certificates, because in TLS 1.3 a server may ignore the key and
+ * present a certificate. Session tickets are off, because they would undo the forward secrecy of the key exchange.
  */
 export const PRE_SHARED_KEYS: SecureContextOptions = {
   minVersion: "TLSv1.2",
@@ -52,15 +56,20 @@ export function isHostTls(certificates: PeerTls | HostTls | undefined): certific
   return certificates !== undefined && "checkServerIdentity" in certificates;
 }
 
-/** Options of a port at which both ends show a certificate, or have the same pre-shared key. */
+/**
+ * Returns the options for a listening port at which both ends present a certificate, or have the same pre-shared key.
+ */
 export function mutualTls(certificates: PeerTls | HostTls): RenewableOptions {
   const keyOf = isHostTls(certificates) ? certificates.keyOf : undefined;
-  // At a port, node:tls calls this option with other parameters.
+  // On the server side, `node:tls` calls `pskCallback` with different parameters.
   const pskCallback = keyOf && ((_socket: unknown, identity: string) => keyOf(identity) ?? null);
   return { ...certificates, pskCallback, requestCert: true, rejectUnauthorized: true };
 }
 
-/** The certificate of a dialler must be issued to the node named in its hello, or fit the host in that node's address. */
+/**
+ * Checks the certificate of a node that has connected to this one. It must be issued to the name in the node's hello,
+ * or match the host in that node's address.
+ */
 export function checkIdentity(
   socket: TLSSocket,
   node: NodeId,

@@ -5,7 +5,7 @@ import { Delivery, type DeliveryVerdict } from "./delivery.ts";
 
 const HANDSHAKE = 300;
 
-/** The verdicts on one report a second, after 5,000 bytes were sent. */
+/** Sends 5,000 bytes, then feeds in the peer's reports at regular intervals, and returns the verdict for each. */
 function verdicts(received: readonly number[], everyMs: number = 1000): readonly DeliveryVerdict[] {
   const delivery = new Delivery();
   delivery.onSent(5000);

@@ -5,9 +5,12 @@
  * wrong MTU does: in both cases heartbeats are answered while entries are not. The byte counts show the difference.
  */
 
-/** A connection is blocked if the peer has kept reporting for this long, but has received nothing of what waits. */
+/**
+ * A connection counts as blocked if the peer keeps reporting for this long without having received any of the queued
+ * data.
+ */
 export const BLOCKED_MS = 10_000;
-/** It also takes this many reports, so that a pause of either process does not count as a fault of the network. */
+/** Being blocked also takes this many reports, so that a pause in either process is not blamed on the network. */
 const BLOCKED_REPORTS = 8;
 
 /**
@@ -18,7 +21,9 @@ export type DeliveryVerdict = "arriving" | "blocked" | undefined;
 
 export class Delivery {
   private sentBytes = 0;
-  /** `sentBytes` at the last report. Later bytes may simply be on their way. */
+  /**
+   * The value of `sentBytes` at the last report. Only those bytes are overdue; later ones may still be on their way.
+   */
   private dueBytes = 0;
   /** The peer's count includes the handshake, so its first report is the base for the later ones. */
   private baseBytes: number | undefined;
@@ -32,7 +37,10 @@ export class Delivery {
     this.sentBytes += bytes;
   }
 
-  /** @param readBytes - The number of bytes that the peer has read from this connection so far. */
+  /**
+   * Handles a report from the peer, and returns what it shows about the connection.
+   * @param readBytes - The number of bytes that the peer has read from this connection so far.
+   */
   onReport(readBytes: number, nowMs: number): DeliveryVerdict {
     this.baseBytes ??= readBytes;
     const receivedBytes = readBytes - this.baseBytes;

@@ -47,7 +47,7 @@ test("a member of the same cluster is accepted, also after a restart", () => {
 });
 
 test("a build from before the cluster version is rejected, and a later one may extend its hello", () => {
-  // Its hello ends before the settings.
+  // An earlier release's hello has no settings at the end.
   const earlier = encode(helloCodec, { ...hello, oldest: 1, newest: 1 }).subarray(0, -1);
   assert.equal(judge(decode(helloCodec, earlier), acceptor())?.reason, "version");
   const later = Uint8Array.of(...encode(helloCodec, { ...hello, newest: 9 }), 1, 2, 3);

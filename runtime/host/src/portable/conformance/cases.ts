@@ -1,4 +1,7 @@
-/** What both suites share. They use no test runner and no module of Node, so that they also run in a browser. */
+/**
+ * Helpers for the transport and storage conformance suites. They use no test runner and no Node module, so the suites
+ * also run in a browser.
+ */
 
 import { ConformanceViolation } from "@quorate/kernel/conformance";
 
@@ -10,7 +13,9 @@ export type ConformanceCase = {
   readonly run: () => Promise<void>;
 };
 
-/** No case depends on how long a step takes within this limit. */
+/**
+ * How long a case waits for a condition. No case depends on timing, as long as each step finishes within this limit.
+ */
 const DEADLINE_MS = 30_000;
 
 export function expect(condition: boolean, fault: string): asserts condition {
@@ -27,12 +32,12 @@ export async function eventually(holds: () => boolean): Promise<boolean> {
   return true;
 }
 
-/** A name that no earlier run has used, so that no case finds the data or the messages of another. */
+/** Returns a name that no earlier run has used, so that a case never sees another case's data or messages. */
 export function uniqueName(): string {
   return `conformance-${crypto.getRandomValues(new Uint32Array(2)).join("-")}`;
 }
 
-/** Bytes that differ for each seed, and contain all 256 values if there are enough of them. */
+/** Returns test bytes that differ for each seed, and that contain all 256 byte values if `length` is large enough. */
 export function pattern(seed: number, length: number): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let i = 0; i < length; i++) bytes[i] = seed + i + (i >> 8);
@@ -42,7 +47,7 @@ export function pattern(seed: number, length: number): Uint8Array {
 export function areEqual(actual: unknown, expected: Uint8Array): boolean {
   if (!ArrayBuffer.isView(actual) || !("length" in actual) || actual.length !== expected.length)
     return false;
-  // It is a typed array, though perhaps of another realm, as in Jest.
+  // The cast is safe because this is a typed array, though perhaps from another realm, as in Jest.
   const bytes = actual as Uint8Array;
   for (let i = 0; i < expected.length; i++) if (bytes[i] !== expected[i]) return false;
   return true;

@@ -23,7 +23,7 @@ export interface Parts {
   address(name: NodeId): string;
 }
 
-/** The cases of the given rules of `PROTOCOL.md`. */
+/** Returns the kernel's test cases for the given rules of `PROTOCOL.md`, such as K4. */
 export function kernelCases(rules: readonly string[], parts: Parts): readonly ConformanceCase[] {
   const open = (names: readonly NodeId[], create: Create) =>
     PortableCluster.open(names, create, parts);
@@ -44,7 +44,7 @@ interface Member {
     | { readonly node: PortableNode; readonly driver: Driver<ScriptVocabulary>; isOver: boolean }
     | undefined;
   isHeld: boolean;
-  /** Lets the write go on that waits for a held disk. */
+  /** Resumes the write that is blocked while the test stalls the disk. */
   resume?: () => void;
 }
 
@@ -115,7 +115,7 @@ class PortableCluster implements Cluster {
     const run = { node, driver, isOver: false };
     member.run = run;
     await node.start();
-    // A held disk could not record a handshake, so the cases begin after it.
+    // Wait for the handshakes before a case begins, because a stalled disk could not record them.
     const running = [...this.members]
       .filter(([, each]) => each.run !== undefined)
       .map(([each]) => each);

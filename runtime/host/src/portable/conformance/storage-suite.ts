@@ -5,10 +5,9 @@ import { kernelCases } from "./kernel-cases.ts";
 type CreateStorage = (name: string) => Storage | Promise<Storage>;
 
 /**
- * Returns the tests that a {@link Storage} must pass: first those of its methods, then the kernel's rules for records,
- * checkpoints and crashes, with the real driver on top of it. No test can cut the power, so it is up to you that `write`
- * resolves only after a sync.
- *
+ * Returns the tests that a {@link Storage} must pass. The first tests check its methods. The rest run the real driver
+ * on top of it, and check the kernel's rules for records, checkpoints and crashes. No test can cut the power, so you
+ * must make sure yourself that `write` resolves only after a sync.
  * @param create - Returns the storage with this name. A new name stands for an empty storage. The same name stands for the
  * same data, as after a restart. The suite deletes nothing when it ends.
  * @example
@@ -45,7 +44,7 @@ type Session = (use: (storage: Storage) => Promise<void>) => Promise<void>;
 const CASES: Readonly<Record<string, (session: Session) => Promise<void>>> = {
   "a new storage is empty": (session) => session((storage) => expectBlocks(storage, [])),
 
-  // Beyond 9 and 99, an order by text differs from the numeric one.
+  // Write more than 100 blocks, because sorting the indexes as text goes wrong after 9 and after 99.
   "blocks are read in numeric order, as often as needed": (session) =>
     session(async (storage) => {
       await writeAll(storage, range(1, 130));

@@ -1,4 +1,7 @@
-/** Our transports and storages pass the suites, and the suites find planted bugs. IndexedDB is tested with the example in Chromium. */
+/**
+ * Checks that our transports and storages pass the conformance suites, and that the suites catch deliberately broken
+ * ones. IndexedDB is tested in Chromium, with the example.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -18,9 +18,9 @@ export interface TransportSuiteOptions {
 }
 
 /**
- * Returns the tests that a {@link Transport} must pass: first those of its methods, then the kernel's rules for messages,
- * with the real driver on top of it. The tests send again until a message arrives, because a transport may lose some.
- *
+ * Returns the tests that a {@link Transport} must pass. The first tests check its methods. The rest run the real driver
+ * on top of it, and check the kernel's rules for messages. The tests resend each message until it arrives, because a
+ * transport may lose some.
  * @param create - Returns a new transport for the member `name`, which is `a`, `b` or `c`. It is called again when that
  * member restarts. `cluster` is a new name in each test, for transports that need something shared, such as a topic.
  * @example
@@ -109,11 +109,14 @@ interface Member {
   readonly name: string;
   readonly transport: Transport;
   readonly received: { readonly from: string; readonly message: Uint8Array }[];
-  /** How many messages it had received when its transport was closed. Undefined while that is open. */
+  /** How many messages the member had received when its transport was closed. Undefined while it is open. */
   closedAt?: number;
 }
 
-/** The transports of one case, and a record of what was sent, against which everything received is checked. */
+/**
+ * Holds the transports of one test case. It records every message sent, and checks every received message against that
+ * record.
+ */
 class Network {
   private readonly cluster = uniqueName();
   private readonly members: Member[] = [];
@@ -146,7 +149,7 @@ class Network {
     return [...this.members];
   }
 
-  /** Returns a new message, and notes that it may arrive. */
+  /** Creates a unique message, and records that it is allowed to arrive. */
   message(from: Member, to: Pick<Member, "name">, size: number): Uint8Array {
     const message = pattern(this.sent.length, size);
     this.sent.push({ from: from.name, to: to.name, message });
