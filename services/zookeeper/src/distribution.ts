@@ -1,6 +1,6 @@
-/** Observations of a quantity, such as the time that requests take. */
+/** Statistics over observed values, such as request latencies. */
 
-/** The latest observations that quantiles are computed from. */
+/** Number of recent observations from which quantiles are computed. */
 const SAMPLES = 1024;
 const QUANTILES = [0.5, 0.95, 0.99, 0.999] as const;
 
@@ -41,7 +41,7 @@ export class Range {
   }
 }
 
-/** The same with quantiles of the latest observations. */
+/** A {@link Range} that also keeps the latest observations, to compute quantiles. */
 export class Distribution extends Range {
   private readonly samples = new Float64Array(SAMPLES);
 
@@ -50,7 +50,7 @@ export class Distribution extends Range {
     super.observe(value);
   }
 
-  /** Quantiles, by share. */
+  /** The value of each quantile, keyed by its fraction, such as 0.99. */
   get quantiles(): ReadonlyMap<number, number> {
     const sorted = this.samples.slice(0, this.count).toSorted();
     return new Map(

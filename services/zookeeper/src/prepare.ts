@@ -23,9 +23,9 @@ import { ZooKeeperStore } from "./state/store.ts";
 
 /** What `quorate zookeeper` adds to the settings. */
 export interface FromZooConfig extends Pick<RoutinesOptions, "lines" | "onFatal"> {
-  /** For its ports, servers and key stores. */
+  /** The parsed `zoo.cfg`, which supplies the ports, servers and key stores. */
   readonly zooConfig: ZooConfig;
-  /** For its ports for clients. It may be renewed. */
+  /** TLS settings for the client ports. Their certificates may be renewed while the server runs. */
   readonly clientTls: PortTls | undefined;
   /** Receives the servers in `/zookeeper/config` after each change. */
   readonly onServers: (servers: readonly ConfiguredServer[]) => void;

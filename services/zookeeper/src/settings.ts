@@ -45,7 +45,10 @@ export const DIGESTS = [
   "md5",
 ] as const;
 
-/** A packet becomes a command of the log, with up to 64 KiB about its client. That must fit into a message between servers. */
+/**
+ * Maximum size of a log command, which must fit into one message between servers. A command is a client's packet plus
+ * up to 64 KiB that identify the client.
+ */
 export const MAX_COMMAND_BYTES: number = 48 << 20;
 export const MAX_PACKET_BYTES: number = MAX_COMMAND_BYTES - (64 << 10);
 const MAX_INT = 2 ** 31 - 1;
@@ -161,7 +164,7 @@ function limit(what: string, fallback: number): Setting<number> {
   };
 }
 
-/** A text with separators, or an array in the configuration file. */
+/** A setting that holds a list, given as text with separators or as an array in the configuration file. */
 function list(
   description: string,
   allowed: string,

@@ -1,17 +1,20 @@
-/** The keys and values of `zoo.cfg`, its dynamic file and the options of the JVM. */
+/** Collects the keys and values from `zoo.cfg`, its dynamic file and the JVM options. */
 
 import { ZooConfigError } from "./config-error.ts";
 import { readProperties } from "./properties.ts";
 
-/** The properties that lack the prefix `zookeeper.` as options of the JVM. */
+/** Matches the properties that are passed to the JVM without the `zookeeper.` prefix. */
 const UNPREFIXED =
   /^(jute\.maxbuffer$|readonlymode\.|znode\.container\.|java\.|(learner|leader)\.(closeSocketAsync|asyncSending))/;
-/** Keys that ZooKeeper reads only from its files. */
+/** Matches the keys that ZooKeeper reads only from its files, never from JVM options. */
 const OF_FILES =
   /^(data(Log)?Dir$|(secureC|c)lientPort|tickTime$|maxClientCnxns$|m(in|ax)SessionTimeout$|localSessions|standaloneEnabled$|reconfigEnabled$|dynamicConfigFile$|server\.|group|weight|sslQuorum|quorum\.auth\.|quorumListenOnAllIPs$|metricsProvider\.)/;
 const OF_DYNAMIC_FILE = /^(server\.|group|weight)/;
 
-/** Records which keys have been read, and what the operator is told at the start. */
+/**
+ * The configuration's entries. It records which keys have been read, so that the others can be reported, and collects
+ * notes to show the operator at startup.
+ */
 export class Settings {
   readonly notes: string[] = [];
   private readonly file: string;
@@ -40,31 +43,40 @@ export class Settings {
     return this.entries.get(key) ?? otherwise;
   }
 
-  /** Items between commas; undefined if there is none. */
+  /** Returns a key's comma-separated items, or undefined if there are none. */
   list(key: string): readonly string[] | undefined {
     return this.text(key).match(/[^,\s]+/g) ?? undefined;
   }
 
-  /** As in Java, the case of the value does not matter. @throws ZooConfigError */
+  /**
+   * Reads a boolean. As in Java, the value is case-insensitive.
+   * @throws ZooConfigError
+   */
   isTrue(key: string, otherwise: boolean = false): boolean {
     const text = this.text(key) || `${otherwise}`;
     if (/^(true|false)$/i.test(text)) return text.toLowerCase() === "true";
     throw new ZooConfigError(`${this.file}: ${key} must be true or false, not "${text}"`);
   }
 
-  /** @throws ZooConfigError */
+  /**
+   * Reads a decimal or hexadecimal integer.
+   * @throws ZooConfigError
+   */
   number(key: string, otherwise: number): number {
     const text = this.text(key, `${otherwise}`);
     if (/^([-+]?\d+|0x[\da-f]+)$/i.test(text)) return Number(text);
     throw new ZooConfigError(`${this.file}: ${key} must be a whole number, not "${text}"`);
   }
 
-  /** @throws ZooConfigError */
+  /**
+   * Reads an integer, or returns undefined if the key is missing.
+   * @throws ZooConfigError
+   */
   optionalNumber(key: string): number | undefined {
     return this.has(key) ? this.number(key, 0) : undefined;
   }
 
-  /** The entries with matching keys. */
+  /** Returns the entries whose keys match, and marks them as read. */
   matching(keys: RegExp): readonly [string, string][] {
     const found = [...this.entries].filter(([key]) => keys.test(key));
     for (const [key] of found) this.used.add(key);
@@ -73,7 +85,8 @@ export class Settings {
 }
 
 /**
- * As in ZooKeeper, the file takes precedence over options. An option that is no property of ZooKeeper is its own key.
+ * Reads `zoo.cfg`, its dynamic file and the JVM options. As in ZooKeeper, the file takes precedence over options. An
+ * option that is not a ZooKeeper property keeps its full name as its key.
  * @throws ZooConfigError
  */
 export function readSettings(file: string, options: readonly string[]): Settings {

@@ -1,4 +1,7 @@
-/** The keys `ssl.*` for clients and `ssl.quorum.*` for other servers and the AdminServer, as options of node:tls. */
+/**
+ * Converts TLS keys into options of node:tls: `ssl.*` for clients, and `ssl.quorum.*` for the other servers and the
+ * AdminServer.
+ */
 
 import type { SecureContextOptions, SecureVersion } from "node:tls";
 
@@ -8,11 +11,12 @@ import { ZooConfigError } from "./config-error.ts";
 import { readKeyStore, readTrustStore, type TlsPrefix } from "./key-stores.ts";
 import type { Settings } from "./settings.ts";
 
-/** Those that Java has not disabled. */
+/** The TLS versions that Java has not disabled. */
 const VERSIONS: readonly SecureVersion[] = ["TLSv1.2", "TLSv1.3"];
 
 /**
- * @param user - The key that needs TLS, for messages.
+ * Reads the TLS options under one prefix.
+ * @param user - The key that requires TLS, to be named in error messages.
  * @param checksPeers - Whether a trust store is required.
  * @throws ZooConfigError
  */
@@ -60,7 +64,7 @@ function readVersions(settings: Settings, prefix: TlsPrefix): readonly SecureVer
   });
 }
 
-/** By the names of OpenSSL; undefined for the default. */
+/** Returns the configured cipher suites under their OpenSSL names, or undefined for the default. */
 function readCipherSuites(settings: Settings, prefix: TlsPrefix): readonly string[] | undefined {
   const key = `${prefix}.ciphersuites`;
   const listed = settings.list(key);

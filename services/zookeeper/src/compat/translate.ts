@@ -1,4 +1,4 @@
-/** A `zoo.cfg` as the settings of a node. */
+/** Translates a `zoo.cfg` into the settings of a Quorate node. */
 
 import { hostname } from "node:os";
 
@@ -12,21 +12,22 @@ import type { ServerSettings } from "../gateway/server-settings.ts";
 import type { ZooConfig } from "./zoo-config.ts";
 
 interface Translation {
-  /** By the names of the settings. */
+  /** Values for the node's settings, keyed by setting name. */
   readonly flags: object;
-  /** Flags that variables override. */
+  /** Settings that environment variables may override. */
   readonly presets: Readonly<Record<string, unknown>>;
-  /** The addresses of the ports for other servers. */
+  /** The addresses on which the node listens for other servers. */
   readonly listeners: Readonly<Record<"peer" | "http", readonly Address[]>>;
-  /** What servers compare besides flags. */
+  /** Values, besides the flags, that servers compare with each other when they connect. */
   readonly compared: readonly SharedSetting[];
-  /** The address at which the node connects to a member, whatever the log has. */
+  /** Returns the address at which to connect to a member. It overrides the address in the replicated log. */
   readonly addressOf: (member: string) => Address | undefined;
 }
 
 /**
- * The election port becomes the node's HTTP port. A server without a line of its own has neither.
- * @param lines - The servers by number, which change while the node runs.
+ * Translates the configuration. The election port becomes the node's HTTP port. A server without its own `server.N`
+ * line opens neither that nor the peer port.
+ * @param lines - The servers by number. The map changes while the node runs.
  */
 export function translate(
   config: ZooConfig,
@@ -64,7 +65,7 @@ export function translate(
   };
 }
 
-/** Adds what no flag expresses. */
+/** Adds the settings from `zoo.cfg` that have no command-line flag. */
 export function withZooConfig(settings: ServerSettings, config: ZooConfig): ServerSettings {
   const { dataDir, dataLogDir, secure } = config;
   const own = config.servers.find(({ id }) => id === config.id);

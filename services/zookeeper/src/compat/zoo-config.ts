@@ -1,6 +1,6 @@
 /**
- * Reads an ordinary `zoo.cfg` with its `myid` file and the options of the JVM. Each key has its effect, is rejected, or
- * is reported with the reason for which it has none.
+ * Reads an ordinary `zoo.cfg`, together with its `myid` file and the JVM options. No key is silently ignored: each one
+ * takes effect, is rejected, or is reported with the reason why it has no effect.
  */
 
 import { existsSync } from "node:fs";
@@ -26,23 +26,23 @@ import { readQuorumLogin } from "./quorum-login.ts";
 import { readQuorumTls } from "./quorum-tls.ts";
 import { readSettings, type Settings } from "./settings.ts";
 
-/** Undefined stands for the default of a flag. */
+/** Values for the service's flags. Undefined means the flag's default. */
 type Flags = { readonly [K in keyof ZooKeeperSettings]?: ZooKeeperSettings[K] | undefined };
 
 export interface ZooConfig extends PortSettings {
-  /** The `zoo.cfg` itself. */
+  /** Path of the `zoo.cfg`. */
   readonly file: string;
   readonly id: number;
   readonly dataDir: string;
   /** Directory of the log and its checkpoints, perhaps on a disk of its own. */
   readonly dataLogDir: string;
-  /** Empty for a standalone server. */
+  /** The `server.N` lines. Empty for a standalone server. */
   readonly servers: readonly ConfiguredServer[];
-  /** Undefined if quorums are majorities. */
+  /** The hierarchical quorums, or undefined if quorums are plain majorities. */
   readonly groups: QuorumGroups | undefined;
   /** The protocol that replicates the tree of a new ensemble. */
   readonly engine: EngineName;
-  /** The keys that have a flag of `quorate serve`. */
+  /** The values of the keys that correspond to a flag of `quorate serve`. */
   readonly flags: Flags;
   readonly superDigest: string;
   /** Whether a single server reports the mode `standalone`, and not `leader`. */
@@ -58,13 +58,14 @@ export interface ZooConfig extends PortSettings {
   /** Key stores and trust stores that are read again when they change. */
   readonly reloadedFiles: readonly string[];
   readonly logLevel: LogLevel;
-  /** Keys without an effect, and those with a stricter one than in ZooKeeper, in sentences. */
+  /** Messages for the operator about keys that have no effect, or a stricter effect than in ZooKeeper. */
   readonly notes: readonly string[];
 }
 
 /**
+ * Reads and validates a server's configuration.
  * @param file - Path of the `zoo.cfg`.
- * @param options - Those of the JVM, such as `-Dzookeeper.skipACL=yes`.
+ * @param options - The JVM options, such as `-Dzookeeper.skipACL=yes`.
  * @throws ZooConfigError
  */
 export function readZooConfig(file: string, options: readonly string[] = []): ZooConfig {
@@ -75,7 +76,8 @@ export function readZooConfig(file: string, options: readonly string[] = []): Zo
   checkServers(file, listed);
   const id = readId(directories.dataDir, listed);
   const allowsStandalone = settings.isTrue("standaloneEnabled", true);
-  // As in ZooKeeper, a single line opens no ports for other servers, and is not in `/zookeeper/config`, which Curator follows.
+  // As in ZooKeeper, a single `server.N` line means a standalone server. It opens no ports for other servers, and the
+  // line does not appear in `/zookeeper/config`, which Curator follows.
   const isAlone = listed.length === 1 && allowsStandalone && !settings.isTrue("reconfigEnabled");
   const servers = isAlone ? [] : listed;
   const config = {
@@ -142,7 +144,7 @@ function readLimits(settings: Settings, servers: number): Flags {
     zookeeperContainerMs: settings.optionalNumber("znode.container.checkIntervalMs"),
     zookeeperMaxConnections: Math.max(0, settings.number("maxCnxns", 0)),
     zookeeperMaxConnectionsPerAddress: Math.max(0, settings.number("maxClientCnxns", 60)),
-    // As in ZooKeeper, it is divided by the number of servers without the leader.
+    // As in ZooKeeper, the global limit is divided by the number of servers other than the leader.
     zookeeperMaxOutstanding: Math.ceil(outstanding / Math.max(1, servers - 1)),
     zookeeperMaxPacketBytes: packetBytes,
   };
@@ -184,7 +186,8 @@ function readDigest(settings: Settings): ZooKeeperSettings["zookeeperDigest"] {
 function readFeatures(settings: Settings): Flags {
   const isUpgraded = settings.isTrue("localSessionsUpgradingEnabled");
   const allowsReadOnly = settings.isTrue("readonlymode.enabled");
-  // As in ZooKeeper, other entries are no error, and the words that its own scripts and clients need are always allowed.
+  // As in ZooKeeper, entries that are not four-letter words are ignored, and the words that its own scripts and clients
+  // need are always allowed.
   const key = "4lw.commands.whitelist";
   const words = (settings.list(key) ?? []).filter((word) => /^([a-z]{4}|\*)$/.test(word));
   return {
@@ -232,7 +235,7 @@ function checkServers(file: string, servers: readonly ConfiguredServer[]): void 
   }
 }
 
-/** A single server needs no `myid`. */
+/** Reads this server's number from the `myid` file. A single server needs no such file. */
 function readId(dataDir: string, servers: readonly ConfiguredServer[]): number {
   const file = path.join(dataDir, "myid");
   const [line = ""] = existsSync(file) ? readFile(file).toString().split("\n") : [];

@@ -15,7 +15,10 @@ export interface ConfiguredServer {
   readonly client: Address | undefined;
 }
 
-/** @throws ZooConfigError */
+/**
+ * Parses the key and value of one `server.N` line.
+ * @throws ZooConfigError
+ */
 export function parseServer([key, value]: [string, string]): ConfiguredServer {
   const [peer = "", client = ""] = value.split(";").map((part) => part.trim());
   const found = /^\[?(.+?)\]?:(\d+):(\d+)(?::(participant|observer))?$/i.exec(peer);
@@ -36,7 +39,7 @@ export function parseServer([key, value]: [string, string]): ConfiguredServer {
   };
 }
 
-/** Undefined if a line is invalid. */
+/** Parses `server.N=…` lines. Returns undefined if any of them is invalid. */
 export function parseLines(lines: readonly string[]): readonly ConfiguredServer[] | undefined {
   try {
     return lines.map((line) => {
@@ -62,12 +65,15 @@ export function hasValidAddresses({ host, peerPort, electionPort }: ConfiguredSe
   });
 }
 
-/** Whether a file names the interfaces of its own server, which clients and other servers cannot use. */
+/**
+ * Whether any server has a wildcard host such as `0.0.0.0`. A server may use that in its own line, but clients and
+ * other servers cannot connect to it.
+ */
 export function hasWildcards(servers: readonly { readonly host: string }[]): boolean {
   return servers.some(({ host }) => host === "0.0.0.0" || host === "::");
 }
 
-/** `host:port` for other servers. */
+/** The `host:port` at which other servers connect to this one. */
 export function peerAddressOf({ host, peerPort }: ConfiguredServer): string {
   return formatAddress({ host, port: peerPort });
 }

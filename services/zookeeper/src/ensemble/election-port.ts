@@ -1,4 +1,7 @@
-/** The second port in a line `server.N` is the HTTP port of that node. */
+/**
+ * Sends requests to another server's election port, the second port in its `server.N` line. In Quorate, that is the
+ * node's HTTP port.
+ */
 
 import { type IncomingMessage, request } from "node:http";
 import { request as requestSecurely, type RequestOptions } from "node:https";
@@ -16,7 +19,7 @@ export async function isRunning(
   server: ConfiguredServer,
   tls: RequestOptions | undefined,
 ): Promise<boolean> {
-  // A server that has just been removed closes its ports for half a second.
+  // Try twice, because a server that has just been removed closes its ports for half a second.
   const ask = () => requestAt(server, "GET", "/status", tls);
   const response = await ask()
     .catch(() => pause(ANSWER_MS).then(ask))
@@ -25,7 +28,7 @@ export async function isRunning(
   return response !== undefined;
 }
 
-/** Rejects without an answer. */
+/** Sends an HTTP request to a server's election port. Rejects if there is no answer. */
 export function requestAt(
   { host, electionPort: port }: ConfiguredServer,
   method: "GET" | "POST",
@@ -33,7 +36,8 @@ export function requestAt(
   tls: RequestOptions | undefined,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    // A server with `0.0.0.0` in its own line would reject its name in this header. TLS still checks `host`.
+    // Send `localhost` as the `Host` header, because a server with `0.0.0.0` in its own line would reject its real name
+    // there. TLS still verifies `host`.
     const names = { headers: { Host: "localhost" }, servername: isIP(host) === 0 ? host : "" };
     const attempt = resolver.attempt({ host, port });
     const options = {

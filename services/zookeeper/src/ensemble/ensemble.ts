@@ -1,6 +1,7 @@
 /**
- * The members of the cluster in `/zookeeper/config`. That node lists them if the cluster has a `zoo.cfg` with servers,
- * or allows `reconfig`. Each change of the members is then a write of that node, which the {@link Reconciler} follows.
+ * Maintains the list of members in the znode `/zookeeper/config`. The list exists if the cluster has a `zoo.cfg` with
+ * servers, or allows `reconfig`. Every membership change is then a write to that znode, which the {@link Reconciler}
+ * applies to the consensus group.
  */
 
 import type { MembershipChange } from "@quorate/consensus";
@@ -25,7 +26,7 @@ interface EnsembleOptions {
   readonly allowsReconfig: boolean;
   /** The servers in `zoo.cfg`; undefined without that file. */
   readonly servers: readonly ConfiguredServer[] | undefined;
-  /** Its lines `group.N` and `weight.N`. */
+  /** The `group.N` and `weight.N` lines of `zoo.cfg`. */
   readonly groupLines: readonly string[];
   /** Receives the data of `/zookeeper/config` after each change. */
   readonly onChange: (configuration: string) => void;
@@ -39,12 +40,12 @@ export class Ensemble {
   private readonly store: ZooKeeperStore;
   private readonly options: EnsembleOptions;
   private readonly reconciler: Reconciler;
-  /** Whether the settings want the members in `/zookeeper/config`. */
+  /** Whether, by the settings, `/zookeeper/config` should list the members. */
   private readonly isListing: boolean;
-  /** Undefined unless the ensemble has been started and not closed. */
+  /** Unsubscribes from the group's outputs. It is defined only between `start` and `close`. */
   private stopListening: (() => void) | undefined;
   private retry: NodeJS.Timeout | undefined;
-  /** The data at the last call of `onChange`. */
+  /** The data of `/zookeeper/config` at the last call of `onChange`. */
   private latest = "";
 
   constructor(
@@ -67,7 +68,10 @@ export class Ensemble {
     return this.group.log.configuration.voters.length > 0;
   }
 
-  /** Call it once the node runs. @throws ServerError if `reconfig` cannot work in this cluster */
+  /**
+   * Starts to follow the group and `/zookeeper/config`. Call it once the node is running.
+   * @throws ServerError if `reconfig` cannot work in this cluster
+   */
   start(): void {
     const { node, logger } = this.host;
     const areNumbered = this.members.every(({ name }) => isNumberedLike(name, node.name));
@@ -89,7 +93,7 @@ export class Ensemble {
     this.onOutput("role");
   }
 
-  /** A client's `reconfig`. If this rejects, the gateway closes the client's connection. */
+  /** Handles a client's `reconfig` request. If the promise rejects, the gateway closes the client's connection. */
   async reconfigure(change: Reconfiguration, by: readonly Identity[]): Promise<Code> {
     if (!this.options.allowsReconfig || !this.isListing) return Code.reconfigDisabled;
     try {
@@ -104,7 +108,10 @@ export class Ensemble {
     }
   }
 
-  /** An operator's changes. @throws HostError as `Group.reconfigure` */
+  /**
+   * Applies an operator's membership changes.
+   * @throws HostError in the same cases as `Group.reconfigure`
+   */
   async change(changes: readonly MembershipChange[]): Promise<void> {
     const { group, store } = this;
     if (!this.isListing && !store.isConfigured) return void (await group.reconfigure(changes));
@@ -148,13 +155,16 @@ export class Ensemble {
     });
   }
 
-  /** Writes the first list, or deletes a list that would become outdated. */
+  /**
+   * Writes the first list of members to `/zookeeper/config`. If the settings want no list, deletes an existing one,
+   * which would become outdated.
+   */
   private async configure(): Promise<void> {
     const { group, store, isListing } = this;
     const { servers, groupLines } = this.options;
     await group.read("linearizable");
     const { learners } = group.log.configuration;
-    // A standalone server has no port for its former observers.
+    // Remove any former observers, because a standalone server has no port for them to connect to.
     if (servers?.length === 0 && learners.length > 0)
       await group.reconfigure(learners.map((node) => ({ type: "remove", node })));
     if (store.isConfigured === isListing) return;
@@ -166,7 +176,10 @@ export class Ensemble {
     await group.execute(encodeServerCommand({ type: "reconfigure", config, version }));
   }
 
-  /** @throws Error until the member has announced ports that the system has chosen */
+  /**
+   * Describes a member as a `server.N` line.
+   * @throws Error if the system chooses the member's ports and it has not announced them yet
+   */
   private serverOf(member: Member): ConfiguredServer {
     const { name, host } = member;
     const portOf = (port: string): number =>

@@ -1,6 +1,6 @@
 /**
- * The members that follow from the lines `server.N` in the files of all servers. During a rolling restart the files
- * differ. A list takes effect when a majority of the voters runs with it, so one wrong file changes nothing.
+ * Derives the members from the `server.N` lines in all servers' `zoo.cfg` files. During a rolling restart the files
+ * differ. A list takes effect once a majority of the voters runs with it, so one wrong file changes nothing.
  */
 
 import { type ConfiguredServer, hasWildcards } from "./configured-servers.ts";
@@ -10,14 +10,17 @@ export const LISTING = "the list of server.N lines";
 
 /** What one server has observed. */
 export interface Observations {
-  /** Whether a majority of the voters has its list. */
+  /** Whether a majority of the voters runs with the same list as this server. */
   readonly isAgreed: boolean;
   readonly isLeader: boolean;
   /** Whether a server has been unreachable for some time. */
   readonly isGone: (id: number) => boolean;
 }
 
-/** Numbers and roles. Addresses may differ between the files of a working ensemble. */
+/**
+ * Formats a list for comparison between servers. It has only numbers and roles, because addresses may differ between
+ * the files of a working ensemble.
+ */
 export function listingOf(servers: readonly ConfiguredServer[]): string {
   return byNumber(servers)
     .map(({ id, isObserver }) => (isObserver ? `${id} (observer)` : id))
@@ -25,8 +28,9 @@ export function listingOf(servers: readonly ConfiguredServer[]): string {
 }
 
 /**
- * The next content of `/zookeeper/config`. A server that is not listed stays as an observer while it runs: it may be new,
- * and have the list that the others get next. Only the leader changes addresses, and removes servers.
+ * Computes the next list of servers for `/zookeeper/config`. A server that `zoo.cfg` does not list stays as an observer
+ * for as long as it runs, because it may be new and already have the list that the others will get. Only the leader
+ * changes addresses and removes servers.
  */
 export function nextServers(
   present: readonly ConfiguredServer[],

@@ -27,7 +27,7 @@ test("new servers are added and catch up before others are removed", () => {
   assert.deepEqual(nextChanges(servers, catchingUp, all), []);
   const removals = ["1", "2"].map((node) => ({ type: "remove", node }));
   assert.deepEqual(nextChanges(servers, log({ voters: all }), all), removals);
-  // A new server that does not answer delays nothing.
+  // The removals do not wait for a new server that does not answer.
   assert.deepEqual(nextChanges(servers, catchingUp, ["1", "2", "3", "4"]), removals);
   assert.deepEqual(missingChanges(servers, log({ voters: ["3", "4", "5+2"] })), []);
 });

@@ -1,6 +1,7 @@
 /**
- * The changes that give the log the members of `/zookeeper/config`. They depend only on the present state, so any leader
- * can continue them. Their order keeps a quorum: new servers are added and catch up before others lose their vote.
+ * Computes the membership changes that make the consensus group match `/zookeeper/config`. They depend only on the
+ * current state, so any leader can continue them. Their order preserves a quorum: new servers are added and catch up
+ * before others lose their vote.
  */
 
 import { type Configuration, members, type MembershipChange, traitsOf } from "@quorate/consensus";
@@ -24,7 +25,7 @@ export function missingChanges(
 }
 
 /**
- * The changes that the leader makes next; none while it has to wait.
+ * Returns the changes that the leader should make next, or none while it has to wait.
  * @param active - The leader, and the members that have answered it recently.
  */
 export function nextChanges(
@@ -44,7 +45,10 @@ export function nextChanges(
   return isQuorum ? missing.filter(({ type }) => type !== "promote") : [];
 }
 
-/** The present addresses of the founders that get a new one in `next`, unless the log has them. */
+/**
+ * Returns the changes that record a founder's current address in the log, for each founder whose address changes in
+ * `next` and is not in the log yet.
+ */
 export function addressesToLog(
   present: readonly ConfiguredServer[],
   next: readonly ConfiguredServer[],
@@ -61,7 +65,7 @@ export function addressesToLog(
   });
 }
 
-/** Gives a server the role and the address of its line. */
+/** Returns the changes that give a server the role and the address in its `server.N` line. */
 function changesOf(
   server: ConfiguredServer,
   configuration: Configuration,

@@ -1,6 +1,6 @@
 /**
- * ZooKeeper's servers have numbers, and members have names. Server 3 is the member `3`, or `n3` among `n1` and `n2`.
- * It keeps its number when it is removed and added again, as `3+2`.
+ * Maps between ZooKeeper's server numbers and Quorate's member names. Server 3 is the member `3`, or `n3` if the others
+ * are `n1` and `n2`. If it is removed and added again, it keeps its number but gets the new name `3+2`.
  */
 
 import { givenName, unusedName } from "@quorate/host";
@@ -12,7 +12,10 @@ export function serverId(name: NodeId): number | undefined {
   return digits === null ? undefined : Number(digits[0]);
 }
 
-/** The name under which a server joins next, in a cluster with the member `like`. */
+/**
+ * Returns the name under which server `id` would join next. `like` is an existing member's name, which serves as the
+ * pattern.
+ */
 export function nextName(id: number, removed: readonly NodeId[], like: NodeId = ""): NodeId {
   return unusedName(givenName(like).replace(/\d*$/, `${id}`), removed);
 }

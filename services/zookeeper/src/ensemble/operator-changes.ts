@@ -1,4 +1,4 @@
-/** The changes of `quorate members`, as changes of the lines in `/zookeeper/config`. */
+/** Translates the changes that `quorate members` requests into changes to the lines of `/zookeeper/config`. */
 
 import type { ChangeProblem, MembershipChange } from "@quorate/consensus";
 import { HostError, memberAddress } from "@quorate/host";
@@ -8,8 +8,8 @@ import type { ConfiguredServer } from "./configured-servers.ts";
 import { isNumberedLike, serverId } from "./member-names.ts";
 
 /**
- * All servers after a change, by number.
- * @param members - Those of the log.
+ * Returns all servers after a change, sorted by number.
+ * @param members - The names of the consensus group's members.
  * @throws HostError if the change is impossible
  */
 export function serversWith(
@@ -34,7 +34,7 @@ export function serversWith(
     const isObserver = change.as === "learner";
     return sorted({ ...moved(servers[0]!, change.address), id, isObserver, client: undefined });
   }
-  // The node has checked the quorum for exactly this name.
+  // Require the exact name, not just the number, because the node has checked the quorum for that name.
   if (present === undefined || !members.includes(node)) throw refusal("unknownMember");
   if (type === "remove") return others;
   if (change.type === "describe") return sorted(moved(present, change.address));
@@ -42,7 +42,7 @@ export function serversWith(
   return sorted({ ...present, isObserver: type === "demote" });
 }
 
-/** The election port keeps its distance from the peer port. */
+/** Gives a server a new peer address. Its election port keeps the same offset from the peer port. */
 function moved(server: ConfiguredServer, address: string | undefined): ConfiguredServer {
   const { host, port: peerPort } = memberAddress(address) ?? { ...server, port: server.peerPort };
   const electionPort = peerPort + server.electionPort - server.peerPort;

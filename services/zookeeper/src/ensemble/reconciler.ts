@@ -1,6 +1,7 @@
 /**
- * Keeps the members of the log equal to those of `/zookeeper/config`. A reconfiguration is a single write of that node,
- * so it is atomic. The leader then changes the members in steps; after its failure the next leader continues.
+ * Keeps the consensus group's members equal to the list in `/zookeeper/config`. A reconfiguration is a single write to
+ * that znode, so it is atomic. The leader then changes the members step by step, and if it fails, the next leader
+ * continues.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -12,7 +13,10 @@ import type { ZooKeeperStore } from "../state/store.ts";
 import { missingChanges, nextChanges } from "./member-changes.ts";
 
 const FIRST_RETRY_MS = 50;
-/** The longest delay after a member answers again, which the group does not report. */
+/**
+ * The longest pause between retries. The group does not report when a member answers again, so this bounds how late we
+ * notice.
+ */
 const MAX_RETRY_MS = 1000;
 
 export class Reconciler {
@@ -56,7 +60,7 @@ export class Reconciler {
     return missingChanges(serversIn(store.configuration), group.log.configuration).length > 0;
   }
 
-  /** Resolves to whether the members have changed. */
+  /** Makes the next membership changes if possible, and resolves to whether it made any. */
   private async step(): Promise<boolean> {
     const { self, group, store } = this;
     try {
@@ -74,7 +78,7 @@ export class Reconciler {
     }
   }
 
-  /** Each pause is twice as long as the one before, since each step costs a round of heartbeats. */
+  /** Waits before the next attempt. The pause doubles each time, because every attempt costs a round of heartbeats. */
   private pause(): Promise<void> {
     return new Promise((resolve) => {
       this.endPause = resolve;

@@ -1,4 +1,7 @@
-/** A client's `reconfig`: checks it, writes `/zookeeper/config`, and waits until the leader has changed the members. */
+/**
+ * Handles a client's `reconfig` request: validates it, writes `/zookeeper/config`, and waits until the leader has
+ * changed the members.
+ */
 
 import type { RequestOptions } from "node:https";
 import { setTimeout as pause } from "node:timers/promises";
@@ -25,7 +28,7 @@ export interface LocalServer {
   readonly group: Group<StoreResult>;
   readonly store: ZooKeeperStore;
   readonly tls: RequestOptions | undefined;
-  /** The addresses at which it connects to the members, by name. */
+  /** The addresses at which this server connects to the members, by name. */
   readonly peers: ReadonlyMap<NodeId, Address>;
 }
 
@@ -34,8 +37,8 @@ const CHANGE_MS = 10_000;
 const POLL_MS = 20;
 
 /**
- * Checks the version first, then the text, the client's permissions and the quorum. After an error code the members are
- * unchanged.
+ * Runs a `reconfig`. It checks the version first, then the request's text, the client's permissions and the quorum. If
+ * it returns an error code, the members are unchanged.
  * @throws if the outcome is unknown, or the leader has not changed the members in time.
  */
 export async function reconfigure(
@@ -60,8 +63,8 @@ export async function reconfigure(
 }
 
 /**
- * Replaces the configuration with this `version`, and waits as {@link changed} does.
- * @throws as {@link reconfigure}
+ * Replaces the configuration if it still has this `version`, and then waits as {@link changed} does.
+ * @throws in the same cases as {@link reconfigure}
  */
 export async function writeServers(
   local: LocalServer,
@@ -78,14 +81,17 @@ export async function writeServers(
   return code;
 }
 
-/** The numbers of the servers that are running. A member uses its present address until its restart. */
+/**
+ * Returns the numbers of the servers that are running. A member is tried at its current address first, because it uses
+ * that until it restarts.
+ */
 async function runningOf(
   { id: self, store, tls, peers }: LocalServer,
   servers: readonly ConfiguredServer[],
 ): Promise<readonly number[]> {
   const present = serversIn(store.configuration);
   const answersAt = (line: ConfiguredServer): Promise<boolean> => {
-    // A query to `0.0.0.0` would reach this machine.
+    // Replace a wildcard host with the member's known address, because a request to `0.0.0.0` would reach this machine.
     const name = hasWildcards([line]) ? memberName(line.id, [...peers.keys()]) : undefined;
     const { host } = (name === undefined ? undefined : peers.get(name)) ?? line;
     return isRunning({ ...line, host }, tls);
@@ -99,8 +105,8 @@ async function runningOf(
 }
 
 /**
- * Writes the present address of each founder that gets a new one to the log, since the leader changes only those there.
- * Resolves to false if the log is busy with another change.
+ * Records in the log the current address of each founder that is about to move, because the leader only updates
+ * addresses that the log has. Resolves to false if the log is busy with another change.
  */
 async function logAddresses(
   { group, store }: LocalServer,
@@ -117,8 +123,8 @@ async function logAddresses(
 }
 
 /**
- * Resolves when servers that `/zookeeper/config` does not list may be stopped. Until the time limit it also waits for
- * the votes of the `running` participants.
+ * Waits until the servers that `/zookeeper/config` no longer lists can safely be stopped. Within the time limit, it
+ * also waits until the `running` participants have become voters.
  */
 async function changed(
   { id: self, group, store }: LocalServer,
@@ -130,7 +136,8 @@ async function changed(
     const missing = missingChanges(serversIn(store.configuration), configuration);
     const isCommitted =
       configurationIndex <= group.appliedIndex && configuration.outgoing.length === 0;
-    // An observer may be stopped at any time, and with Zab it does not receive its own removal.
+    // An observer does not wait for its own removal: it may be stopped at any time, and with Zab it never receives that
+    // change.
     const observers = configuration.learners.filter(
       (node) => !configuration.promotable.includes(node),
     );

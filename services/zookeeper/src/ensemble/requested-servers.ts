@@ -9,7 +9,7 @@ import {
 import type { Reconfiguration } from "../gateway/connection.ts";
 
 /**
- * All servers after a change, by number; undefined if the change is invalid.
+ * Returns all servers after a change, sorted by number, or undefined if the change is invalid.
  * @param config - The data of `/zookeeper/config`.
  */
 export function serversAfter(
@@ -17,16 +17,16 @@ export function serversAfter(
   { joining, leaving, members }: Reconfiguration,
 ): readonly ConfiguredServer[] | undefined {
   const present = serversIn(config);
-  // The output of `config`, which `reconfig -file` may send back, ends with a version.
+  // Ignore a `version=` line, because `reconfig -file` may send back the output of `config`, which ends with one.
   const all = itemsOf(members).filter((line) => !line.startsWith("version="));
-  // As in ZooKeeper, the other two lists do not count then.
+  // As in ZooKeeper, `joining` and `leaving` are ignored if the request has a full list of members.
   const isBulk = all.length > 0;
   const removed = isBulk ? [] : itemsOf(leaving).map(Number);
   const named = parseLines(isBulk ? all : itemsOf(joining));
   if (named === undefined || removed.some((id) => !Number.isInteger(id))) return undefined;
   if (new Set(named.map(({ id }) => id)).size < named.length) return undefined;
   if (!named.every((server) => isValid(server, present))) return undefined;
-  // As in ZooKeeper, a server in both lists stays, with its new line.
+  // As in ZooKeeper, a server that is both leaving and joining stays, with its new line.
   const staying = isBulk ? [] : present.filter(({ id }) => !removed.includes(id));
   const servers = [...staying.filter(({ id }) => !has(named, id)), ...named];
   return servers.toSorted((a, b) => a.id - b.id);
@@ -41,7 +41,8 @@ function itemsOf(list: string): readonly string[] {
 
 function isValid(server: ConfiguredServer, present: readonly ConfiguredServer[]): boolean {
   const { id, peerPort, electionPort, client } = server;
-  // The `zoo.cfg` of a member with a client address in its line no longer has `clientPort`.
+  // A member must not lose the client address in its line, because its `zoo.cfg` no longer has a `clientPort` to fall
+  // back on.
   const hadClient = present.some((member) => member.id === id && member.client !== undefined);
   if (hadClient && client === undefined) return false;
   return Number.isSafeInteger(id) && peerPort !== electionPort && hasValidAddresses(server);

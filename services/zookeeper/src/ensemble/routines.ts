@@ -1,11 +1,11 @@
 /**
- * The routines with which operators of ZooKeeper change an ensemble: they edit `zoo.cfg` and restart the servers in turn,
- * or start a server with an empty disk. Each becomes a change of `/zookeeper/config` or of the members of the log, so
- * that quorums always intersect.
+ * Supports the ways in which ZooKeeper's operators change an ensemble without `reconfig`: they edit `zoo.cfg` and
+ * restart the servers one by one, or start a server with an empty disk. Each of these becomes a change to
+ * `/zookeeper/config` or to the consensus group's members, so that quorums always intersect.
  *
- * A server without a leader announces itself at the election ports of the others. If it is new, they add it as an
- * observer. If it has lost its disk, they remove its former member, and the `Reconciler` adds it under its next name. If
- * it has moved, they connect to its new address.
+ * A server without a leader announces itself at the others' election ports. If it is new, they add it as an observer.
+ * If it has lost its disk, they remove its former member, and the `Reconciler` adds it under its next name. If it has
+ * moved, they connect to its new address.
  */
 
 import type { IncomingMessage } from "node:http";
@@ -33,21 +33,30 @@ import { byNumber, LISTING, listingOf, nextServers } from "./listed-servers.ts";
 import { memberName, serverId } from "./member-names.ts";
 
 export interface RoutinesOptions {
-  /** The lines of `zoo.cfg` by number. The node connects to these addresses, and a server that has moved changes its own. */
+  /**
+   * The `server.N` lines of `zoo.cfg` by number. The node connects to these addresses. When a server announces that it
+   * has moved, its entry is updated.
+   */
   readonly lines: Map<number, ConfiguredServer>;
-  /** The lines `group.N` and `weight.N`. A server with other participants in them cannot connect, so only observers change. */
+  /**
+   * The `group.N` and `weight.N` lines. A server whose lines name other participants cannot connect, so with groups
+   * only observers can change.
+   */
   readonly groupLines: readonly string[];
-  /** If so, the files change nothing. */
+  /** Whether `reconfig` is enabled. If it is, edits to `zoo.cfg` do not change the members. */
   readonly allowsReconfig: boolean;
-  /** The server must stop. */
+  /** Called with an error after which the server must stop. */
   readonly onFatal: (error: Error) => void;
 }
 
 const ANNOUNCE = "/zookeeper/announce";
 const STEP_MS = 500;
-/** A server announces itself after this number of steps without a leader, so that an election needs no handshakes. */
+/**
+ * A server announces itself only after this many intervals of `STEP_MS` without a leader, so that an ordinary election
+ * causes no extra connections.
+ */
 const ANNOUNCE_STEPS = 4;
-/** A server that is not listed is removed after it was unreachable for this time. */
+/** A server that `zoo.cfg` does not list is removed once it has been unreachable for this long. */
 const GONE_MS = 10_000;
 
 export class Routines {
@@ -61,7 +70,7 @@ export class Routines {
   /** Since when each member has been unreachable, in milliseconds of the monotonic clock. */
   private readonly downSince = new Map<NodeId, number>();
   private isBusy = false;
-  /** The latest warning, which is not repeated. */
+  /** The last warning logged, kept so that it is not repeated. */
   private warning = "";
   private stop: (() => void) | undefined;
 
@@ -91,7 +100,10 @@ export class Routines {
     this.stop = undefined;
   }
 
-  /** Skips `work` while other work runs. Both steps and announcements are repeated, also after a failure. */
+  /**
+   * Runs `work` unless other work is running. Skipping or failing is harmless, because both the periodic checks and the
+   * announcements are repeated.
+   */
   private exclusively(work: () => Promise<unknown>): void {
     if (this.isBusy || this.stop === undefined) return;
     this.isBusy = true;
@@ -125,7 +137,10 @@ export class Routines {
     return json(202, {});
   }
 
-  /** @param from - The host from which the server has connected. */
+  /**
+   * Handles a server's announcement: follows it to a new address, or adds it as an observer if it is new.
+   * @param from - The host from which the server has connected.
+   */
   private async admit(name: NodeId, line: ConfiguredServer, from: string): Promise<void> {
     const { group, store, host, options } = this;
     const member = memberName(line.id, members(group.log.configuration));
@@ -140,7 +155,10 @@ export class Routines {
     await this.write(byNumber([...present, guest]));
   }
 
-  /** The own line of a server behind a proxy differs from that of the others, too. So the former address must be dead. */
+  /**
+   * Adopts a server's announced address if it has moved. A server behind a proxy also announces an address that differs
+   * from ours, so we first check that the old address no longer answers.
+   */
   private async locate(line: ConfiguredServer): Promise<void> {
     const { lines } = this.options;
     const known = lines.get(line.id);
@@ -170,7 +188,10 @@ export class Routines {
     else if (!isAgreed && listing !== listingOf(present)) this.warnOfList(listing, present);
   }
 
-  /** New servers found an ensemble of their own if they are a majority of their list, and reach no member. */
+  /**
+   * Stops this server if most of its listed participants belong to another ensemble. That happens when new servers are
+   * a majority of their own list and reach no member, so they found an ensemble of their own.
+   */
   private checkStrangers(listed: readonly ConfiguredServer[]): void {
     const participants = listed.filter(({ isObserver }) => !isObserver);
     const strangers = [...(this.host.node.metrics.traffic?.links ?? [])]
@@ -182,7 +203,7 @@ export class Routines {
     this.options.onFatal(new ZooConfigError(reason));
   }
 
-  /** The list with which a member runs, from its latest handshake. */
+  /** Returns the list of servers that a member runs with, according to its latest handshake. */
   private listingAt(member: NodeId): string | undefined {
     const { name, settings, metrics } = this.host.node;
     const answer = metrics.traffic?.links.get(member)?.answer;
@@ -200,7 +221,9 @@ export class Routines {
     return learners.filter((peer) => now - (this.downSince.get(peer) ?? now) >= GONE_MS);
   }
 
-  /** Has no effect if another server has changed the list meanwhile. */
+  /**
+   * Writes a new list to `/zookeeper/config`. The write has no effect if another server has changed the list meanwhile.
+   */
   private async write(servers: readonly ConfiguredServer[]): Promise<void> {
     const config = [...servers.map(lineOf), ...this.options.groupLines].join("\n");
     const version = this.store.configurationVersion;

@@ -1,7 +1,8 @@
 /**
- * Corrects the ids in the access control lists of a request before it enters the log. The rules of the replicas are
- * fixed by the existing logs, and accept some ids that ZooKeeper rejects. Such an id becomes the empty one, which the
- * replicas reject (-114) in the usual order of checks, also within a `multi`.
+ * Corrects the ids in a request's access control lists before it enters the log. The replicas accept some ids that
+ * ZooKeeper rejects, and their rules cannot change because existing logs must replay the same way. So the gateway
+ * replaces such an id with the empty one. The replicas reject that (-114) in the usual order of checks, also within a
+ * `multi`.
  */
 
 import { JuteReader } from "../wire/reader.ts";
@@ -10,7 +11,10 @@ import { SUPER } from "../state/acl.ts";
 import { inMatchingForm } from "../state/ip-addresses.ts";
 import { contentOf, Op } from "../state/requests.ts";
 
-/** @param record - The well-formed record of an operation `op`. It is returned itself if all its ids are correct. */
+/**
+ * Returns the record with its ACL ids corrected, or the same array if all are correct.
+ * @param record - The well-formed record of an operation `op`.
+ */
 export function withCorrectIds(op: number, record: Uint8Array): Uint8Array {
   if (op === Op.setData || op === Op.delete) return record;
   let out: JuteWriter | undefined;
@@ -34,12 +38,12 @@ export function withCorrectIds(op: number, record: Uint8Array): Uint8Array {
 function correctId(scheme: string, id: string): string {
   switch (scheme) {
     case "ip":
-      // An IPv6 address has neither a zone nor an IPv4 address in it.
+      // Reject an IPv6 address that has a zone or an embedded IPv4 address.
       return id.includes(":") && /[.%]/.test(id) ? "" : inMatchingForm(id);
     case "digest":
       return id.endsWith(":") ? "" : id;
     case "sasl":
-      // A name with a realm is a Kerberos principal.
+      // A name with a realm must be a well-formed Kerberos principal.
       return !id.includes("@") || /^[^/@]*(\/[^/@]*)?@[^/@]*$/.test(id) ? id : "";
     case "x509":
       return id.includes("=") ? id : "";

@@ -1,6 +1,6 @@
 /**
- * The commands of ZooKeeper's AdminServer: `GET /commands/NAME` answers with JSON. Names, aliases and
- * keys are the original's.
+ * The commands of ZooKeeper's AdminServer: `GET /commands/NAME` answers with JSON. Names, aliases and keys are the same
+ * as in Apache ZooKeeper.
  */
 
 import { type Address, formatAddress } from "@quorate/net";
@@ -21,16 +21,19 @@ interface AdminReply {
 }
 
 export interface AdminCommand {
-  /** The usual name first. */
+  /** The command's main name, followed by its aliases. */
   readonly names: readonly string[];
-  /** @param parameters - The query of the request. */
+  /**
+   * Runs the command.
+   * @param parameters - The request's query string.
+   */
   readonly answer: (view: ServerView, parameters?: URLSearchParams) => AdminReply;
 }
 
-/** The fields of the reply; `error` if the command has failed. */
+/** Computes the fields of a command's reply. They include `error` if the command has failed. */
 type Run = (view: ServerView, parameters: URLSearchParams) => Readonly<Record<string, unknown>>;
 
-/** The command `configuration` has fewer than the word `conf`. */
+/** The settings that the `configuration` command shows. The four-letter word `conf` shows more. */
 const SETTINGS = [
   "client_port",
   "data_dir",
@@ -75,7 +78,7 @@ const COMMANDS: readonly (readonly [names: readonly string[], run: Run])[] = [
     ["last_snapshot", "lsnp"],
     ({ store: { lastImage } }) => {
       if (lastImage === undefined) return { zxid: "-1", timestamp: -1 };
-      // In seconds.
+      // The reply's timestamp is in seconds.
       const timestamp = Math.floor(lastImage.timeMs / 1000);
       return { zxid: lastImage.zxid.toString(16), timestamp };
     },
@@ -129,7 +132,7 @@ const COMMANDS: readonly (readonly [names: readonly string[], run: Run])[] = [
   [["zabstate"], zabState],
 ];
 
-/** Commands with an answer also while the server serves no clients. */
+/** The commands that answer even while the server is not serving clients. */
 const ALWAYS: ReadonlySet<string> = new Set([
   "environment",
   "get_trace_mask",
@@ -169,12 +172,15 @@ function dump(view: ServerView): Readonly<Record<string, unknown>> {
   return { expiry_time_to_session_ids: expiries, session_id_to_ephemeral_paths: owners };
 }
 
-/** The server with this name in `/zookeeper/config`, which a cluster without a `zoo.cfg` does not have. */
+/** Finds the named server in `/zookeeper/config`. A cluster without a `zoo.cfg` does not list it there. */
 function configured(view: ServerView, name = ""): ConfiguredServer | undefined {
   return serversOf(view).find(({ id }) => id === serverId(name));
 }
 
-/** As in ZooKeeper, this server has its address for clients, even if its line names none. */
+/**
+ * Returns the servers in `/zookeeper/config`. As in ZooKeeper, this server's entry includes its client address even if
+ * its line has none.
+ */
 function serversOf({ store, name, clientAddress }: ServerView): readonly ConfiguredServer[] {
   const complete = (server: ConfiguredServer): ConfiguredServer =>
     server.id === serverId(name) ? { ...server, client: server.client ?? clientAddress } : server;
@@ -220,7 +226,10 @@ function votingView(view: ServerView): Readonly<Record<number, unknown>> {
   );
 }
 
-/** A server of ZooKeeper can have several addresses; here it has one. */
+/**
+ * Formats an address as ZooKeeper's list of addresses. ZooKeeper allows several for each server, but here there is
+ * always one.
+ */
 function addressesOf(address: Address): Readonly<Record<string, unknown>> {
   const one = formatAddress(address);
   const { host, port } = address;

@@ -9,7 +9,7 @@ test("a server that waits to be added neither offers its empty tree as a snapsho
   const superDigest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
   const { server } = await serve(t, { superDigest, isMember: () => false });
   const routes = adminRoutes(server);
-  // These routes read nothing else before they reject the request.
+  // A request with only headers is enough, because these routes read nothing else before they reject it.
   const request = { headers: { authorization: "digest super:test" } } as IncomingMessage;
   for (const name of ["snapshot", "restore"]) {
     const { status } = await routes.get(`/commands/${name}`)!.answer(request);

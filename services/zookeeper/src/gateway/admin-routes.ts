@@ -28,9 +28,10 @@ const FOR_OPERATORS = new Set([
 ]);
 
 /**
- * The routes by path, for an HTTP port.
- * @param root - The path of the list of commands.
- * @param denialOf - Default: every client is an operator, as at the AdminServer of ZooKeeper.
+ * Returns the AdminServer's routes by path, for an HTTP port.
+ * @param root - The URL path under which the commands are served.
+ * @param denialOf - Returns why a client is not an operator. By default every client is one, as at ZooKeeper's
+ *   AdminServer.
  */
 export function adminRoutes(
   server: ZooKeeperServer,
@@ -70,7 +71,7 @@ function parametersOf({ url = "" }: IncomingMessage): URLSearchParams {
   return new URLSearchParams(query);
 }
 
-/** As in ZooKeeper, the status is not that of an error. */
+/** Answers an unknown command. As in ZooKeeper, the HTTP status is 200 and the error is in the body. */
 function unknown(url: string): HttpResponse {
   const command = url.split("?", 1)[0]!.split("/").at(-1)!;
   return json(200, { command, error: `Unknown command: ${command}` });

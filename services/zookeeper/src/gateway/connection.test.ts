@@ -23,7 +23,7 @@ const watched = (out: JuteWriter): void => {
   out.boolean(true);
 };
 
-/** Ends the connection, then executes what it has requested. */
+/** Closes the connection, and only then lets the log execute its pending requests. */
 async function endBeforeReplies(client: RawClient, { server, group }: Served): Promise<void> {
   client.end();
   await until(() => server.view.clients.size === 0);
@@ -60,7 +60,8 @@ test("a write is not executed if an earlier one of its client was given up", asy
   const client = await RawClient.connect(t, port);
   group.hold();
   client.begin(create("/part").op, create("/part").record);
-  // The time of the second write is over later. The test also succeeds if the pause is too long or too short.
+  // Pause, so that the second write times out later than the first. The test also passes if the pause is too long or
+  // too short.
   await pause(100);
   client.begin(create("/ready").op, create("/ready").record);
   await client.closed;
@@ -93,7 +94,7 @@ test("a connection stays open if its handshake has waited for a new leader", asy
   group.report({ leader: "n1" });
   group.release();
   const client = await connecting;
-  // Another handshake checks for a leader, too.
+  // Connect another client, because each handshake also checks for a leader.
   await RawClient.connect(t, port);
   assert.equal((await client.request(Read.getData, watched)).code, 0);
 });
@@ -126,7 +127,8 @@ test("a write is not executed if an overloaded replica has rejected an earlier o
   const client = await RawClient.connect(t, port);
   const submit = group.group.submit.bind(group.group);
   let reject: (() => void) | undefined;
-  // The replica takes requests that are made within one of its steps only after that step.
+  // Reject in a microtask, because the real replica handles a request made during one of its steps only after that
+  // step.
   group.group.submit = (command, onResponse) => {
     if (Buffer.from(command).includes("/ready")) queueMicrotask(reject!);
     if (!Buffer.from(command).includes("/part")) return submit(command, onResponse);

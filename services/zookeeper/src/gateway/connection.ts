@@ -1,4 +1,7 @@
-/** One client's connection: the handshake, then requests, which {@link RequestOrder} keeps in order. */
+/**
+ * One client's connection: first the handshake, then requests. This class decodes each request, decides whether it is a
+ * read, a write or a barrier, and encodes the reply. {@link RequestOrder} keeps the requests in order.
+ */
 
 import { Buffer } from "node:buffer";
 
@@ -35,24 +38,26 @@ import { Reads } from "./reads.ts";
 import { ConnectionTraffic, LENGTH_BYTES, type ServerTraffic } from "./traffic.ts";
 import { writeOutcome, writeParts } from "./replies.ts";
 
-/** The connection that sends the replies. */
+/** The transport that carries replies to the client: a socket in production, or a link in the simulator. */
 export interface Outlet {
   readonly from: string;
-  /** Sends packets with their lengths; the bytes are copied. */
+  /** Sends packets that already have their length prefixes. The bytes are copied. */
   send(packets: Uint8Array): void;
   /** Sends a packet unless the client reads too slowly; returns whether it did. */
   offer(packet: Uint8Array): boolean;
-  /** Closes the connection after everything sent so far. */
+  /** Closes the connection once everything sent so far has been written. */
   close(): void;
   destroy(): void;
 }
 
-/** A membership change, in the texts of `zoo.cfg`; `""` for a part without a change. */
+/**
+ * A membership change that a `reconfig` requests, as text in the syntax of `zoo.cfg`. A part without a change is `""`.
+ */
 export interface Reconfiguration {
   readonly joining: string;
   readonly leaving: string;
   readonly members: string;
-  /** The zxid of the configuration that it applies to; -1 for any. */
+  /** The version (a zxid) that the current configuration must have, or -1 for any. */
   readonly version: number;
 }
 
@@ -66,10 +71,10 @@ const WRITES: ReadonlySet<number> = new Set(Object.values(Op).filter((op) => op 
 const out = new JuteWriter();
 
 export class Connection {
-  /** 0 until the handshake is over. */
+  /** The session id, or 0 until the handshake is complete. */
   session = 0;
   readonly traffic: ConnectionTraffic;
-  /** Milliseconds since 1970. */
+  /** When the client connected, in milliseconds since 1970. */
   readonly connectedAtMs: number = Date.now();
   /** `host:port` of the client. */
   readonly from: string;
@@ -80,18 +85,26 @@ export class Connection {
   timeoutMs = 0;
   /** The server had no leader when the client connected, so the connection can only read. */
   private isReadOnly = false;
+  /**
+   * The zxid at which this connection opened or resumed its session. The store rejects writes from the session's
+   * earlier connections by comparing it.
+   */
   connection = 0;
-  /** The session is local. */
+  /** Whether the session is local: known only to this server, and not in the replicated log. */
   isLocal = false;
   /** The connection uses TLS. */
   isSecure = false;
+  /**
+   * The encoded header that precedes each of this connection's writes in the log: its session, its connection number
+   * and its identities.
+   */
   private origin: Uint8Array = new Uint8Array(0);
   private readonly tree: ReplicatedTree;
   private readonly reads: Reads;
   private readonly outlet: Outlet;
   private readonly settings: ConnectionSettings;
   private readonly identification: Identification;
-  /** Of all connections to this server. */
+  /** Traffic counters for all connections to this server together. */
   private readonly total: ServerTraffic;
   private readonly order: RequestOrder;
   /** Requests that arrived before the handshake was complete. */
@@ -120,17 +133,20 @@ export class Connection {
     return this.identification.identities;
   }
 
-  /** False between the first packet and its reply. */
+  /**
+   * Whether the connection accepts packets, as operators' commands report it. False while the handshake waits for its
+   * reply.
+   */
   get isReading(): boolean {
     return this.session !== 0 || this.traffic.received === 0;
   }
 
-  /** Requests that wait for their replies. */
+  /** Number of requests that are waiting for their replies. */
   get queued(): number {
     return this.order.size;
   }
 
-  /** The first packet opens a session or resumes one. */
+  /** Handles the first packet, which opens a session or resumes one. */
   connect(packet: Uint8Array, done: () => void): void {
     const handshake = readHandshake(packet);
     const since = this.tree.clock.now();
@@ -172,7 +188,7 @@ export class Connection {
     this.tree.attach(this);
   }
 
-  /** Any packet after the handshake. */
+  /** Handles a packet after the handshake. `done` is called once the request has been answered or dropped. */
   request(packet: Uint8Array, done: () => void): void {
     if (this.session === 0) {
       this.early.push({ packet, done });
@@ -239,7 +255,10 @@ export class Connection {
     this.order.read(request, this.reads.prefetch(type, record));
   }
 
-  /** Sends the reply to the oldest request. Its zxid is the present one, so that those of a connection never decrease. */
+  /**
+   * Sends the reply to the oldest request. The reply carries the store's current zxid, so that the zxids on a
+   * connection never decrease.
+   */
   answer({ xid, type, result, record, since }: PendingRequest): void {
     if (result === undefined) this.read(xid, type, record);
     else
@@ -254,7 +273,9 @@ export class Connection {
     if (type === CLOSE) this.outlet.close();
   }
 
-  /** Counts a four-letter word as a packet. */
+  /**
+   * Sends the answer to a four-letter word and closes the connection. The word counts as a packet in the statistics.
+   */
   answerWord(answer: () => string | undefined): void {
     this.traffic.onReceived(0);
     const text = answer();
@@ -274,8 +295,8 @@ export class Connection {
     events.text(path);
     events.endPacket(start);
     this.traffic.onEvent(events.length - LENGTH_BYTES);
-    // A client cannot detect a missing event, so its connection is closed. When it reconnects, it requests all changes
-    // since its last zxid.
+    // If the client reads too slowly, close the connection instead of dropping the event, because the client could not
+    // detect the gap. When it reconnects, it requests all changes since its last zxid.
     if (!this.outlet.offer(events.take())) this.outlet.destroy();
   }
 
@@ -291,16 +312,19 @@ export class Connection {
     for (const { done } of this.order.clear()) done();
   }
 
-  /** The connection has ended. */
+  /** Cleans up after the connection has closed. */
   onClose(): void {
     this.isClosed = true;
-    // Reads among them would add watches.
+    // Drop the pending requests, because reads among them would add watches after the cleanup.
     this.order.clear();
     this.tree.detach(this);
     this.tree.watches.removeAll(this);
   }
 
-  /** The checks of a write that need not be the same on all servers. */
+  /**
+   * Checks a write before it enters the log. These checks run on this server only, so their results need not be the
+   * same on all servers.
+   */
   private check(type: number, record: JuteReader): Code {
     const content = contentOf(type, record);
     if (content === "malformed") return Code.marshalling;
@@ -314,8 +338,8 @@ export class Connection {
   }
 
   /**
-   * Upgrades a local session to a global one, which the next request needs. That request need not wait, since requests
-   * are executed in order. Returns false if the settings forbid it.
+   * Upgrades a local session to a global one, because the next request creates an ephemeral node. That request need not
+   * wait for the upgrade, since commands are executed in order. Returns false if the settings forbid upgrades.
    */
   private upgrade(): boolean {
     if (this.settings.localSessions !== "upgraded") return false;
@@ -340,7 +364,7 @@ export class Connection {
     this.tree.synchronize((isCurrent) => {
       this.total.pendingSyncs--;
       if (!isCurrent) return this.abort();
-      // The reply contains the path, like that to a create request.
+      // The reply to `sync` contains only the path, so it is encoded like the reply to `create`.
       request.result = { zxid: this.tree.store.zxid, code: Code.ok, op: Op.create, path };
       this.order.finish(request);
     });
@@ -401,14 +425,17 @@ export class Connection {
     this.outlet.send(out.take());
   }
 
-  /** Records the reply to a request that arrived at `since`. */
+  /** Updates the statistics for a reply to a request that arrived at `since`. */
   private measure(type: number, xid: number, since: number, kind: "reads" | "updates"): void {
     const { store, clock } = this.tree;
     this.traffic.onAnswered(type, xid, store.finishedZxid, clock.now());
     this.traffic.observe(kind, this.traffic.lastAt - since);
   }
 
-  /** Undefined if the data is damaged and still being repaired: the client must ask again, or ask another server. */
+  /**
+   * Runs a read and returns its result code. Returns undefined if the data is damaged and still being repaired, in
+   * which case the client must retry here or at another server.
+   */
   private codeOf(type: number, record: JuteReader): Code | undefined {
     try {
       return this.reads.answer(type, record, out, this);
@@ -427,7 +454,7 @@ export class Connection {
     else this.refuse();
   }
 
-  /** A step of a login by SASL: the reply carries the server's token. */
+  /** Handles one step of a SASL login. The reply carries the server's token. */
   private logIn(xid: number, record: JuteReader): void {
     const token = this.identification.logIn(record.binary() ?? "");
     const { zxid } = this.tree.store;
@@ -452,7 +479,10 @@ export class Connection {
     this.outlet.close();
   }
 
-  /** The identities have changed, or the session has. */
+  /**
+   * Re-encodes the header that precedes this connection's writes in the log. Call it whenever the identities or the
+   * session change.
+   */
   private identify(): void {
     const { connection, identities } = this;
     const session = this.isLocal ? LOCAL_SESSION : this.session;
@@ -461,7 +491,7 @@ export class Connection {
   }
 }
 
-/** Undefined if the record does not begin with a string. */
+/** Reads the string at the start of a record, or returns undefined if there is none. */
 function textOf(record: JuteReader): string | undefined {
   try {
     return record.text();
@@ -479,6 +509,6 @@ function configRequest(): JuteReader {
   return new JuteReader(writer.take());
 }
 
-/** Separate, because notifications may be written in the middle of a reply. */
+/** Watch events have their own writer, because an event may be written while a reply is half encoded. */
 const events = new JuteWriter();
 const SYNC_CONNECTED = 3;

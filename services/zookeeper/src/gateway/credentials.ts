@@ -13,16 +13,22 @@ export interface LoginRules {
   readonly superDigest: string;
   /** The hash function of the scheme `digest`, or `off`. */
   readonly digest: string;
-  /** A client that names its ensemble must name one of these. */
+  /**
+   * The names that a client may give with the `ensemble` scheme, which it uses to verify that it has reached the right
+   * ensemble.
+   */
   readonly ensembleNames: readonly string[];
 }
 
-/** Java writes the number of this attribute, and its value in DER. */
+/**
+ * The prefix of an email address in a certificate's subject. Java writes this attribute as its OID and a DER value
+ * instead.
+ */
 const EMAIL = "emailAddress=";
 
 /**
- * The identity for `user:password` in access control lists: the password becomes a digest. As in ZooKeeper, credentials
- * without a colon are a user without a password.
+ * Converts `user:password` into the identity used in access control lists, where the password is replaced by a digest.
+ * As in ZooKeeper, credentials without a colon are a user without a password.
  * @param credentials - UTF-8, with one character per byte.
  */
 function digestIdentity(credentials: string, hash: string): Identity {
@@ -31,7 +37,7 @@ function digestIdentity(credentials: string, hash: string): Identity {
   return { scheme: "digest", id: `${user}:${digest}` };
 }
 
-/** The identities that an `addauth` request authenticates; undefined if it is invalid. */
+/** Returns the identities that an `addauth` request proves, or undefined if the request is invalid. */
 export function authenticate(
   scheme: string,
   credentials: string,
@@ -57,7 +63,10 @@ export function connectionIdentities(socket: Socket): readonly Identity[] {
   ];
 }
 
-/** A subject in the form of RFC 2253, with the most specific part first. @param subject - One part per line. */
+/**
+ * Formats a certificate's subject as Java does: in RFC 2253 form, with the most specific part first.
+ * @param subject - The subject as Node reports it, with one part per line.
+ */
 function javaName(subject: string = ""): string {
   const parts = subject.split("\n").map((part) => {
     if (!part.startsWith(EMAIL)) return part;

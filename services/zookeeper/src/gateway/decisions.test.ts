@@ -1,6 +1,6 @@
 /**
- * Where this server deviates from ZooKeeper on purpose, and where it follows ZooKeeper although that surprises users: the
- * rows of the tables in docs/guides/zookeeper.md, by their titles.
+ * Tests where this server deviates from ZooKeeper on purpose, and where it follows ZooKeeper although that surprises
+ * users. Each test has the title of a table row in docs/guides/zookeeper.md.
  */
 
 import assert from "node:assert/strict";
@@ -138,7 +138,7 @@ decision("watches take a quarter of the process's heap", async (t) => {
   await assert.rejects(async () => {
     for (let i = 0; i < 10; i++) await watch(greedy, `/${i}${"x".repeat(100_000)}`);
   });
-  // The memory of the closed connection is free again.
+  // The memory that the closed connection's watches used is free again.
   assert.equal((await watch(modest, `/${"x".repeat(300_000)}`)).code, Code.noNode);
 });
 
@@ -209,7 +209,7 @@ decision("the counter in zxids is full after 4.3 billion writes", () => {
 decision("`sync` on a deposed leader", async (t) => {
   const { port, group } = await serve(t, { requestMs: 100 });
   const client = await RawClient.connect(t, port);
-  // The group confirms that it leads before it answers: it cannot now.
+  // A `sync` needs the group to confirm its leadership, which it cannot do while it is held.
   group.hold();
   client.begin(Read.sync, sync("/").record);
   await client.closed;
@@ -374,7 +374,7 @@ decision("a node changes while a client with a persistent watch is disconnected"
       out.vector(paths, (writer, path) => writer.text(path));
     }
   });
-  // The reply, without an event before it.
+  // The next packet is the reply, so no event was sent.
   assert.equal(xid, 3);
   client.begin(setData("/a", "seen").op, setData("/a", "seen").record);
   assert.equal((await client.reply()).body.int(), EventType.dataChanged);
@@ -390,7 +390,7 @@ decision(
     const writable = { permissions: Permission.write, scheme: "world", id: "anyone" };
     await ask(owner, setAcl("/a", [writable]));
     await ask(owner, setData("/a", "secret"));
-    // The reply, without an event before it.
+    // The next packet is the reply, so no event was sent.
     const { xid, code } = await ask(other, read("exists", "/a"));
     assert.deepEqual([xid, code], [2, Code.noAuth]);
   },

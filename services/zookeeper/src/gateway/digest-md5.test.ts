@@ -38,6 +38,6 @@ test("a token of 4096 bytes or more is rejected before it is parsed", () => {
 });
 
 test("a Kerberos ticket is rejected", () => {
-  // The first token of GSSAPI is a ticket, not empty.
+  // A Kerberos (GSSAPI) client starts with a ticket, whereas a DIGEST-MD5 client starts with an empty token.
   assert.equal(new DigestMd5Login(new Map([["", ""]])).next("\x60\x82\x02\x1f\x06\x09"), undefined);
 });

@@ -7,12 +7,15 @@ import { Buffer } from "node:buffer";
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 
 const REALM = "zk-sasl-md5";
-/** A client's token must be shorter (RFC 2831, 2.1.2). The time to parse it grows with the square of its length. */
+/**
+ * A client's token must be shorter than this (RFC 2831, 2.1.2). The limit matters because parsing time grows with the
+ * square of the length.
+ */
 const TOKEN_BYTES = 4096;
-/** A value in quotes or without: `name="a,b",name=c`. */
+/** Matches one directive, whose value may or may not be quoted: `name="a,b",name=c`. */
 const DIRECTIVE = /([\w-]+)=(?:"((?:[^"\\]|\\.)*)"|([^,]*))/g;
 
-/** The token to send; `user` once the client is authenticated. */
+/** The result of one login step: the token to send to the client, and the `user` once the client is authenticated. */
 export interface SaslStep {
   readonly token: string;
   readonly user?: string;
@@ -27,7 +30,7 @@ export class DigestMd5Login {
     this.passwords = passwords;
   }
 
-  /** The reply to a client's token; undefined if the login failed. */
+  /** Processes a client's token. Returns the reply, or undefined if the login has failed. */
   next(token: string): SaslStep | undefined {
     if (token === "") {
       const quoted = `realm="${REALM}",nonce="${this.nonce}",qop="auth"`;
@@ -60,7 +63,10 @@ export function hasPassword(
   );
 }
 
-/** RFC 2831, section 2.1.2.1; the server's own answer leaves the method empty (2.1.3). */
+/**
+ * Computes the response value of RFC 2831, section 2.1.2.1. For the server's own response, `method` is empty (section
+ * 2.1.3).
+ */
 function digest(fields: ReadonlyMap<string, string>, password: string, method: string): string {
   const at = (name: string): string => fields.get(name) ?? "";
   const secret = md5(`${at("username")}:${at("realm")}:${password}`).digest();

@@ -3,7 +3,7 @@
 import { readdirSync, statSync } from "node:fs";
 import path from "node:path";
 
-/** Bytes of a file, or of all files below a directory; 0 if there is none. */
+/** Size in bytes of a file, or of all files below a directory. It is 0 if the path does not exist. */
 export function diskUse(file: string): number {
   const stats = statSync(file, { throwIfNoEntry: false });
   if (stats?.isDirectory() !== true) return stats?.size ?? 0;

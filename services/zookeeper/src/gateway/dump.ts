@@ -2,10 +2,13 @@
 
 import { hex, type ServerView } from "./view.ts";
 
-/** An item of a list, and the time of day at which it expires without a further packet. */
+/**
+ * A line that describes a session or connection, and the wall-clock time at which that expires unless another packet
+ * arrives.
+ */
 type Expiring = readonly [text: string, expiresMs: number];
 
-/** Returns the lines. As in ZooKeeper, only a leader shows when sessions expire. */
+/** Returns the lines of the answer to `dump`. As in ZooKeeper, only a leader shows when sessions expire. */
 export function dump({ store: { sessions, tree }, clients, role }: ServerView): readonly string[] {
   const all = sessions.all();
   const owners = all.filter(({ id }) => tree.ephemeralsOf(id).length > 0);
@@ -48,7 +51,7 @@ function byExpiry(title: string, items: readonly Expiring[]): readonly string[] 
   return [`${title} Sets (${sets.size})/(${items.length}):`, ...listed];
 }
 
-/** Such as `Tue Dec 29 09:21:02 UTC 2026`. */
+/** Formats a time as Java's `Date` does, such as `Tue Dec 29 09:21:02 UTC 2026`. */
 function inJavaFormat(timeMs: number): string {
   const [weekday, day, month, year, time] = new Date(timeMs).toUTCString().split(/,? /);
   return [weekday, month, day, time, "UTC", year].join(" ");

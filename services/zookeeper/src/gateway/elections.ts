@@ -4,9 +4,9 @@ import type { TreeGroup } from "./replicated-tree.ts";
 import { Range } from "../distribution.ts";
 
 export class Elections {
-  /** Milliseconds without a leader, of each election that has ended. */
+  /** Durations of the completed elections: the milliseconds without a leader. */
   readonly durations: Range = new Range();
-  /** Elections that have begun. */
+  /** Number of elections that have begun, including the one at startup. */
   begun = 1;
   private leadingSince: number | undefined;
   private lookingSince: number | undefined = performance.now();
@@ -18,7 +18,7 @@ export class Elections {
     });
   }
 
-  /** Milliseconds since this server leads; undefined if it does not. */
+  /** How long this server has been the leader, in milliseconds. Undefined if it is not the leader. */
   get leadingMs(): number | undefined {
     return this.leadingSince === undefined ? undefined : performance.now() - this.leadingSince;
   }
@@ -29,7 +29,7 @@ export class Elections {
     else this.leadingSince = undefined;
     if (leader === this.leader) return;
     this.leader = leader;
-    // A new leader may follow the old one without a time between them.
+    // Count an election even if the new leader follows the old one directly, without a leaderless period.
     if (this.lookingSince === undefined) {
       this.begun++;
       this.lookingSince = now;

@@ -1,4 +1,7 @@
-/** Altered requests, without a connection: many more than through a port, from one seed. */
+/**
+ * Fuzzes the request handlers with mutated requests from a fixed seed. It calls them directly, which allows many more
+ * requests than a socket would.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -25,7 +28,7 @@ import { Watches } from "./watches.ts";
 
 const SEED = 11;
 const REQUESTS = 150_000;
-/** Requests that are altered again and again. */
+/** Number of valid requests from which the mutated ones are derived. */
 const SAMPLES = 1000;
 const WRITES = Object.values(Op);
 const READS = Object.values(Read);
@@ -34,7 +37,7 @@ const NUMBERS = [-1, 0, 1, 0x7fff_ffff, -0x8000_0000, 0xffff, 3];
 const ACL = [{ permissions: 31, scheme: "digest", id: "a:b" }];
 const PATHS = ["/a", "/a/b", "/", "/zookeeper/quota/a/zookeeper_limits", "/a/../b", "a", "/é"];
 
-// Most of the time would be spent on the stacks of expected errors.
+// Turn off stack traces, because capturing them for the expected errors would take most of the time.
 Error.stackTraceLimit = 0;
 
 /** A valid request on random paths. */
@@ -86,7 +89,7 @@ test("an altered request is either malformed or executed with the same result by
     else counts.refused++;
   }
   assert.equal(client.store.digest(), twin.store.digest());
-  // Otherwise no valid part remains to be tested.
+  // Each outcome must be common, or else the mutations leave too little valid input to test.
   for (const count of Object.values(counts)) assert.ok(count > REQUESTS / 100);
 });
 

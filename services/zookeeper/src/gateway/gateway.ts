@@ -17,13 +17,13 @@ import { ServerTraffic } from "./traffic.ts";
 
 export interface GatewaySettings extends ConnectionSettings, IdentitySettings, CallLimits {
   /**
-   * Time until an empty container is deleted. Much longer than in ZooKeeper, where an idle lock
-   * loses its node: clients that return to it fail, and its sequence numbers restart.
+   * Time until an empty container node is deleted. It is much longer than in ZooKeeper, where an idle lock loses its
+   * node, so that clients which return to the lock fail and its sequence numbers restart.
    */
   readonly containerMs: number;
 }
 
-/** If its client has sent anything, a session is renewed in the log this many times per timeout. */
+/** How many times per session timeout an active client's session is renewed in the log. */
 const RENEWALS_PER_TIMEOUT = 4;
 const RENEW_MS = 250;
 const REAP_MS = 1000;
@@ -36,7 +36,7 @@ export class Gateway {
   private readonly settings: GatewaySettings;
   private readonly reaper: Reaper;
   private readonly expiry: Expiry<Session>;
-  /** Each function stops a timer. */
+  /** Functions that stop the periodic timers. */
   private timers: readonly (() => void)[] = [];
 
   constructor(group: TreeGroup, store: ZooKeeperStore, settings: GatewaySettings) {
@@ -51,10 +51,13 @@ export class Gateway {
     });
   }
 
-  /** Call it once the group runs, before the first connection. */
+  /**
+   * Starts to renew sessions and delete expired nodes. Call it once the group is running, before the first connection.
+   */
   start(): void {
     const { server, clock } = this.settings;
-    // This command precedes all requests of this server's clients in the log, so it has no timeout.
+    // Submit this command without a timeout, because it must precede all requests from this server's clients in the
+    // log.
     this.group.submit(encodeServerCommand({ type: "start", server }), () => {});
     this.timers = [
       clock.every(RENEW_MS, () => this.renew()),
@@ -62,7 +65,10 @@ export class Gateway {
     ];
   }
 
-  /** @param identities - The client's address, and the subject of its certificate. */
+  /**
+   * Creates the state for a new client connection.
+   * @param identities - The client's address, and the subject of its certificate.
+   */
   accept(outlet: Outlet, identities: readonly Identity[]): Connection {
     const { tree, traffic, settings } = this;
     const identification = new Identification(settings, identities);
@@ -71,20 +77,23 @@ export class Gateway {
     return connection;
   }
 
-  /** A connection has ended. */
+  /** Cleans up after a connection has closed. */
   onClose(connection: Connection): void {
     this.connections.delete(connection);
     connection.onClose();
   }
 
-  /** Ends all pending requests. */
+  /** Stops the timers and fails all pending requests. */
   close(): void {
     for (const stop of this.timers) stop();
     this.expiry.close();
     this.tree.close();
   }
 
-  /** Only the leader deletes expired nodes. */
+  /**
+   * Looks for empty containers and expired TTL nodes. Every server scans its tree, but only the leader proposes their
+   * deletion.
+   */
   private reap(): void {
     const paths = this.reaper.due(
       this.tree.store.tree,
@@ -116,7 +125,7 @@ export class Gateway {
   }
 }
 
-/** Sessions for the expiry: each renewal replaces the session object. */
+/** Presents the store's sessions to the generic {@link Expiry}. Each renewal replaces the session object. */
 function sessionsOf(store: ZooKeeperStore): ExpiringSet<Session> {
   return {
     all: () => store.sessions.all(),

@@ -10,34 +10,45 @@ import type { ReplicatedTree } from "./replicated-tree.ts";
 export interface SessionSettings {
   /** This server's name. */
   readonly server: string;
-  /** The source of passwords, and of the ids of sessions that are not in the log. */
+  /** Source of randomness for session passwords, and for the ids of sessions that are not in the log. */
   readonly randomBytes: (count: number) => Buffer;
   readonly minSessionMs: number;
   readonly maxSessionMs: number;
   /** Whether clients that permit it can read while this server has no leader. */
   readonly allowsReadOnly: boolean;
-  /** Whether new sessions are local, and become global with their first ephemeral node. */
+  /**
+   * Whether new sessions are local to this server. With `upgraded`, a local session becomes global when it creates its
+   * first ephemeral node.
+   */
   readonly localSessions: "off" | "on" | "upgraded";
 }
 
 export interface Handshake {
   readonly lastZxid: number;
   readonly timeoutMs: number;
-  /** 0 for a new session. */
+  /** The id of the session to resume, or 0 for a new session. */
   readonly session: number;
   readonly password: string;
-  /** Clients before 3.4 neither send nor expect the flag of read-only sessions. */
+  /**
+   * Whether the handshake had the read-only flag. Clients before 3.4 neither send that flag nor expect it in the reply.
+   */
   readonly isModern: boolean;
   readonly acceptsReadOnly: boolean;
 }
 
-/** The outcome: no session if it has expired, undefined if another server may accept the client. */
+/**
+ * The outcome of a handshake. `session` is missing if the client's session has expired. The whole value is undefined if
+ * this server cannot accept the client now, but another server may.
+ */
 export type Opened = { readonly session?: Session; readonly isReadOnly: boolean } | undefined;
 
 const PASSWORD_BYTES = 16;
 export const NO_PASSWORD: string = "\0".repeat(PASSWORD_BYTES);
 
-/** @throws MalformedInput */
+/**
+ * Decodes a connection's first packet.
+ * @throws MalformedInput
+ */
 export function readHandshake(packet: Uint8Array): Handshake {
   const record = new JuteReader(packet);
   record.int();
@@ -50,6 +61,10 @@ export function readHandshake(packet: Uint8Array): Handshake {
   return { lastZxid, timeoutMs, session, password, isModern, acceptsReadOnly };
 }
 
+/**
+ * Opens or resumes the session that a handshake asks for, and calls `onOpened` with the outcome. A client is accepted
+ * only if this server's tree is at least as new as the last zxid that the client has seen.
+ */
 export function openSession(
   tree: ReplicatedTree,
   settings: SessionSettings,
@@ -68,20 +83,23 @@ export function openSession(
     if (!acceptsReadOnly || !settings.allowsReadOnly) return onOpened(undefined);
     // Read-only mode serves without a quorum, but not before the server has applied all that it knows to be committed.
     if (tree.isReplaying) return tree.synchronize(retry, "stale");
-    // The client would read older data than before.
+    // Refuse a client that has seen a later zxid, because it would read older data here than it did before.
     if (lastZxid > tree.store.zxid) return onOpened(undefined);
     const readable = readOnlySession(tree, settings, { ...handshake, timeoutMs });
     return onOpened({ session: readable, isReadOnly: true });
   }
-  // A local session does not pass through the log, so nothing else would keep it from the tree of the last checkpoint.
+  // Wait until this server has caught up after its start. A local session does not pass through the log, so its client
+  // could otherwise read the old tree from the last checkpoint.
   if (!tree.hasCaughtUp) return tree.synchronize(retry, "local");
   const finish = (result: StoreResult | undefined): void => {
     if (result === undefined) return onOpened(undefined);
     const { session: opened } = result;
     if (opened === undefined) return onOpened({ isReadOnly: false });
-    // The command may have waited for an election. A later check would close this connection.
+    // The command may have waited for an election. Leave read-only mode now, because that change closes all attached
+    // connections and would later close this one too.
     if (tree.isCutOff) tree.checkLeader();
-    // A result that arrives with a snapshot is older than the tree, in which the session may have moved or ended.
+    // A result that arrives together with a snapshot is older than the tree, so check that the session has not moved or
+    // ended since.
     const isCurrent = tree.store.sessions.get(opened.id)?.connection === opened.connection;
     onOpened(isCurrent ? { session: opened, isReadOnly: false } : undefined);
   };
@@ -102,7 +120,7 @@ export function openSession(
     }
     const local = tree.local.resume(session, password, now);
     if (local !== undefined) return onOpened({ session: local, isReadOnly: false });
-    // Neither can be right, and a long password would be written to the log.
+    // Reject an impossible session id or password here, so that a long password is not written to the log.
     if (!Number.isSafeInteger(session) || session < 0 || password.length !== PASSWORD_BYTES) {
       return finish({ zxid: 0, code: Code.sessionExpired });
     }
@@ -110,14 +128,18 @@ export function openSession(
     tree.execute(encodeServerCommand(command), finish);
   };
   if (lastZxid <= tree.store.zxid) return open();
-  // The client has seen a later zxid than this server.
+  // The client has seen a later zxid than this server has. Catch up with the leader, and refuse the client if it is
+  // still ahead.
   tree.synchronize(() => {
     if (lastZxid <= tree.store.zxid) open();
     else onOpened(undefined);
   });
 }
 
-/** The client's own session if this server has it; otherwise a new local one. */
+/**
+ * Returns the session for a read-only connection: the client's own if this server knows it, and otherwise a temporary
+ * one that is stored nowhere.
+ */
 function readOnlySession(
   tree: ReplicatedTree,
   { randomBytes }: SessionSettings,
@@ -125,7 +147,7 @@ function readOnlySession(
 ): Session {
   const known = tree.local.resume(id, password, tree.clock.now()) ?? tree.store.sessions.get(id);
   if (known?.password === password) return known;
-  // Sessions of the log have greater numbers.
+  // An id of at most 2 ** 32 cannot collide with a session in the log, because those have greater ids.
   const unknown = randomBytes(4).readUInt32BE() + 1;
   const times = { timeoutMs, renewals: 0, renewedMs: 0 };
   return { id: unknown, password, connection: 0, server: "", ...times };

@@ -1,4 +1,4 @@
-/** Random bytes at the client port: each input ends at most its own connection. */
+/** Sends random bytes to the client port. Bad input may close its own connection, but must affect nothing else. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

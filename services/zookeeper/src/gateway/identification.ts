@@ -9,14 +9,14 @@ export interface IdentitySettings extends LoginRules {
   readonly superUsers: ReadonlySet<string>;
   /** Passwords of users that log in by SASL, by name. */
   readonly users: ReadonlyMap<string, string>;
-  /** Each client needs an identity of one of these schemes. If there are none, all clients are served. */
+  /** Each client must have an identity in one of these schemes. If the set is empty, all clients are served. */
   readonly requiredSchemes: ReadonlySet<string>;
   /** Access control lists have no effect: each client has all permissions. */
   readonly skipsAcl: boolean;
 }
 
 const ADMINISTRATOR: Identity = { scheme: SUPER, id: "" };
-/** Has the permissions of the administrator, without a login. */
+/** The identity that every client gets with `skipACL`. It has the administrator's permissions without a login. */
 const UNCHECKED: Identity = { scheme: SUPER, id: "skipACL" };
 
 export class Identification {
@@ -26,13 +26,15 @@ export class Identification {
   private readonly settings: IdentitySettings;
   private login: DigestMd5Login | undefined;
 
-  /** @param initial - Its address, and the subject of its certificate. */
+  /**
+   * @param initial - The identities known without a login: the client's address, and the subject of its certificate.
+   */
   constructor(settings: IdentitySettings, initial: readonly Identity[]) {
     this.settings = settings;
     this.add(settings.skipsAcl ? [...initial, UNCHECKED] : initial);
   }
 
-  /** An `addauth` request. Returns false if it is refused. */
+  /** Handles an `addauth` request. Returns false if it is refused. */
   authenticate(scheme: string, credentials: string): boolean {
     const found = authenticate(scheme, credentials, this.settings);
     if (found !== undefined) this.add(found);
@@ -47,7 +49,7 @@ export class Identification {
     return step?.token;
   }
 
-  /** The same login in one step, over HTTP. Returns false if it is refused. */
+  /** Logs in a SASL user with a plain password in one step, for requests over HTTP. Returns false if it is refused. */
   logInByPassword(user: string, password: string): boolean {
     const isValid = hasPassword(this.settings.users, user, password);
     if (isValid) this.add([{ scheme: "sasl", id: user }]);

@@ -16,8 +16,9 @@ export class LocalSessions {
   }
 
   /**
-   * @param random - A whole number below 2 ** 52.
-   * @param now - Monotonic time in milliseconds, as below.
+   * Opens a new local session.
+   * @param random - A whole number below 2 ** 52, from which the id is made.
+   * @param now - Monotonic time in milliseconds, here and in the other methods.
    */
   open(
     random: number,
@@ -49,7 +50,7 @@ export class LocalSessions {
     if (local !== undefined) local.activeAt = now;
   }
 
-  /** Returns the session that was removed. */
+  /** Removes a session and returns it. */
   delete(id: number): Session | undefined {
     const local = this.sessions.get(id);
     this.sessions.delete(id);

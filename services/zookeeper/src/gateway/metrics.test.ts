@@ -37,7 +37,7 @@ test("mntr and Prometheus report the same stats under ZooKeeper's names", async 
   assert.deepEqual([keys.get("cnt_readlatency"), keys.get("cnt_updatelatency")], [1, 2]);
   assert.match(text, /^updatelatency\{quantile="0\.99"\} \d/m);
   assert.equal(keys.get("max_node_created_watch_count"), 1);
-  // Stats of a leader, which a standalone server is not.
+  // Only a leader reports this metric, and a standalone server does not count as one.
   assert.ok(!keys.has("quorum_size"));
   assert.doesNotMatch(text, /^quorum_size/m);
 });

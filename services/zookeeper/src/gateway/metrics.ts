@@ -7,7 +7,7 @@ import type { Registry } from "prom-client";
 import { STATS } from "./stats.ts";
 import type { ServerView } from "./view.ts";
 
-/** Returns a function that removes them from the registry. */
+/** Adds the server's metrics to a registry. Returns a function that removes them again. */
 export function registerMetrics(registry: Registry, view: () => ServerView): () => void {
   const metrics = new SampledMetrics(registry);
   for (const stat of STATS) {
@@ -24,7 +24,7 @@ export function registerMetrics(registry: Registry, view: () => ServerView): () 
   return () => metrics.close();
 }
 
-/** The value that Prometheus scrapes. */
+/** The `/metrics` route, which Prometheus scrapes. */
 export function metricsRoutes(registry: Registry): ReadonlyMap<string, Route> {
   const answer: Route["answer"] = async () => {
     return { status: 200, type: registry.contentType, body: await registry.metrics() };

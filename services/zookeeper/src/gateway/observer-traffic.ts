@@ -4,7 +4,7 @@ import { formatAddress } from "@quorate/net";
 
 import type { Address } from "@quorate/net";
 
-/** The connection to another server, with counters since its beginning. */
+/** The connection to another server, with the number of messages sent since it was opened. */
 export interface PeerLink {
   readonly address: Address;
   readonly sentMessages: number;
@@ -12,7 +12,7 @@ export interface PeerLink {
 
 export class ObserverTraffic {
   private readonly links: () => ReadonlyMap<string, PeerLink> | undefined;
-  /** Messages that had been sent at the last reset, by server. */
+  /** Each server's count of sent messages at the last reset. */
   private readonly before = new Map<string, number>();
 
   /** @param links - Connections to the other servers, by name. */

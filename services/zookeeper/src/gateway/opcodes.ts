@@ -1,4 +1,4 @@
-/** Types of read requests, and xids with a special meaning. */
+/** Opcodes of the requests that are not tree writes, and the xids that have a special meaning. */
 
 export const Read = {
   exists: 3,

@@ -16,10 +16,16 @@ export type Packet =
 
 const LENGTH_BYTES = 4;
 const MASK_BYTES = 8;
-/** Every word begins with a letter, which as a length would mean more than a gigabyte. */
+/**
+ * The code of `a`. A first byte of at least this value starts a four-letter word, because as a length prefix it would
+ * mean more than a gigabyte.
+ */
 const FIRST_LETTER = 97;
 
-/** Reads the next packet; undefined while it is incomplete. `isFirst`: it may be a four-letter word. */
+/**
+ * Reads the next packet, or returns undefined while it is incomplete. If `isFirst` is set, the bytes may also be a
+ * four-letter word.
+ */
 export function readPacket(
   reader: FrameReader,
   isFirst: boolean,

@@ -1,6 +1,6 @@
 /**
- * Read requests, which this server answers from its own copy of the tree. Each function writes the
- * body of the reply and returns a code. The caller removes the body if the code is an error.
+ * Read requests, which this server answers from its own replica of the tree. Each handler writes the body of the reply
+ * and returns a result code. If the code is an error, the caller discards the body.
  */
 
 import { MalformedInput } from "@quorate/kernel";
@@ -43,14 +43,14 @@ export class Reads {
     this.watches = watches;
   }
 
-  /** The store has a new tree after a snapshot was installed. */
+  /** The current tree. It is not cached, because the store gets a new tree when a snapshot is installed. */
   private get tree(): DataTree {
     return this.store.tree;
   }
 
   /**
-   * Loads the data that a read needs from the disk, without blocking the thread. Undefined if the read need not wait.
-   * Leaves the position of `record` as it is.
+   * Starts loading the data that a read needs from disk, without blocking the thread. Returns undefined if the read
+   * need not wait. It does not advance the position of `record`.
    */
   prefetch(type: number, record: JuteReader): Promise<void> | undefined {
     const { tree } = this;
@@ -64,7 +64,10 @@ export class Reads {
     return refs.length === 0 ? undefined : tree.values.prefetch(refs);
   }
 
-  /** @throws MalformedInput if the record is not valid for `type`; ValueLost. */
+  /**
+   * Answers a read: writes the reply's body to `out` and returns the result code.
+   * @throws MalformedInput if the record is not valid for `type`, or ValueLost if a node's data on disk is damaged
+   */
   answer(type: number, record: JuteReader, out: JuteWriter, reader: Watcher): Code {
     switch (type) {
       case Read.exists:
@@ -161,7 +164,7 @@ export class Reads {
   }
 
   private getEphemerals(record: JuteReader, out: JuteWriter, { session }: Watcher): Code {
-    // A prefix of the text, as in ZooKeeper: "/app" also matches "/application".
+    // As in ZooKeeper, the prefix is compared as plain text, so "/app" also matches "/application".
     const asked = record.text();
     const prefix = ["", ROOT].includes(asked.trim()) ? "" : asked;
     const paths = this.tree.ephemeralsOf(session).filter((path) => path.startsWith(prefix));
@@ -210,8 +213,8 @@ export class Reads {
   }
 
   /**
-   * A client registers its watches again with a new connection. One-shot watches for changes since
-   * the client's last zxid fire at once.
+   * Registers a client's watches again after it has reconnected. A one-shot watch fires at once if its node has changed
+   * since the client's last zxid.
    */
   private setWatches(type: number, record: JuteReader, reader: Watcher): Code {
     const since = record.long();
@@ -234,7 +237,8 @@ export class Reads {
   private rewatch(kind: "data" | "children", path: string, since: number, reader: Watcher): void {
     const { tree } = this;
     const row = tree.find(path);
-    // Java's client watches the configuration below its chroot, where it does not exist.
+    // Java's client watches the config node below its chroot, where it never exists. Do not report that node as
+    // deleted.
     const wasThere = !path.endsWith(CONFIG_NODE) || path === CONFIG_NODE;
     if (row === undefined && wasThere) return reader.notify(EventType.deleted, path, -1);
     if (row === undefined) return this.watches.add(kind, path, reader);
@@ -248,7 +252,7 @@ export class Reads {
     if (this.allowed(row, reader)) reader.notify(type, path, -1);
   }
 
-  /** ZooKeeper also has its root at the empty path. */
+  /** Looks up a node's row. As in ZooKeeper, the empty path also means the root. */
   private find(path: string): number | undefined {
     return this.tree.find(path || ROOT);
   }
@@ -268,18 +272,20 @@ function writeUser(out: JuteWriter, { scheme, id }: Identity): void {
   out.text(scheme === "digest" ? id.split(":")[0]! : id);
 }
 
-/** An access control list as a client may see it; undefined if it may not. */
+/** Returns an access control list as this client may see it, or undefined if it may not see it at all. */
 export function shownAcl(acl: Acl, reader: Pick<Watcher, "identities">): Acl | undefined {
   if (isAllowed(acl, Permission.admin, reader)) return acl;
   return isAllowed(acl, Permission.read, reader) ? acl.map(withoutDigest) : undefined;
 }
 
-/** Clients that may read an access control list but not change it do not see the password digests. */
+/** Hides an entry's password digest, for clients that may read an access control list but not change it. */
 function withoutDigest<T extends Identity>(entry: T): T {
   return entry.scheme === "digest" ? { ...entry, id: entry.id.replace(/:.*/, ":x") } : entry;
 }
 
-/** The nodes of which a `getData` or `multiRead` asks for the data, as far as the record is valid. */
+/**
+ * Returns the paths whose data a `getData` or `multiRead` requests. It stops at the first malformed part of the record.
+ */
 function pathsOf(type: number, record: JuteReader): readonly string[] {
   const paths: string[] = [];
   try {

@@ -1,14 +1,20 @@
-/** Finds containers and nodes with a time to live that can be deleted. */
+/**
+ * Finds empty container nodes and expired TTL nodes, so that the leader can delete them. It scans the tree in passes, a
+ * limited number of nodes at a time.
+ */
 
 import type { DataTree } from "../state/data-tree.ts";
 import { Int, Long } from "../state/node-table.ts";
 
-/** Maximum number of nodes per call. With a call every second, more than the 10,000 per minute of ZooKeeper. */
+/**
+ * Maximum number of nodes that one call returns. With one call per second, that is more than ZooKeeper's 10,000 per
+ * minute.
+ */
 const BATCH = 2000;
 /** Nodes examined per call, so that a large number of containers does not delay clients. */
 const STEP = 10_000;
 
-/** An empty container: the last change of its children, and when this state was first seen. */
+/** An empty container: the zxid of the last change to its children, and when the reaper first saw it in this state. */
 interface EmptyContainer {
   readonly pzxid: number;
   readonly since: number;
@@ -18,11 +24,11 @@ export class Reaper {
   private readonly containerMs: number;
   /** Empty containers by path, as found in the last complete pass. */
   private empty = new Map<string, EmptyContainer>();
-  /** Those found in the present pass. */
+  /** Empty containers found so far in the current pass. */
   private found = new Map<string, EmptyContainer>();
-  /** The rest of the present pass. */
+  /** The nodes that the current pass has yet to examine. */
   private rows: Iterator<number> | undefined;
-  /** The tree of this pass. A snapshot or an import replaces it. */
+  /** The tree that the current pass scans. If a snapshot or an import replaces it, the pass starts again. */
   private tree: DataTree | undefined;
 
   /** @param containerMs - Time until an empty container is deleted. */
@@ -31,7 +37,7 @@ export class Reaper {
   }
 
   /**
-   * Continues a pass over the tree.
+   * Continues the pass over the tree, and returns the paths that are due for deletion.
    * @param now - Monotonic time in milliseconds.
    * @param timeMs - Time of day in milliseconds since 1970.
    */
@@ -58,7 +64,8 @@ export class Reaper {
     if (nodes.int(row, Int.children) > 0) return false;
     const lifetime = tree.lifetimeAt(row);
     if (lifetime?.type === "ttl") return nodes.long(row, Long.mtime) + lifetime.ttlMs <= timeMs;
-    // As in ZooKeeper, a container without a child so far stays: Curator creates those of namespaces in advance.
+    // As in ZooKeeper, keep a container that has never had a child, because Curator creates containers for its
+    // namespaces in advance.
     if (nodes.int(row, Int.created) === 0) return false;
     const since = this.emptySince(nodes.pathAt(row)!, nodes.long(row, Long.pzxid), now);
     return now - since >= this.containerMs;

@@ -1,6 +1,6 @@
 /**
- * The replicated tree, as the connections of this server access it. Watches fire before the reply
- * to any request that could show the change.
+ * The interface through which this server's connections use the replicated tree. It submits their commands to the log
+ * and fires their watches. A watch always fires before the reply to any request that could show the change.
  */
 
 import { type Clock, GroupCalls, type Outcome, Quota } from "@quorate/service";
@@ -17,7 +17,7 @@ import { Watches } from "./watches.ts";
 /** A client's connection, as the owner of a session. */
 export interface SessionHolder {
   readonly session: number;
-  /** The zxid at which it opened or resumed the session. */
+  /** The zxid at which this connection opened or resumed the session. */
   readonly connection: number;
   /** Closes the connection after the pending replies. */
   end(): void;
@@ -47,15 +47,15 @@ export interface CallLimits {
   readonly clock: Clock;
   /** The unit of ZooKeeper's time limits, in milliseconds. */
   readonly tickMs: number;
-  /** Timeout of a request that waits for the log; its connection is closed then. */
+  /** Timeout of a request that waits for the log. When it expires, the request's connection is closed. */
   readonly requestMs: number;
-  /** Measures that timeout, if not `clock`. */
+  /** The clock that measures `requestMs`. Default: `clock`. */
   readonly requestClock?: Pick<Clock, "every">;
   /** The largest packet that a client may send, in bytes. */
   readonly maxPacketBytes: number;
-  /** Size of the tree at which writes are refused that add data, in bytes. */
+  /** Size of the tree, in bytes, at which writes that add data are refused. */
   readonly treeBytes: number;
-  /** The same for its part in memory. */
+  /** Size of the tree's in-memory part, in bytes, at which writes that add data are refused. */
   readonly treeMemoryBytes: number;
   /** Memory for the watches of all connections, in bytes. */
   readonly watchBytes: number;
@@ -65,9 +65,12 @@ export interface CallLimits {
   readonly logger: TraceLog | undefined;
 }
 
-/** Space for the fields before a client's record in the log, identities included. */
+/** Allowance for the header that precedes a client's request in the log, including the client's identities. */
 const ORIGIN_BYTES = 65_536;
-/** Half of the commands that a replica queues before it rejects others, which ends connections. */
+/**
+ * Bytes of pending commands above which clients are throttled. It is half of what a replica queues before it rejects
+ * commands, which would close connections.
+ */
 const PENDING_BYTES = 32 << 20;
 
 export class ReplicatedTree {
@@ -111,7 +114,7 @@ export class ReplicatedTree {
       memoryQuotaBytes: limits.treeMemoryBytes,
     });
     store.observe();
-    // Applied commands of other servers, and their snapshots.
+    // Also fire watches for commands that other servers submitted, and handle snapshots installed from them.
     group.listen((output) => {
       if (output.type === "applied" || output.type === "restored") this.notify();
       if (this.hasFault) for (const holder of this.holders.values()) holder.abort();
@@ -123,7 +126,7 @@ export class ReplicatedTree {
     return this.group.fault !== "";
   }
 
-  /** Whether the tree is known to be at least as new as any that this server showed before its start. */
+  /** Whether the tree is known to be at least as new as any state that this server showed before it restarted. */
   get hasCaughtUp(): boolean {
     return this.group.hasCaughtUp;
   }
@@ -135,16 +138,19 @@ export class ReplicatedTree {
     return appliedIndex < commitIndex;
   }
 
-  /** Calls back with the result, or with undefined if it is not known whether the command was executed. */
+  /**
+   * Submits a command to the log. Calls back with its result, or with undefined if it is unknown whether the command
+   * was executed.
+   */
   execute(command: Uint8Array, onResult: (result: StoreResult | undefined) => void): void {
     let { length } = command;
     this.quota.reserve(length);
     const onOutcome = (outcome: Outcome<StoreResult>): void => {
       this.quota.release(length);
-      // This function is called again if it throws.
+      // Avoid releasing the quota twice, because this function is called again if it throws.
       length = 0;
-      // Commands are executed in order, so later ones wait, too. A client's later writes must not be executed without
-      // its earlier ones.
+      // If one command times out or is rejected for overload, give up all pending commands. Later ones are queued
+      // behind it anyway, and a client's later writes must not be executed without its earlier ones.
       const isOverloaded = outcome.type === "refused" && outcome.reason === "tooManyPending";
       if (outcome.type === "timeout" || isOverloaded) this.calls.expireAll();
       this.notify();
@@ -154,9 +160,10 @@ export class ReplicatedTree {
   }
 
   /**
-   * Calls back once the local tree contains all writes that were committed before the call; with
-   * false if that failed.
-   * @param level - Once the server has caught up, `local` and `stale` wait only for the end of a command that is being applied.
+   * Calls back with true once the local tree contains all writes that were committed before the call, or with false if
+   * that fails.
+   * @param level - Once the server has caught up, `local` and `stale` wait only until the command that is being applied
+   *   has finished.
    */
   synchronize(onCurrent: (isCurrent: boolean) => void, level: ReadLevel = "linearizable"): void {
     this.calls.read(level, (outcome) => {
@@ -166,26 +173,26 @@ export class ReplicatedTree {
   }
 
   /**
-   * Whether clients have to wait until the log has accepted more of their requests.
-   * @param most - Maximum number of requests that wait for the log, of all connections.
+   * Whether clients must be throttled because too many requests are waiting for the log.
+   * @param most - Maximum number of waiting requests, over all connections.
    */
   isBusy(most: number): boolean {
     return this.calls.size > most || this.quota.pendingBytes > PENDING_BYTES;
   }
 
-  /** Ends all pending requests. */
+  /** Fails all pending requests. */
   close(): void {
     this.calls.close();
   }
 
-  /** A connection has opened or resumed its session. */
+  /** Registers a connection that has opened or resumed its session. An earlier connection of that session is closed. */
   attach(holder: SessionHolder): void {
     this.holders.get(holder.session)?.end();
     this.holders.set(holder.session, holder);
     this.trace.session(holder.session, "connected");
   }
 
-  /** A connection has ended. Its session may continue. */
+  /** Unregisters a connection that has closed. Its session may continue. */
   detach(holder: SessionHolder): void {
     if (this.holders.get(holder.session) !== holder) return;
     this.holders.delete(holder.session);
@@ -198,8 +205,8 @@ export class ReplicatedTree {
   }
 
   /**
-   * Checks for a leader. After a tick without one, this server becomes read-only. Each change of
-   * the mode closes all connections, so that clients that need to write try another server.
+   * Updates `isCutOff`: after one `tickMs` without a leader, this server becomes read-only. Each change of mode closes
+   * all connections, so that clients that need to write try another server.
    */
   checkLeader(): void {
     const now = this.clock.now();
@@ -214,7 +221,8 @@ export class ReplicatedTree {
   private notify(): void {
     const { tree, sessions, replacements } = this.store;
     if (replacements !== this.replacements) {
-      // Clients reconnect and ask for changes since their last zxid.
+      // The whole tree was replaced, which fires no watches. Close all connections, so that clients reconnect and ask
+      // for the changes since their last zxid.
       this.replacements = replacements;
       for (const holder of this.holders.values()) holder.abort();
     }

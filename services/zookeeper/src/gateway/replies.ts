@@ -41,12 +41,16 @@ export function writeOutcome(out: JuteWriter, outcome: Outcome): void {
   }
 }
 
-/** A `multi` that failed has a successful reply with the result of each part. */
+/**
+ * Writes the result of each part of a `multi`. Even a failed `multi` has a successful reply header, and reports its
+ * errors in these parts.
+ */
 export function writeParts(out: JuteWriter, { code, parts = [] }: Outcome): void {
   for (const part of parts) {
     if (code !== Code.ok) writeError(out, part.code);
     else {
-      // All results with a path and a Stat have one type. Java's client drops its connection at any other.
+      // Report every create with a path and a Stat as `create2`, because Java's client drops its connection on the
+      // other types.
       const isCreate2 = part.op === Op.createContainer || part.op === Op.createTtl;
       writePartHeader(out, isCreate2 ? Op.create2 : part.op!, Code.ok);
       writeOutcome(out, part);

@@ -29,7 +29,7 @@ async function pipeline(
   served.group.hold();
   for (const { op, record } of requests) client.begin(op, record);
   while (served.server.view.traffic.received < requests.length) await nextTurn();
-  /** Replies and events, up to the last reply. */
+  /** Lets the group execute the requests, and collects all replies and events up to the last reply. */
   const replies = async (): Promise<readonly Reply[]> => {
     served.group.release();
     const all: Reply[] = [];

@@ -1,10 +1,13 @@
 /**
- * FIFO client order: the requests of a connection take effect, and are answered, in the order of their arrival.
+ * FIFO client order: a connection's requests take effect, and are answered, in the order of their arrival.
  *
  * Writes go to the log at once, many at a time, and the log keeps their order. A read is served as soon as the request
- * before it is answered. If that is a write, the tree contains no later command at that moment (replica-S13). A
- * barrier, `sync` or `reconfig`, does not end at a position in the log, so later writes are held back until it is ready.
- * A read is a barrier, too, if it arrives while a large command is being applied, or until its data is loaded from the disk.
+ * before it is answered. If that request is a write, the tree contains no later command at that moment, because the
+ * replica delivers each result before it applies the next command (replica-S13).
+ *
+ * A _barrier_ is a request that does not complete at a position in the log, so later writes are held back until it is
+ * ready. `sync` and `reconfig` are barriers. So is a read that arrives while a large command is being applied, or whose
+ * data must first be loaded from disk.
  */
 
 import { Code } from "../state/errors.ts";
@@ -12,33 +15,34 @@ import type { StoreResult } from "../state/results.ts";
 import type { JuteReader } from "../wire/reader.ts";
 import type { ReplicatedTree } from "./replicated-tree.ts";
 
-/** A request without a reply so far. */
+/** A request that has not been answered yet. */
 export interface PendingRequest {
   readonly xid: number;
   type: number;
-  /** The record of a read, which is served after all earlier requests. */
+  /** The request's undecoded body. A read keeps it until all earlier requests are answered. */
   record: JuteReader;
   readonly done: () => void;
   /** Monotonic time of arrival, in milliseconds. */
   readonly since: number;
-  /** The reply can be sent after those before it. */
+  /** Whether the reply can be sent as soon as all earlier replies have been. */
   isReady: boolean;
-  /** The outcome of anything but a read. */
+  /** The result of a write or barrier. A read has none, because it is evaluated when its reply is sent. */
   result: StoreResult | undefined;
-  /** Starts a barrier that depends on all earlier requests, once these are answered. */
+  /** For a barrier that depends on all earlier requests: starts its work once those are answered. */
   start: (() => void) | undefined;
 }
 
 interface Replier {
-  /** Sends the reply to a request, for a read from the present tree. */
+  /** Sends the reply to a request. A read is evaluated now, against the current tree. */
   answer(request: PendingRequest): void;
-  /** A write has an unknown outcome, or its session has moved. */
+  /** Closes the connection, because a write's outcome is unknown or its session has moved. */
   abort(): void;
 }
 
 export class RequestOrder {
   private readonly tree: ReplicatedTree;
   private readonly replier: Replier;
+  /** All unanswered requests, in the order of their arrival. */
   private readonly pending: PendingRequest[] = [];
   /** The first barrier that is not ready, and the barriers and writes after it. */
   private readonly held: { readonly request: PendingRequest; readonly command?: Uint8Array }[] = [];
@@ -52,7 +56,7 @@ export class RequestOrder {
     return this.pending.length;
   }
 
-  /** Adds a request that this server answers by itself, after `loading` if there is one. */
+  /** Adds a request that this server answers without the log. If `loading` is given, the reply waits for it. */
   read(request: PendingRequest, loading?: Promise<void>): void {
     if (this.tree.store.isUnfinished || loading !== undefined) this.barrier(request);
     else this.pending.push(request);
@@ -67,19 +71,23 @@ export class RequestOrder {
     this.held.push({ request, command });
   }
 
-  /** Adds a request that later ones wait for, until {@link finish}. */
+  /** Adds a barrier: a request that later ones wait for until {@link finish} is called for it. */
   barrier(request: PendingRequest): void {
     this.pending.push(request);
     this.held.push({ request });
     this.advance();
   }
 
-  /** A request is ready for its reply. */
+  /**
+   * Marks a request as ready, and sends the replies that are now due. If a large command is half applied, it first
+   * waits for that to finish.
+   */
   finish(request: PendingRequest): void {
     if (this.tree.store.isUnfinished) {
       const retry = (isOver: boolean): void =>
         isOver ? this.finish(request) : this.replier.abort();
-      // The handshake has checked that this client may see the tree, which in read-only mode may be stale.
+      // `stale` is enough: the handshake has checked that this client may see the tree, and in read-only mode there is
+      // no leader to ask.
       return this.tree.synchronize(retry, "stale");
     }
     request.isReady = true;
@@ -112,7 +120,7 @@ export class RequestOrder {
         return start?.();
       }
       this.replier.answer(next);
-      // The answer may have aborted the connection, which ends all requests.
+      // The queue may be empty now, because answering can abort the connection.
       pending.shift()?.done();
     }
   }

@@ -1,4 +1,7 @@
-/** All that a client port needs: the service's settings, the files that they name, and parts of the node. */
+/**
+ * Everything that a client port needs: the service's settings, the contents of the files that they name, and parts of
+ * the node.
+ */
 
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -14,7 +17,7 @@ import type { GatewaySettings } from "./gateway.ts";
 import type { PeerLink } from "./observer-traffic.ts";
 import type { Configuration, LogCounts } from "./view.ts";
 
-/** The quota on memory that this member asks for. */
+/** The memory quota for the tree that this member asks for: half of the heap. */
 export const TREE_MEMORY_BYTES: number = heapPart(1 / 2);
 
 export interface ServerSettings extends GatewaySettings {
@@ -23,7 +26,10 @@ export interface ServerSettings extends GatewaySettings {
   readonly limits: Partial<PortLimits>;
   /** Maximum number of requests of one connection that wait for the log. */
   readonly maxPending: number;
-  /** If more requests of all connections wait for the log, each connection has at most one more. */
+  /**
+   * Limit on the requests that wait for the log, over all connections. Above it, each connection may have only one
+   * request in flight.
+   */
   readonly maxOutstanding: number;
   /** Allowed four-letter words; `*` for all. */
   readonly words: ReadonlySet<string>;
@@ -36,7 +42,7 @@ export interface ServerSettings extends GatewaySettings {
   readonly allowsStandalone: boolean;
   /** Until this is true, the server only answers four-letter words. */
   readonly isMember: () => boolean;
-  /** The log below the group, for metrics. */
+  /** Returns the write-ahead log's counters, for metrics. */
   readonly log: () => LogCounts | undefined;
   readonly sentSnapshots: () => number;
   /** Connections to the other servers, by name. */
@@ -44,8 +50,8 @@ export interface ServerSettings extends GatewaySettings {
 }
 
 /**
- * The settings of a server, still without the parts of its node.
- * @param server - Its name in the group.
+ * Builds a server's settings, with placeholders for the parts that its node supplies.
+ * @param server - The server's name in the group.
  * @throws ServerError if settings contradict each other, or a file is unusable
  */
 export function serverSettings(
@@ -73,7 +79,8 @@ export function serverSettings(
     users: read("--zookeeper-jaas-file", given.zookeeperJaasFile, parseJaasUsers),
     requiredSchemes: new Set(given.zookeeperRequiredSchemes),
     skipsAcl: given.zookeeperSkipAcl,
-    // The rest is for requests, snapshots and watches. NODE_OPTIONS=--max-old-space-size=MB changes the limit.
+    // The tree may use half of the heap, and the rest is for requests, snapshots and watches.
+    // NODE_OPTIONS=--max-old-space-size=MB changes the heap's size.
     treeBytes: given.zookeeperBytes,
     treeMemoryBytes: TREE_MEMORY_BYTES,
     watchBytes: TREE_MEMORY_BYTES / 2,
@@ -104,7 +111,7 @@ function sessionTimes(given: ZooKeeperSettings) {
   throw new ServerError({ code: "settings", reason });
 }
 
-/** No file counts as an empty one. */
+/** Reads and parses the file that a flag names. If the flag is not set, parses the empty text. */
 function read<T>(flag: string, file: string, parse: (text: string) => T): T {
   try {
     return parse(file === "" ? "" : readFileSync(file, "utf8"));

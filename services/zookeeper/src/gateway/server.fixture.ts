@@ -93,7 +93,10 @@ export class RawClient {
     t.after(() => this.socket.destroy());
   }
 
-  /** @throws ConnectionClosed, as while the server has no leader */
+  /**
+   * Connects and performs the handshake.
+   * @throws ConnectionClosed if the server refuses the client, for example while it has no leader
+   */
   static async connect(t: Scope, port: number, options: Handshake = {}): Promise<RawClient> {
     const client = new RawClient(t, port, options.host, options.socket);
     client.send((out) => writeHandshake(out, options));

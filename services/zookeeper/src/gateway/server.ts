@@ -1,6 +1,6 @@
 /**
- * ZooKeeper's client port. Every server of the ensemble answers reads from its own copy of the tree and
- * sends writes to the replicated log.
+ * ZooKeeper's client port. Every server of the ensemble answers reads from its own replica of the tree, and sends
+ * writes to the replicated log. docs/internals/tours/zookeeper-gateway.md introduces this folder.
  */
 
 import { TLSSocket } from "node:tls";
@@ -37,7 +37,7 @@ import { answerWord } from "./words.ts";
 import { ZnodeSource } from "./znode-source.ts";
 
 export class ZooKeeperServer {
-  /** For the status page. */
+  /** Gives the status page access to the tree. */
   readonly znodes: ZnodeSource;
   private readonly gateway: Gateway;
   private readonly tree: ReplicatedTree;
@@ -49,7 +49,10 @@ export class ZooKeeperServer {
   private readonly metrics: (() => void)[] = [];
   private startedAt = 0;
   private address: Address = { host: "", port: 0 };
-  /** One change can have any number of events, and they may follow a large reply. */
+  /**
+   * Memory that all connections share for watch events beyond their own send limit. It is needed because one change can
+   * cause any number of events, and they may queue behind a large reply.
+   */
   private readonly unsentEvents = new SharedBudget(budgetBytes(256 << 20));
   private readonly imports = new OneAtATime();
 
@@ -64,8 +67,8 @@ export class ZooKeeperServer {
   }
 
   /**
-   * Listens, with TLS if `tls` is given; may be called again for another port. Resolves to the address
-   * with the port that was chosen for port 0.
+   * Opens a client port, with TLS if `tls` is given. It may be called again for another port. Resolves to the bound
+   * address, which has the real port if 0 was requested.
    * @throws ListenError
    */
   async listen(address: Listener, tls?: PortTls): Promise<Address> {
@@ -83,12 +86,15 @@ export class ZooKeeperServer {
     return bound;
   }
 
-  /** Gives the first port another address. Its connections continue. @throws ListenError */
+  /**
+   * Moves the first client port to another address. Its existing connections stay open.
+   * @throws ListenError
+   */
   async move(address: Listener): Promise<void> {
     this.address = await this.ports[0]!.move(address);
   }
 
-  /** Also has the temporary files of imports. */
+  /** The data directory, which also holds the temporary files of imports. */
   get dataDir(): string {
     return this.settings.dataDir;
   }
@@ -98,19 +104,26 @@ export class ZooKeeperServer {
     return this.tree.quota.size();
   }
 
-  /** Resolves when the server has caught up and no command is being applied in slices, or to false if that takes too long. */
+  /**
+   * Resolves to true once the server has caught up and no large command is half applied, or to false if that takes too
+   * long.
+   */
   whenFinished(): Promise<boolean> {
     return new Promise((resolve) => this.tree.synchronize(resolve, "local"));
   }
 
-  /** The tree in the format of ZooKeeper's snapshot files, by default with the last zxid at the end. No command may be unfinished. */
+  /**
+   * Exports the tree in ZooKeeper's snapshot format, by default with the last zxid at the end. No command may be half
+   * applied, so call {@link whenFinished} first.
+   */
   snapshot(hasZxid: boolean = true): AsyncIterable<Uint8Array> {
     return exportTree(this.tree.store, hasZxid);
   }
 
   /** Replaces the tree and ends all sessions. Resolves to the new zxid, which is greater than `lastZxid`. */
   restore(records: Iterable<FullRecord>, lastZxid: number = 0): Promise<number> {
-    // An import continues if its client has given up. The parts of two would be mixed.
+    // Run one import at a time. An import continues even after its client has given up, and the parts of two imports
+    // would get mixed.
     return this.imports.run(() => importTree(this.tree, records, lastZxid));
   }
 
@@ -167,7 +180,7 @@ export class ZooKeeperServer {
       role,
       isServing: settings.isMember() && mayShowTree,
       uptimeMs: performance.now() - this.startedAt,
-      // Metrics do not need it, and the sizes take some time.
+      // Computed on demand, because metrics do not need it and measuring the directories takes time.
       get configuration() {
         return describe();
       },

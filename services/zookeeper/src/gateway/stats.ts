@@ -11,7 +11,10 @@ import { nodeCount, outstanding, round, type ServerView, VERSION } from "./view.
 
 type Read<T> = (view: ServerView) => T | undefined;
 
-/** The current value of a stat; undefined if it does not apply, such as a leader's stat on a follower. */
+/**
+ * One statistic. Its `read` returns the current value, or undefined if it does not apply, such as a leader's statistic
+ * on a follower.
+ */
 export type Stat =
   | { readonly type: "text"; readonly name: string; readonly read: Read<string> }
   | {
@@ -223,7 +226,7 @@ const ENSEMBLE: readonly Stat[] = [
 
 export const STATS: readonly Stat[] = [...SERVER, ...CLIENTS, ...TREE, ...ENSEMBLE];
 
-/** All stats as `mntr` lists them; a summary takes several keys. */
+/** Returns all statistics as `mntr` lists them. A summary expands to several keys, such as `avg_` and `max_`. */
 export function stats(view: ServerView): ReadonlyMap<string, string | number> {
   const found = new Map<string, string | number>();
   for (const stat of STATS) {
@@ -260,7 +263,7 @@ function summed(count: number, sum: number): Summary {
   return { count, sum, average: count === 0 ? 0 : sum / count };
 }
 
-/** Undefined where the system does not list them. */
+/** Number of files that this process has open, or undefined on systems without `/proc`. */
 function openFiles(): number | undefined {
   try {
     return readdirSync("/proc/self/fd").length;

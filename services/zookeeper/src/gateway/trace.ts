@@ -1,6 +1,6 @@
 /**
- * Log lines for single requests, sessions and events, to find faults of clients. They are written if the server's log
- * has the level `trace`. As in ZooKeeper, a mask that operators change at runtime selects their kinds.
+ * Logs individual requests, sessions and events, to help debug clients. Lines are written only if the server's log
+ * level is `trace`. As in ZooKeeper, operators select the kinds of lines with a mask that they can change at runtime.
  */
 
 import { JuteReader } from "../wire/reader.ts";
@@ -28,7 +28,10 @@ export class Trace {
     this.isOn = logger?.isLevelEnabled("trace") ?? false;
   }
 
-  /** @param packet - Any packet after the handshake. */
+  /**
+   * Logs a request.
+   * @param packet - Any packet after the handshake.
+   */
   request(session: number, packet: Uint8Array): void {
     if (packet.length < 8) return;
     const header = new JuteReader(packet);
@@ -47,7 +50,7 @@ export class Trace {
   }
 
   private write(kind: number, fields: object, text: string): void {
-    // The mask has 64 bits.
+    // Test the bit by division, because the mask has 64 bits and `&` works on only 32.
     if (Math.floor(this.mask / kind) % 2 !== 0) this.logger?.trace(fields, text);
   }
 }

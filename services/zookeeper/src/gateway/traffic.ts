@@ -5,7 +5,7 @@ import { Distribution, Range } from "../distribution.ts";
 export const LENGTH_BYTES = 4;
 
 class Traffic {
-  /** Packets, including handshakes, events and four-letter words. */
+  /** Number of packets received and sent, including handshakes, events and four-letter words. */
   received = 0;
   sent = 0;
   /** Milliseconds from a request to its reply. */
@@ -19,22 +19,25 @@ class Traffic {
 }
 
 export class ConnectionTraffic extends Traffic {
-  /** Of the request that was answered last; 0 for none. */
+  /** Opcode of the request that was answered last, or 0 if there is none. */
   lastType = 0;
-  /** Of the last request with an xid of its own, and of the last reply; -1 for none. */
+  /** The xid of the last ordinary request (not a ping), and the zxid of the last reply. Each is -1 if there is none. */
   lastXid = -1;
   lastZxid = -1;
   /** Monotonic time of the last reply, in milliseconds. */
   lastAt = 0;
   private readonly total: ServerTraffic;
 
-  /** @param total - Counts the same packets. */
+  /** @param total - The server-wide counters, to which this connection's packets are added too. */
   constructor(total: ServerTraffic) {
     super();
     this.total = total;
   }
 
-  /** @param bytes - Without the length of the packet, as below. */
+  /**
+   * Counts a received packet.
+   * @param bytes - The packet's size without its length prefix, here and in the other methods.
+   */
   onReceived(bytes: number): void {
     this.received++;
     this.total.received++;
@@ -47,7 +50,7 @@ export class ConnectionTraffic extends Traffic {
     this.total.sent++;
   }
 
-  /** As in ZooKeeper, the bytes of replies do not include those to pings. */
+  /** Counts a reply. As in ZooKeeper, replies to pings do not count towards `replyBytes`. */
   onReply(bytes: number, isPing: boolean): void {
     this.onSent();
     if (!isPing) this.total.replyBytes += bytes;
@@ -84,19 +87,21 @@ export class ConnectionTraffic extends Traffic {
 /** The traffic of all connections together. */
 export class ServerTraffic extends Traffic {
   receivedBytes = 0;
-  /** Handshakes, and those that requested an existing session. */
+  /** Number of handshakes. `resumptions` counts those that asked for an existing session. */
   handshakes = 0;
   resumptions = 0;
   /** Connections that have failed to authenticate. As in ZooKeeper, it is never reset. */
   authenticationFailures = 0;
-  /** Milliseconds from a request to its reply: those that this server answers itself, and all others. */
+  /**
+   * Latencies in milliseconds. `reads` has the requests that this server answers by itself, and `updates` all others.
+   */
   readonly reads: Distribution = new Distribution();
   readonly updates: Distribution = new Distribution();
-  /** Bytes of each reply and event, without its length. */
+  /** Size of each reply and event in bytes, without its length prefix. */
   readonly replySizes: Range = new Range();
   replyBytes = 0;
   eventBytes = 0;
-  /** Requests `sync` without a reply yet. */
+  /** Number of `sync` requests that have not been answered yet. */
   pendingSyncs = 0;
 
   override reset(): void {

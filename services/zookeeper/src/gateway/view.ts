@@ -10,7 +10,7 @@ import type { Trace } from "./trace.ts";
 import type { ServerTraffic } from "./traffic.ts";
 import type { Watches } from "./watches.ts";
 
-/** This service follows the protocol and texts of this release; tools parse it. */
+/** The ZooKeeper release whose protocol and output this service follows. Tools parse this string. */
 export const VERSION = "3.9.3-quorate, built on 2026-12-19 00:00 UTC";
 
 type Mode = "leader" | "follower" | "observer" | "standalone" | "read-only";
@@ -24,8 +24,12 @@ export interface Role {
   readonly voters: number;
   /** Other voters that have answered this leader recently; 0 on other servers. */
   readonly followers: number;
-  /** Of the servers without a vote that have answered it: the number of those that will get one, and the names of the others. */
+  /**
+   * Number of non-voting servers that have answered this leader recently and will get a vote. `observers` names those
+   * that will not.
+   */
   readonly joining: number;
+  /** Names of the non-voting servers that have answered this leader recently and will stay without a vote. */
   readonly observers: readonly string[];
 }
 
@@ -43,7 +47,7 @@ export type Configuration = Readonly<Record<string, string | number>>;
 export interface ServerView {
   /** This server's name in the group. */
   readonly name: string;
-  /** Of its first port for clients. */
+  /** Address of this server's first client port. */
   readonly clientAddress: Address;
   readonly store: ZooKeeperStore;
   readonly watches: Watches;
@@ -74,7 +78,7 @@ export function outstanding({ clients }: ServerView): number {
   return count;
 }
 
-/** ZooKeeper counts its root twice. */
+/** The node count as ZooKeeper reports it, which counts the root twice. */
 export function nodeCount({ store }: ServerView): number {
   return store.tree.size + 1;
 }
@@ -89,7 +93,10 @@ export function round(value: number): number {
   return Math.round(value * 10_000) / 10_000;
 }
 
-/** An average as Java prints it, always with a point: tools take the type of a field from its text. */
+/**
+ * Formats an average as Java does, always with a decimal point, because monitoring tools infer a field's type from its
+ * text.
+ */
 export function decimal(value: number): string {
   return Number.isInteger(round(value)) ? value.toFixed(1) : `${round(value)}`;
 }

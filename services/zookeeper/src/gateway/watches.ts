@@ -1,7 +1,7 @@
 /**
- * Watches of the connections to this server. A one-shot watch fires once; a persistent one stays, and a
- * recursive one covers all nodes below its path, too. A connection receives one event for a change,
- * however many of its watches it fires.
+ * The watches of this server's connections. A one-shot watch fires once, a persistent watch stays, and a recursive
+ * watch also covers all nodes below its path. A connection receives one event per change, even if several of its
+ * watches match.
  */
 
 import { SharedBudget } from "@quorate/net";
@@ -20,7 +20,7 @@ export interface Watcher {
   notify(type: EventType, path: string, zxid: number): void;
 }
 
-/** Approximate memory of a watch besides its path. */
+/** Approximate memory that a watch takes, not counting its path. */
 const WATCH_BYTES = 300;
 /** A single connection can take eight ninths of the memory for watches. */
 const SHARE = 8;
@@ -30,14 +30,14 @@ class WatchList {
   readonly byPath: Map<string, Set<Watcher>> = new Map();
   readonly byWatcher: Map<Watcher, Set<string>> = new Map();
   private readonly budget: SharedBudget;
-  /** Memory of the watches of each connection. */
+  /** Bytes that each connection's watches take. */
   private readonly held = new Map<Watcher, number>();
 
   constructor(budget: SharedBudget) {
     this.budget = budget;
   }
 
-  /** Returns false, without a change, if the connection has its share of the memory. */
+  /** Adds a watch. Returns false and changes nothing if the connection has used up its share of the memory. */
   add(path: string, watcher: Watcher): boolean {
     if (this.has(path, watcher)) return true;
     const held = this.held.get(watcher) ?? 0;
@@ -86,7 +86,8 @@ export class Watches {
 
   /**
    * @param bytes - Memory for all watches.
-   * @param onExcess - Must close a connection that has asked for more than its share: it would miss an event.
+   * @param onExcess - Called when a connection asks for more than its share. It must close the connection, which would
+   *   otherwise miss an event.
    */
   constructor(bytes: number, onExcess: (watcher: Watcher) => void) {
     const budget = new SharedBudget(bytes, SHARE);
@@ -135,7 +136,7 @@ export class Watches {
     this.notify(reached, EventType.childrenChanged, parent, { zxid, acl: parentAcl });
   }
 
-  /** Fires one-shot watches and removes them. */
+  /** Removes the one-shot watches on `path`, and adds their owners to `reached`. */
   private trigger(list: WatchList, path: string, reached: Set<Watcher>): void {
     for (const watcher of list.byPath.get(path) ?? []) {
       reached.add(watcher);

@@ -17,7 +17,7 @@ import type { Watches } from "./watches.ts";
 
 type Word = (view: ServerView, mask: number) => string;
 
-/** Words with an answer also while the server serves no clients. */
+/** The words that are answered even while the server is not serving clients. */
 const ALWAYS: ReadonlySet<string> = new Set(["envi", "gtmk", "ruok", "stmk"]);
 export const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";
 
@@ -106,7 +106,10 @@ export function lastOperation({ traffic }: Connection): string {
   return OPERATIONS[traffic.lastType] ?? "NA";
 }
 
-/** The answer to a word; undefined if there is none, which closes the connection. */
+/**
+ * Returns the answer to a four-letter word. An unknown word gets undefined, and its connection is closed without an
+ * answer.
+ */
 export function answerWord(
   { word, mask }: Extract<Packet, { type: "word" }>,
   allowed: ReadonlySet<string>,
@@ -121,7 +124,7 @@ export function answerWord(
   return word === "isro" ? "null" : `${NOT_SERVING}\n`;
 }
 
-/** As in ZooKeeper, the memory is that of the heap. */
+/** The values for `envi`. As in ZooKeeper, the `os.memory` values describe the heap. */
 export function environment(): Readonly<Record<string, string>> {
   const heap = getHeapStatistics();
   const megabytes = (bytes: number): string => `${Math.floor(bytes / 2 ** 20)}MB`;
@@ -191,12 +194,12 @@ function connectionDetails(client: Connection): string {
   return `${connectionLine(client).slice(0, -1)},${details.join(",")})`;
 }
 
-/** Watched paths of each session. As in ZooKeeper, without one-shot watches of children. */
+/** Lists the watched paths of each session. As in ZooKeeper, one-shot watches on children are left out. */
 export function bySession(watches: Watches): ReadonlyMap<number, readonly string[]> {
   return grouped(watches, (session, path) => [session, path]);
 }
 
-/** Sessions that watch each path, likewise. */
+/** Lists the sessions that watch each path. As in ZooKeeper, one-shot watches on children are left out. */
 export function byPath(watches: Watches): ReadonlyMap<string, readonly number[]> {
   return grouped(watches, (session, path) => [path, session]);
 }

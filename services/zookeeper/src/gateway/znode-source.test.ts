@@ -30,7 +30,7 @@ function codeOf(result: unknown): string {
 async function open(t: TestContext, settings: Partial<ServerSettings> = {}) {
   const { server, store } = await serve(t, settings);
   const source = server.znodes;
-  // Without TLS, only the address of a connection is read.
+  // A fake socket is enough, because without TLS only its address is read.
   const socket = { remoteAddress: "10.0.0.1" } as Socket;
   const readerOf = (authorization?: string) =>
     source.readerOf({ socket, headers: { authorization } });
@@ -56,7 +56,7 @@ test("the locks of our client, Curator, kazoo and ZooKeeper's recipes have holde
     const [first, second] = [new TestClient(client.store), new TestClient(client.store)];
     const { path } = first.do(create(`/job/${name}`, { flags, data: "web-1" }));
     second.do(create(`/job/${name}`, { flags }));
-    // A transaction without effect.
+    // This `multi` fails, so it must leave the locks unchanged.
     first.do(multi(remove(path!), remove("/missing")));
     const other = `session ${hex(second.session)}`;
     const isShared = shared.split(" ").includes(name);
@@ -78,7 +78,7 @@ test("a client sees the names of children by the ACL of the parent, and all else
   client.do(create("/open/lock-", { flags, acl: OF_ANN, data: "web-1" }));
   client.do(create("/closed", { acl: OF_ANN }));
   client.do(create("/closed/lock-", { flags, data: "web-2" }));
-  // Their ACLs are open, but only ann can list their names.
+  // These nodes have open ACLs, but only ann can list their names.
   client.do(create("/closed/a"));
   client.do(create("/closed/a/b"));
   client.do(create("/closed/a/b/lock-", { flags, data: "web-3" }));

@@ -1,6 +1,6 @@
 /**
- * The tree for the status page. A client has the identities that it would have at the client port: its address, its
- * certificate, and `Authorization: digest USER:PASSWORD` or `sasl USER:PASSWORD`. It needs no session.
+ * Lets the status page browse the tree. An HTTP client has the same identities as it would at the client port: its
+ * address, its certificate, and `Authorization: digest USER:PASSWORD` or `sasl USER:PASSWORD`. It needs no session.
  */
 
 import {
@@ -33,9 +33,12 @@ import type { Watcher } from "./watches.ts";
 
 type Reader = Pick<Watcher, "identities">;
 
-/** More children than these are listed in the order of the tree, since sorting takes all of them. */
+/**
+ * A node with more children than this lists them unsorted, in the tree's order, because sorting would have to read all
+ * of them.
+ */
 const SORTED = 1000;
-/** Nodes of shared locks: those of our client, Curator, kazoo and ZooKeeper's recipe. */
+/** Matches the names of shared-lock nodes from our client, Curator, kazoo and ZooKeeper's recipe. */
 const SHARED = /^quorate-lock-shared-|(?:__READ__|__rlock__|read-)\d{10}$/;
 const CHANGES: Partial<Record<EventType, Change["type"]>> = {
   [EventType.created]: "created",
@@ -74,7 +77,10 @@ export class ZnodeSource implements StoreSource<Reader> {
     return refused(401, "login", `clients must authenticate by ${schemes}`);
   }
 
-  /** @param from - The name of a child. */
+  /**
+   * Lists one page of a node's children.
+   * @param from - Name of the child at which the page begins.
+   */
   list(reader: Reader, path: string, from: string): Listing | Refused {
     const { tree } = this;
     const row = this.find(reader, path);
@@ -88,7 +94,7 @@ export class ZnodeSource implements StoreSource<Reader> {
         .filter((name) => name >= from)
         .toSorted();
     else {
-      // A name with a slash would begin the page among the children of another node.
+      // Reject a name with a slash, which would begin the page among another node's children.
       const first = from === "" || from.includes("/") ? undefined : tree.find(childOf(path, from));
       if (from !== "" && first === undefined) {
         return refused(409, "pageGone", "the first znode of this page was deleted");
@@ -124,7 +130,7 @@ export class ZnodeSource implements StoreSource<Reader> {
     return isRefused(row) ? row : this.dataAt(row);
   }
 
-  /** A recursive watch, as that of a client: each event is checked against the ACL of its node. */
+  /** Sets a recursive watch like a client's, so each event is checked against its node's ACL. */
   watch({ identities }: Reader, path: string): Watch<Reader> | Refused {
     const { watches, store } = this.replicated;
     const events: Change[] = [];
@@ -141,7 +147,7 @@ export class ZnodeSource implements StoreSource<Reader> {
     if (!watches.has("recursive", path, watcher)) return notServing();
     return {
       take: (reader) => {
-        // A snapshot has no events.
+        // Changes are also missing if the tree was replaced, because installing a snapshot produces no events.
         const isIncomplete = events.length > PAGE || replacements !== store.replacements;
         replacements = store.replacements;
         const changes = events.splice(0).slice(0, PAGE);
@@ -184,7 +190,9 @@ export class ZnodeSource implements StoreSource<Reader> {
     };
   }
 
-  /** Events have no data. That of the node is added if the node has not changed again. */
+  /**
+   * Adds the node's data to a change, because events carry none. It is left out if the node has changed again since.
+   */
   private withValue(reader: Reader, change: Change): Change {
     const { revision, value } = this.entryAt(reader, change.path);
     return revision === change.revision ? { ...change, value } : change;
@@ -195,7 +203,10 @@ export class ZnodeSource implements StoreSource<Reader> {
   }
 }
 
-/** @param authorization - UTF-8, with one character per byte. */
+/**
+ * Authenticates an HTTP client, and returns whether that succeeded.
+ * @param authorization - The header's value in UTF-8, with one character per byte.
+ */
 function logIn(reader: Identification, authorization: string): boolean {
   const [, scheme = "", credentials = ""] = /^(\S+) (.*)$/s.exec(authorization) ?? [];
   if (scheme !== "sasl") return reader.authenticate(scheme, credentials);
@@ -207,7 +218,7 @@ function momentOf(zxid: number, timeMs: number): string {
   return `${new Date(timeMs).toISOString()}\nzxid ${hex(zxid)}`;
 }
 
-/** As `setAcl` of zkCli.sh takes it. */
+/** Formats an ACL entry as the `setAcl` command of zkCli.sh takes it. */
 function aclText({ scheme, id, permissions }: AclEntry): string {
   const names = ["create", "delete", "read", "write", "admin"] as const;
   const granted = names.filter((name) => (permissions & Permission[name]) !== 0);

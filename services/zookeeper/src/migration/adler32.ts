@@ -4,7 +4,7 @@ const MODULUS = 65_521;
 /** Number of bytes after which the sums are reduced, so that they stay below 2^53. */
 const STRIDE = 4096;
 
-/** The checksum of no bytes. */
+/** The initial value: the checksum of empty input. */
 export const ADLER_START = 1;
 
 /** @param before - The checksum of the bytes before these. */

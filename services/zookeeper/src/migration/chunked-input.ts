@@ -1,4 +1,4 @@
-/** Reads the records of a long file while it arrives, with little of it in memory. */
+/** Reads the records of a large file as it arrives, and keeps only a small part of it in memory. */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 
@@ -9,7 +9,7 @@ import { ADLER_START, adler32 } from "./adler32.ts";
 
 /** Approximate bytes that are read in one turn of the event loop, so that heartbeats are not delayed. */
 const TURN_BYTES = 1 << 20;
-/** No valid record is longer. */
+/** Upper limit for the size of a valid record. */
 const RECORD_BYTES = 64 << 20;
 
 export class ChunkedInput {
@@ -28,7 +28,11 @@ export class ChunkedInput {
     return adler32(this.bytes.subarray(0, this.offset), this.before);
   }
 
-  /** Reads the next record. `parse` is called again if it has failed and more bytes arrive. @throws MalformedInput */
+  /**
+   * Reads the next record. If `parse` fails because the record is incomplete, it is called again once more bytes have
+   * arrived.
+   * @throws MalformedInput
+   */
   async read<T>(parse: (input: JuteReader) => T): Promise<T> {
     for (;;) {
       const input = new JuteReader(this.bytes, this.offset);
@@ -42,18 +46,18 @@ export class ChunkedInput {
     }
   }
 
-  /** The number of unread bytes, if the file ends soon; otherwise at least a megabyte. */
+  /** Returns the number of unread bytes. It is exact near the end of the file, and otherwise at least a megabyte. */
   async left(): Promise<number> {
     await this.fill();
     return this.bytes.length - this.offset;
   }
 
-  /** Returns whether there were more bytes. */
+  /** Reads more of the file into the buffer, and returns whether there was any. */
   private async fill(): Promise<boolean> {
     const rest = this.bytes.subarray(this.offset);
     if (rest.length > RECORD_BYTES) return false;
     const parts = [rest];
-    // At least doubles the bytes, so that a long record is parsed only a few times.
+    // At least double the buffer, so that a long record is parsed only a few times.
     for (let wanted = Math.max(TURN_BYTES, rest.length); wanted > 0;) {
       const next = await this.chunks.next();
       if (next.done === true) break;

@@ -1,9 +1,9 @@
 /**
- * Converts ZooKeeper's files (`version-2`) into the directory of a node, and back, while no server runs.
+ * Converts ZooKeeper's files (`version-2`) into a node's data directory, and back, while no server runs.
  *
- * Each founder converts its own files. The token of the cluster is a hash of the tree, so only servers with equal trees
- * accept each other. A majority of equal trees has every committed transaction, since each was on the disks of a majority.
- * The other servers then join with an empty log.
+ * Each founder converts its own files. The cluster token is a hash of the tree, so only servers with equal trees accept
+ * each other. If a majority has equal trees, that tree contains every committed transaction, because each was on the
+ * disks of a majority. The other servers then join with an empty log.
  */
 
 import { createHash } from "node:crypto";
@@ -21,10 +21,10 @@ import { CONFIG_NODE, ZooKeeperStore } from "../state/store.ts";
 import { readDataDirectory } from "./data-directory.ts";
 import { exportTree, loadCommands } from "./transfer.ts";
 
-/** The beginning of the token of an ensemble that continues ZooKeeper's data. */
+/** Prefix of the cluster token of an ensemble that was converted from ZooKeeper's data. */
 export const CONVERTED = "converted-";
 const FOLDER = "version-2";
-/** What a conversion needs of a server's place in its ensemble. */
+/** The parts of a server's placement that a conversion needs. */
 interface Founder {
   readonly name: string;
   readonly dataDir: string;
@@ -32,26 +32,30 @@ interface Founder {
   readonly founders: readonly { readonly name: string }[];
 }
 
-/** Lists the files of ZooKeeper that the ensemble has replaced. */
+/** Name of the file that lists ZooKeeper's data files which have already been converted. */
 const REPLACED = "quorate.replaced";
-/** The zxids of an epoch. */
+/** Number of zxids in one epoch. */
 const EPOCH = 2 ** 32;
 
-/** ZooKeeper's snapshots and logs that no ensemble of Quorate has replaced. `snapshot.0` is an empty tree. */
+/**
+ * Lists ZooKeeper's snapshots and logs that have not been converted yet. `snapshot.0` is ignored, because it is an
+ * empty tree.
+ */
 export function unconvertedFiles(config: ZooConfig): readonly string[] {
   const list = path.join(config.dataLogDir, REPLACED);
   const replaced = fs.existsSync(list) ? fs.readFileSync(list, "utf8").split("\n") : [];
   return originalFiles(config).filter((name) => !replaced.includes(name));
 }
 
-/** The files stay as they are, and are not converted again. */
+/** Records ZooKeeper's files as converted. They stay on disk, but are not converted again. */
 export function markConverted(config: ZooConfig): void {
   const files = originalFiles(config);
   if (files.length > 0) replaceFile(path.join(config.dataLogDir, REPLACED), files.join("\n"));
 }
 
 /**
- * Writes the directory of a founder, unless it exists. Resolves to the place with the token of the tree.
+ * Converts ZooKeeper's files into a founder's data directory, unless that exists already. Resolves to the placement
+ * with a cluster token derived from the tree.
  * @throws ZooConfigError if the files are damaged; StorageError
  */
 export async function convert<ServerPlacement extends Founder>(
@@ -63,7 +67,8 @@ export async function convert<ServerPlacement extends Founder>(
       throw new ZooConfigError(`cannot convert ZooKeeper's data: ${reasonOf(error)}`);
     },
   );
-  // Neither the order of the nodes nor the last transactions of sessions must matter.
+  // Sort the nodes, and start at a new epoch below, so that the hash depends neither on the order of the nodes nor on
+  // the last session transactions.
   const records = [...tree.records()]
     .filter((record) => record.path !== CONFIG_NODE)
     .toSorted((a, b) => (a.path < b.path ? -1 : 1));
@@ -87,8 +92,8 @@ export async function convert<ServerPlacement extends Founder>(
 }
 
 /**
- * Replaces `version-2` by a snapshot of the tree in the directory of a stopped node. That directory and the former files
- * are set aside. Resolves to the path of the snapshot, which ends with its zxid.
+ * Converts a stopped node's data back: replaces `version-2` with a snapshot of its tree. The node's directory and the
+ * former files are renamed, not deleted. Resolves to the snapshot's path, which ends with its zxid.
  * @throws ZooConfigError if entries are damaged; StorageError if the node runs.
  */
 export async function convertBack(config: ZooConfig, directory: string): Promise<string> {
@@ -103,7 +108,7 @@ export async function convertBack(config: ZooConfig, directory: string): Promise
     if (survivor.groups.some(({ lost, discarded }) => lost > 0 || discarded !== "")) {
       throw new ZooConfigError(`${directory} is damaged: convert the data of another server`);
     }
-    // Without the zxid at its end, ZooKeeper reads the file with any `digest.enabled`.
+    // Leave out the trailing zxid, so that ZooKeeper can read the file whatever `digest.enabled` says.
     await fs.promises.writeFile(fresh, exportTree(machine, false), { flush: true });
   } finally {
     await survivor.close();

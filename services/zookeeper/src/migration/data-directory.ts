@@ -1,4 +1,4 @@
-/** The data directory of a ZooKeeper server, which must be stopped. */
+/** Reads the data directory of an Apache ZooKeeper server, which must be stopped. */
 
 import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
@@ -24,7 +24,7 @@ interface NumberedFile {
 export async function readDataDirectory(dataDir: string, logDir?: string): Promise<ImportedTree> {
   const snapshots = numbered(dataDir, "snapshot");
   const logs = numbered(logDir ?? dataDir, "log");
-  // Either kind alone yields a valid tree that lacks data.
+  // Insist on both snapshots and logs, because either kind alone would give a valid tree that silently lacks data.
   if (logDir === undefined && (snapshots.length === 0 || logs.length === 0)) {
     throw new MalformedInput(
       `${dataDir} has no ${logs.length === 0 ? "transaction log" : "snapshot"}: name the server's dataDir, and its dataLogDir with --log-dir; if no files are elsewhere, name this directory for both`,

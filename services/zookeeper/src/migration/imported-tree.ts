@@ -1,7 +1,7 @@
 /**
- * A tree from ZooKeeper's files: a snapshot and the later transactions. The server changes the tree
- * while it writes a snapshot, so transactions may already be included; applying one twice has no
- * effect.
+ * A tree built from ZooKeeper's files: a snapshot and the transactions after it. ZooKeeper keeps changing its tree
+ * while it writes a snapshot, so the snapshot may already include some of those transactions. Applying one twice
+ * therefore has no effect.
  */
 
 import type { Acl } from "../state/acl.ts";
@@ -9,7 +9,7 @@ import type { FullRecord, Lifetime } from "../state/data-tree.ts";
 import { nameOf, parentOf, ROOT } from "../state/paths.ts";
 import { COUNTS, formatUsage, limitedBy, QUOTA_ROOT, type Usage } from "../state/quotas.ts";
 
-/** Large data may be in a file. */
+/** A node's data. Large data may stay in a temporary file until `read` is called. */
 export type ImportedData = string | undefined | { readonly length: number; read(): string };
 
 export interface ImportedNode {
@@ -28,12 +28,15 @@ export interface ImportedNode {
 }
 
 export class ImportedTree {
-  /** Parents first. */
+  /** The nodes by path, with each parent before its children. */
   readonly nodes: Map<string, ImportedNode> = new Map();
-  /** The last change in the files. */
+  /** The zxid of the last change in the files. */
   zxid = 0;
 
-  /** @param created - The parent's counter after this creation; -1 in logs of old servers. */
+  /**
+   * Applies a create transaction.
+   * @param created - The parent's count of created children after this one, or -1 in the logs of old servers.
+   */
   create(
     path: string,
     node: Pick<ImportedNode, "data" | "acl" | "lifetime">,
@@ -47,9 +50,11 @@ export class ImportedTree {
     }
     const times = { czxid: zxid, mzxid: zxid, pzxid: zxid, ctime: timeMs, mtime: timeMs };
     const found = this.nodes.get(path);
-    // An ephemeral node has ended with its session, and older logs do not list it at that end.
+    // Replace an existing ephemeral node. It was deleted when its session ended, but older logs do not record that
+    // deletion.
     const known = found?.lifetime?.type === "ephemeral" ? undefined : found;
-    // Moves a known node to the end, since the transactions may have created its parent again.
+    // Move a known node to the end of the map, because the transactions may have created its parent again and parents
+    // must come first.
     this.nodes.delete(path);
     this.nodes.set(path, known ?? { ...node, ...times, version: 0, aversion: 0, created: 0 });
   }

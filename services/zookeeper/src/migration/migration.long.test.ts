@@ -95,7 +95,7 @@ test("an imported tree has the configuration of its new ensemble", async (t) => 
   new TestClient(to.store).serve({ type: "configure", config: "server.1=new:1:1" });
   const { configuration } = to.store;
   const records = [...(await readSnapshotFile(await buffer(from.server.snapshot()))).records()];
-  // ZooKeeper 3.4 has no such node.
+  // Also restore without `/zookeeper/config`, which ZooKeeper 3.4 does not have.
   for (const each of [records, records.filter(({ path }) => path !== CONFIG_NODE)]) {
     await to.server.restore(each);
     assert.match(to.store.configuration, /^server\.1=new/);
@@ -278,7 +278,7 @@ test("a snapshot ends with the last zxid as in ZooKeeper 3.9, unless it is reque
 
 test("a client that has seen the last zxid of the old ensemble gets an expired session, and is not refused", async (t) => {
   const [from, to] = [await serve(t), await serve(t)];
-  // Sessions take zxids that no node has.
+  // Opening and closing sessions advances the zxid beyond that of any node.
   for (let i = 0; i < 10; i++) new TestClient(from.store).close();
   const { session, password } = await RawClient.connect(t, from.port);
   const tree = await readSnapshotFile(await buffer(from.server.snapshot()));

@@ -1,9 +1,9 @@
 /**
- * ZooKeeper's snapshot files (`version-2/snapshot.ZXID`), reading and writing.
+ * Reads and writes ZooKeeper's snapshot files (`version-2/snapshot.ZXID`).
  *
- * A file has a header, the sessions, the access control lists by number, and the nodes, parents
- * before their children; then a checksum. Since 3.6 a digest of the tree follows, and since 3.9 the last zxid.
- * A server can be configured without either. Each of them ends with a checksum, too.
+ * A file has a header, the sessions, the numbered access control lists, the nodes with parents before their children,
+ * and a checksum. Since 3.6 a digest of the tree follows, and since 3.9 the last zxid. Both are optional, depending on
+ * the server's configuration, and each ends with its own checksum.
  */
 
 import { Values } from "@quorate/consensus";
@@ -21,27 +21,27 @@ import { ChunkedInput } from "./chunked-input.ts";
 import { ImportedTree } from "./imported-tree.ts";
 import type { Spool } from "./spool.ts";
 
-/** "ZKSN" */
+/** The file's first four bytes, "ZKSN". */
 const MAGIC = 0x5a4b534e;
 const VERSION = 2;
-/** The number of the open list, which is not in the file. */
+/** The number that stands for the open ACL, which the file does not list. */
 const OPEN_LIST = -1;
-/** Upper halves of the owner field that mark containers and nodes with a time to live. */
+/** ZooKeeper marks containers and TTL nodes with these values in the upper 32 bits of `ephemeralOwner`. */
 const CONTAINER = 0x8000_0000 | 0;
 const TTL = 0xff00_0000 | 0;
 const TWO_32 = 0x1_0000_0000;
 /** Approximate bytes that are written in one turn of the event loop, so that heartbeats are not delayed. */
 const PIECE_BYTES = 1 << 20;
 const PIECE_READS = 16;
-/** A checksum of all bytes before it, and the text `/`. */
+/** Size of the seal that ends a section: a checksum of all bytes before it, and the string `/`. */
 const SEAL_BYTES = 13;
 const DIGEST_BYTES = 20 + SEAL_BYTES;
 const ZXID_BYTES = 8 + SEAL_BYTES;
 const DIGEST_VERSION = 2;
 
 /**
- * Reads a snapshot file, in several turns of the event loop.
- * @param spool - Takes large data. Without it, all data is in memory.
+ * Reads a snapshot file, spread over several turns of the event loop.
+ * @param spool - A temporary file for large node data. Without it, all data stays in memory.
  * @throws MalformedInput
  */
 export async function readSnapshotFile(
@@ -54,7 +54,7 @@ export async function readSnapshotFile(
   if ((await int()) !== MAGIC) throw new MalformedInput("this is not a ZooKeeper snapshot");
   if ((await int()) !== VERSION) throw new MalformedInput("the snapshot has an unknown version");
   await long();
-  // Sessions, each with an id and a timeout.
+  // Skip the sessions, each of which is an id and a timeout.
   for (let left = await int(); left > 0; left--) await long().then(int);
   const lists = new Map<number, Acl>([[OPEN_LIST, OPEN_ACL]]);
   for (let left = await int(); left > 0; left--) lists.set(await long(), await input.read(readAcl));
@@ -81,7 +81,7 @@ export async function readSnapshotFile(
   return tree;
 }
 
-/** Undefined at the end of the nodes. */
+/** Reads the next node, or returns undefined at the marker that ends the nodes. */
 function readNode(input: JuteReader) {
   const path = input.text();
   if (path === ROOT) return undefined;
@@ -102,11 +102,11 @@ async function checkSeal(input: ChunkedInput): Promise<void> {
 }
 
 /**
- * Writes a snapshot file in pieces. `records` has parents first and includes the root, but no
- * ephemeral nodes, since their sessions cannot move.
- * @param lastZxid - For the command `restore` of an AdminServer, which has no file name with the zxid. ZooKeeper 3.9 with
- *   `digest.enabled=false` can only read a file without it.
- * @param values - Has the data that the records refer to.
+ * Writes a snapshot file in pieces. `records` must have parents first and include the root. It must have no ephemeral
+ * nodes, because their sessions cannot move.
+ * @param lastZxid - Appended to the file for the AdminServer's `restore` command, which gets no file name to take the
+ *   zxid from. ZooKeeper 3.9 with `digest.enabled=false` can only read a file without it.
+ * @param values - The store of large data that the records refer to.
  */
 export function* writeSnapshotFile(
   records: readonly FullRecord[],
@@ -152,14 +152,14 @@ export function* writeSnapshotFile(
     for (const value of [version, created, aversion]) out.int(value);
     writeLifetime(out, lifetime);
     out.long(pzxid);
-    // A piece also ends after some reads of the disk, which may be slow.
+    // Also end a piece after several disk reads, because they may be slow.
     if (out.length >= PIECE_BYTES || (typeof data === "object" && ++reads % PIECE_READS === 0))
       yield take();
   }
   out.text(ROOT);
   yield* seal();
   if (lastZxid === undefined) return;
-  // ZooKeeper does not compare a digest with the zxid 0.
+  // Write a dummy digest. ZooKeeper does not verify a digest whose zxid is 0.
   out.long(0);
   out.int(DIGEST_VERSION);
   out.long(0);

@@ -15,7 +15,7 @@ export class Spool {
   constructor(directory: string) {
     const file = path.join(directory, `import-${randomUUID()}.tmp`);
     this.descriptor = fs.openSync(file, "wx+", 0o600);
-    // Without a name, the file ends with the process at the latest.
+    // Unlink the file at once, so that it disappears when the process exits at the latest.
     fs.rmSync(file);
   }
 

@@ -1,4 +1,4 @@
-/** ZooKeeper's transaction logs (`version-2/log.ZXID`): changes after the beginning of a snapshot. */
+/** Reads ZooKeeper's transaction logs (`version-2/log.ZXID`), which hold the changes made since a snapshot began. */
 
 import { MalformedInput } from "@quorate/kernel";
 
@@ -9,7 +9,7 @@ import { adler32 } from "./adler32.ts";
 import type { ImportedTree } from "./imported-tree.ts";
 import { readAcl } from "./snapshot-file.ts";
 
-/** "ZKLG" */
+/** The file's first four bytes, "ZKLG". */
 const MAGIC = 0x5a4b4c47;
 const HEADER_BYTES = 16;
 /** The byte after each complete transaction. */
@@ -26,8 +26,8 @@ interface Header {
 }
 
 /**
- * Applies the transactions of a log file that are later than the tree. A file ends with zeros, or
- * with an incomplete transaction after a crash.
+ * Applies a log file's transactions with zxids above `after` to the tree. A file ends with zeros, or after a crash with
+ * an incomplete transaction.
  * @throws MalformedInput
  */
 export function applyTransactionLog(bytes: Uint8Array, tree: ImportedTree, after: number): void {
@@ -68,7 +68,7 @@ function apply(type: number, entry: JuteReader, header: Header, tree: ImportedTr
     case DELETE_CONTAINER:
       return tree.delete(entry.text(), zxid);
     case CLOSE_SESSION:
-      // Since 3.6 it lists the ephemeral nodes, which change the `pzxid` of their parents.
+      // Since 3.6 this transaction lists the session's ephemeral nodes. Deleting them changes their parents' `pzxid`.
       if (entry.left === 0) return;
       for (const path of entry.vector((item) => item.text())) tree.delete(path, zxid);
       return;
@@ -111,7 +111,7 @@ function create(type: number, entry: JuteReader, header: Header, tree: ImportedT
   const acl = readAcl(entry);
   const isPlain = type === Op.create || type === Op.create2;
   const isEphemeral = isPlain && entry.boolean();
-  // Logs of servers before 3.4 end here.
+  // Servers before 3.4 do not log the parent's counter.
   const created = entry.left >= 4 ? entry.int() : -1;
   let lifetime: Lifetime | undefined;
   if (isEphemeral) lifetime = { type: "ephemeral", session: header.session };

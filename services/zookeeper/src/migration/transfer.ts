@@ -17,16 +17,19 @@ import { writeSnapshotFile } from "./snapshot-file.ts";
 
 /** Rows read in one turn of the event loop. */
 const ROWS = 4096;
-/** Maximum size of a command with several nodes. One node can have as much data as a client may send. */
+/**
+ * Maximum size of a command that carries several nodes. A command with a single node can be as large as a client's
+ * request.
+ */
 const COMMAND_BYTES = 262_144;
-/** Replaces the parts of an import that has failed. */
+/** An empty first part of an import. It discards the parts that a failed import has left. */
 const NOTHING = encodeServerCommand({ type: "load", part: "first", records: [] });
 const NOT_ACCEPTED =
   "the ensemble did not accept the tree: try again; if nodes have more than 1 MB, set jute.maxbuffer as in the old ensemble";
 
 /**
- * The tree at the time of this call in the format of ZooKeeper's snapshot files, without ephemeral nodes. The caller
- * must begin to read it. No command may be unfinished.
+ * Exports the tree as it is now in ZooKeeper's snapshot format, without ephemeral nodes. The caller must start reading
+ * the result, or the resources that it holds are never released. No command may be half applied.
  * @param hasZxid - Whether the file ends with the last zxid.
  */
 export function exportTree(store: ZooKeeperStore, hasZxid: boolean): AsyncIterable<Uint8Array> {
@@ -46,7 +49,10 @@ export function exportTree(store: ZooKeeperStore, hasZxid: boolean): AsyncIterab
   return pieces();
 }
 
-/** By the depth of their paths, so that each node comes after its parent. Closes the cut. */
+/**
+ * Collects the records of a point-in-time view of the tree, and then closes the view. They are ordered by depth, so
+ * that each node comes after its parent.
+ */
 async function recordsOf(cut: TreeCut): Promise<readonly FullRecord[]> {
   const levels: FullRecord[][] = [];
   try {
@@ -65,9 +71,10 @@ async function recordsOf(cut: TreeCut): Promise<readonly FullRecord[]> {
 }
 
 /**
- * Replaces the whole tree. Clients see the old tree until the last record is committed; then their
- * sessions end. Resolves to the new zxid.
- * @param lastZxid - That of the old ensemble. The new zxid is greater, since a server refuses clients with a later one.
+ * Replaces the whole tree. Clients see the old tree until the last record is committed, and then their sessions end.
+ * Resolves to the new zxid.
+ * @param lastZxid - The old ensemble's last zxid. The new zxid is greater, because a server refuses clients that have
+ *   seen a later one.
  * @throws Error if a command fails; the old tree is kept then.
  */
 export async function importTree(
@@ -86,7 +93,8 @@ export function* loadCommands(
   lastZxid: number,
 ): Iterable<Uint8Array> {
   let part: "first" | "next" = "first";
-  // The store continues after the greatest zxid of all records. The root of the tree replaces this one.
+  // A placeholder record carries `lastZxid`, because the store continues after the greatest zxid of all records. The
+  // real root replaces it.
   const longs = [lastZxid, 0, 0, 0, 0];
   let batch: FullRecord[] = [
     { path: ROOT, data: "", acl: OPEN_ACL, lifetime: undefined, longs, ints: [0, 0, 0] },
@@ -115,8 +123,8 @@ function execute(tree: ReplicatedTree, command: Uint8Array): Promise<number> {
     tree.execute(command, (result) => {
       if (result?.code === Code.ok) return resolve(result.zxid);
       if (result !== undefined) return reject(new Error(NOT_ACCEPTED));
-      // The parts before it would stay in the memory and the snapshots of all servers. In a later turn, since all
-      // commands that are pending in this one may expire together.
+      // Discard the earlier parts, which would otherwise stay in every server's memory and snapshots. Do so in a later
+      // turn of the event loop, because all commands pending in this one may be given up together.
       setImmediate(() => {
         tree.execute(NOTHING, () => {});
         reject(new Error(NOT_ACCEPTED));

@@ -1,4 +1,7 @@
-/** Bugs that the service has had, and a common one of its users. Each is planted by replacing methods of production objects. */
+/**
+ * Bugs that tests plant to check that the simulator finds them. Most are bugs that the service once had, and one is a
+ * common mistake of its users. Each is planted by replacing methods of production objects.
+ */
 
 import type { Bug, GatewayHost } from "@quorate/simulation";
 
@@ -75,7 +78,7 @@ export const BUGS: readonly PlantedBug[] = [
     scenarios: ["swarm"],
     inConnection(connection, { tree }) {
       const connect = connection.connect.bind(connection);
-      // The bytes from 4 to 12 are the client's last zxid.
+      // Zero bytes 4 to 12 of the handshake, which hold the client's last zxid.
       connection.connect = (packet, done) =>
         connect(tree.isCutOff ? packet.slice().fill(0, 4, 12) : packet, done);
     },
