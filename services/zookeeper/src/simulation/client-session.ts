@@ -1,6 +1,6 @@
 /**
- * The session of a client with one request at a time. It pings by itself, and moves to the next server if its own is
- * silent. Like a process in a long garbage collection, it can be paused.
+ * A simulated client session that sends one request at a time. It pings automatically, and moves to the next server if
+ * its current one is silent. It can be paused, like a process in a long garbage collection.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -19,7 +19,10 @@ import {
   requestPacket,
 } from "./packets.ts";
 
-/** A connection ends with `disconnected` or `expired`: its watches are gone, and its request gets no reply. */
+/**
+ * What a session reports to its owner. After `disconnected` or `expired`, the connection's watches are gone and its
+ * pending request gets no reply.
+ */
 export type SessionEvent =
   | { readonly type: "opened" | "reconnected" | "disconnected" | "expired" | "paused" | "resumed" }
   | { readonly type: "notified"; readonly path: string };
@@ -27,7 +30,7 @@ export type SessionEvent =
 const TICK_MS = 100;
 
 export class ClientSession {
-  /** 0 without a session. */
+  /** The session id, or 0 without a session. */
   id = 0;
   /** The server that has accepted the connection. */
   server: NodeId | undefined;
@@ -43,7 +46,7 @@ export class ClientSession {
   private onReply: ((reply: Reply) => void) | undefined;
   private sentAt = 0;
   private receivedAt = 0;
-  /** What has arrived during a pause. */
+  /** Handlers for whatever has arrived during a pause. Undefined while the client is not paused. */
   private delayed: (() => void)[] | undefined;
 
   /** @param first - The index of the first server to try. */
@@ -63,7 +66,7 @@ export class ClientSession {
     return this.server !== undefined && this.onReply === undefined && !this.isPaused;
   }
 
-  /** Requires {@link isReady}. */
+  /** Sends a request. Call it only while {@link isReady} is true. */
   request(operation: Operation, onReply: (reply: Reply) => void): void {
     this.onReply = onReply;
     this.send(requestPacket(++this.xid, operation));
@@ -81,7 +84,7 @@ export class ClientSession {
     for (const task of delayed) task();
   }
 
-  /** The intervals are those of Java's client. */
+  /** Pings, gives up on a silent server and reconnects, at the same intervals as Java's client. */
   private tick(): void {
     const { run, timeoutMs } = this;
     run.after(TICK_MS, () => this.tick());
@@ -118,7 +121,7 @@ export class ClientSession {
     const reply = readReply(packet);
     if (reply.xid === PING_XID) return;
     if (reply.xid === NOTIFICATION_XID) {
-      // The type of the event, and the state of the session.
+      // Skip the event's type and the session's state.
       reply.body.int();
       reply.body.int();
       return this.onEvent({ type: "notified", path: reply.body.text() });

@@ -1,6 +1,7 @@
 /**
- * A client with one session, which behaves like Java's: it pipelines requests, pings, moves to another server if its own
- * is silent, and sets its watches again there. Like Curator, it then repeats the writes that have no reply.
+ * A simulated client with one session, which behaves like Java's client: it pipelines requests, pings, moves to another
+ * server if its current one is silent, and sets its watches again there. Like Curator, it then retries the writes that
+ * got no reply.
  */
 
 import type { NodeId, Random } from "@quorate/kernel";
@@ -25,16 +26,19 @@ import { type Request, SessionChecker } from "./session-checker.ts";
 const WRITES = ["create", "createEphemeral", "setData", "setData", "delete"] as const;
 const READS = ["exists", "getData", "getChildren2"] as const;
 const MAX_PENDING = 24;
-/** A timeout that is long enough for the slowest network and disks. */
+/** The session timeout once the faults have ended. It is long enough for the slowest network and disks. */
 export const SETTLING_MS = 6000;
 const NO_RECORD = new Uint8Array(0);
 
 export class Client {
-  /** 0 until the first handshake is answered. */
+  /** The session id, or 0 until the first handshake is answered. */
   session = 0;
   /** The session has ended, or the client has crashed. */
   isGone = false;
-  /** The latest zxid that a `sync` was sent at and answered for. */
+  /**
+   * The latest committed zxid at the time when the last answered `sync` was sent. The client has caught up to at least
+   * this zxid.
+   */
   syncedZxid = 0;
   private readonly run: Run;
   private readonly history: History;
@@ -43,7 +47,7 @@ export class Client {
   private checker: SessionChecker | undefined;
   private link: Link<Uint8Array> | undefined;
   private mode: "connecting" | "connected" | "readOnly" = "connecting";
-  /** Requests without a reply, which are those of the last connection until the next one is open. */
+  /** Unanswered requests. After a disconnect they stay here until the next connection is open. */
   private readonly pending: Request[] = [];
   private lastWrite: Write | undefined;
   private timeoutMs: number;
@@ -56,7 +60,10 @@ export class Client {
     this.timeoutMs = run.settings["sessionMs"]!;
   }
 
-  /** Does something at random, or nothing. @param node - For a new connection. */
+  /**
+   * Takes a random action, or none.
+   * @param node - The server to use if a new connection is needed.
+   */
   act(random: Random, node: NodeId): void {
     if (!this.isReady(node, random.chance(1, 2))) return;
     const choice = random.below(200);
@@ -69,12 +76,13 @@ export class Client {
       for (let left = 1 + random.below(4); left > 0; left--) this.anyRequest(random);
   }
 
-  /** Catches up, so that all events that are due must arrive. */
+  /** Makes the client catch up once the faults have ended, so that all events that are due must arrive. */
   settle(random: Random, node: NodeId): void {
     this.timeoutMs = Math.max(this.timeoutMs, SETTLING_MS);
     if (this.mode === "readOnly") this.disconnect();
     if (!this.isReady(node, false)) return;
-    // Without pings, a server that is cut off for ever is silent, and the client leaves it.
+    // Send no pings while requests are pending. A server that is cut off for good then falls silent, and the client
+    // leaves it.
     if (this.pending.length > 0) return;
     if (random.chance(2, 3)) return this.ping();
     this.sync();
@@ -153,7 +161,7 @@ export class Client {
   private onHandshake(packet: Uint8Array): void {
     const { session, password, isReadOnly } = readAdmission(packet);
     if (this.session !== 0 && session !== this.session) {
-      // A server without a leader has given it a session of its own.
+      // A server without a leader did not know the session and made up a temporary one, so try another server.
       if (isReadOnly) return this.disconnect();
       if (!this.history.hasEnded(this.session))
         this.run.violated(

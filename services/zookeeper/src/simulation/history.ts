@@ -1,6 +1,6 @@
 /**
- * The committed changes of a run, replayed on a model of the tree: a few nodes below the root. It has the state after
- * each zxid, with which replicas and replies are compared.
+ * Replays the committed changes of a run on a model of the tree, which has a few nodes below the root. It keeps the
+ * model's state after each zxid, so that replicas and replies can be compared with it.
  */
 
 import { type Applied, LARGE_VALUE_BYTES, Slices } from "@quorate/consensus";
@@ -21,20 +21,23 @@ export const PATHS: readonly string[] = ["/a", "/b", "/c"];
 interface ModelNode {
   readonly data: string;
   readonly version: number;
-  /** The session of an ephemeral node, or 0. */
+  /** The session that owns an ephemeral node, or 0 for a persistent node. */
   readonly owner: number;
 }
 
 export type State = ReadonlyMap<string, ModelNode>;
 
 export interface Write {
-  /** Increases with each request of the run. It is the new data, and follows the record, where servers ignore it. */
+  /**
+   * Identifies the write, and increases with each request of the run. It serves as the node's new data, and is also
+   * appended to the request, where servers ignore it.
+   */
   readonly xid: number;
   readonly type: "create" | "createEphemeral" | "setData" | "delete";
   readonly path: string;
-  /** -1 for any. */
+  /** The expected version, or -1 for any. */
   readonly version: number;
-  /** The write before it on the same connection. */
+  /** The previous write on the same connection. */
   readonly previous: Write | undefined;
   outcome?: { readonly zxid: number; readonly code: number };
 }
@@ -45,7 +48,7 @@ interface ModelSession {
   endZxid: number;
 }
 
-/** The data of a write. Every third one is large enough for the disk. */
+/** Returns the data for a write. Every third write's data is large enough to be stored on disk. */
 export function dataOf(xid: number): string {
   return `${xid}`.padEnd(xid % 3 === 0 ? LARGE_VALUE_BYTES : 0, ".");
 }
@@ -77,7 +80,10 @@ export class History {
     return this.sessions.get(session)!.endZxid <= zxid;
   }
 
-  /** A replica has applied a command. The first one extends the history. */
+  /**
+   * Checks a replica against the model after it has applied a command. The first replica to apply a command extends the
+   * history.
+   */
   onApplied(store: ZooKeeperStore, command: Uint8Array, result: StoreResult): void {
     if (store.zxid > this.zxid) {
       const epochZxid = store.zxid - (store.zxid % EPOCH);
@@ -92,7 +98,8 @@ export class History {
       const data = row === undefined ? undefined : store.tree.nodes.dataAt(row);
       const expected = this.at(store.zxid).get(path);
       if (typeof data === "object") stored++;
-      // Only clients read values, so that their requests meet the faults of the disk.
+      // Compare checksums instead of reading large data, so that injected disk faults hit the clients' requests and not
+      // this check.
       if (data === expected?.data || dataChecksum(data) === dataChecksum(expected?.data)) continue;
       const owner = row === undefined ? expected!.owner : store.tree.stat(row).ephemeralOwner;
       this.run.violated(

@@ -1,9 +1,9 @@
 /**
- * A client with two recipes of the paper (Hunt et al. 2010, §2.4). Group membership: it has an ephemeral node below
- * `/members`. The lock without herd effect: it creates an ephemeral, sequential node below `/lock`, holds the lock while
- * that has the lowest number, and otherwise watches the node before it.
+ * A client that runs two recipes from the ZooKeeper paper (Hunt et al. 2010, §2.4). For group membership, it keeps an
+ * ephemeral node below `/members`. For the lock without herd effect, it creates an ephemeral, sequential node below
+ * `/lock`. It holds the lock while that node has the lowest number, and otherwise watches the node before it.
  *
- * Each decision begins with the list of children, so a lost reply or a lost watch only repeats a step.
+ * Each decision starts by listing the lock's children, so a lost reply or a lost watch only repeats a step.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -22,10 +22,10 @@ export type ClientEvent =
   | { readonly type: "lock" | "unlock" | "acquired" }
   | { readonly type: "waiting"; readonly path: string };
 
-/** What a client assumes. Its session may have expired since. */
+/** What a client believes about itself. Its session may have expired since. */
 export interface ClientState {
   readonly name: string;
-  /** 0 without a session. */
+  /** The session id, or 0 without a session. */
   readonly session: number;
   readonly server: NodeId | undefined;
   readonly lock: "unwanted" | "wanted" | "held";
@@ -48,7 +48,7 @@ export class LockClient {
   /** Whether the children of the lock must be read again. */
   private isOutdated = false;
 
-  /** @param index - 0 for the client `A`. */
+  /** @param index - Determines the client's name: 0 is `A`, 1 is `B`, and so on. */
   constructor(run: Run, index: number) {
     this.name = String.fromCharCode("A".charCodeAt(0) + index);
     this.session = new ClientSession(run, index, (event) => this.onEvent(event));
@@ -115,7 +115,10 @@ export class LockClient {
     this.session.request(operation, () => this.proceed());
   }
 
-  /** Unlike `exists`, `getData` leaves no watch if the node is gone already. */
+  /**
+   * Watches the node ahead in the queue. It uses `getData` because, unlike `exists`, that leaves no watch if the node
+   * is already gone.
+   */
   private watch(path: string): void {
     this.session.request(read("getData", path, true), ({ code }) => {
       if (code === Code.ok) this.report({ type: "waiting", path });

@@ -1,4 +1,4 @@
-/** The packets of simulated clients: without a length on their way to a server, and with one on their way back. */
+/** Encodes and decodes the packets of simulated clients. Requests have no length prefix, but replies have one. */
 
 import type { Operation } from "../client/requests.ts";
 import type { Handshake } from "../gateway/handshake.ts";
@@ -33,7 +33,10 @@ export function handshakePacket(handshake: Omit<Handshake, "isModern">): Uint8Ar
   return new Uint8Array(out.take());
 }
 
-/** @param trailer - A number after the record, where servers ignore it. */
+/**
+ * Encodes a request.
+ * @param trailer - A number to append after the record, where servers ignore it.
+ */
 export function requestPacket(
   xid: number,
   { op, record }: Operation,
@@ -52,7 +55,7 @@ export function pingPacket(): Uint8Array {
 
 export function readAdmission(packet: Uint8Array): Admission {
   const body = new JuteReader(packet, LENGTH_BYTES);
-  // The version of the protocol, and the timeout.
+  // Skip the protocol version and the timeout.
   body.int();
   body.int();
   return { session: body.long(), password: body.binary()!, isReadOnly: body.boolean() };

@@ -1,4 +1,7 @@
-/** The clients of `recipes=1`. They take turns at a lock: at random, or as the run says with `ask.n1.1.A.lock`. */
+/**
+ * The clients for runs with `recipes=1`. They take turns holding a lock, either at random or as scripted by a step such
+ * as `ask.n1.1.A.lock`.
+ */
 
 import type { Random } from "@quorate/kernel";
 import { RunError, type ServiceWorkload } from "@quorate/simulation";
@@ -13,7 +16,7 @@ export type Clients = Omit<ServiceWorkload<ZooKeeperStore, Uint8Array, Uint8Arra
   readonly lockClients: readonly LockClient[];
 };
 
-/** One of this many operations is a command, so that a client has time for its requests. */
+/** On average, only one in this many operations gives a client a command, so that it has time for its requests. */
 const COMMAND_ODDS = 10;
 
 export function recipeClients(run: Run): Clients {
@@ -21,7 +24,7 @@ export function recipeClients(run: Run): Clients {
     { length: run.settings["clients"]! },
     (_, i) => new LockClient(run, i),
   );
-  /** The state with the latest zxid. That of a crashed node remains. */
+  /** The store with the latest zxid on any node. It is kept even if its node crashes. */
   let latest = new ZooKeeperStore();
   /** The clients that have not held the lock since the faults ended. */
   let unserved: Set<LockClient> | undefined;

@@ -1,4 +1,4 @@
-/** The parts of a simulated server, for observers such as the lab's page. They must not change them. */
+/** Exposes the parts of a simulated server to observers such as the lab's web page, which must not change them. */
 
 import type { LogVocabulary, OrderedLog } from "@quorate/consensus";
 import type { ServiceNode } from "@quorate/simulation";
@@ -8,9 +8,9 @@ import type { ZooKeeperStore } from "../state/store.ts";
 import type { LockClient } from "./lock-client.ts";
 
 interface Attached {
-  /** Undefined until the gateway has started. */
+  /** The server's watches, or undefined until its gateway has started. */
   watches: Watches | undefined;
-  /** The same on all servers. There are none without `recipes=1`. */
+  /** The run's lock clients, which are the same for all servers. The list is empty unless `recipes=1`. */
   readonly clients: readonly LockClient[];
 }
 
@@ -19,10 +19,13 @@ export interface Server extends Readonly<Attached> {
   readonly role: OrderedLog<LogVocabulary>["role"];
 }
 
-/** The parts that a node has no reference to, by its store. */
+/** The parts of a server that cannot be reached from its simulated node, keyed by the node's store. */
 export const attached: WeakMap<ZooKeeperStore, Attached> = new WeakMap();
 
-/** @param process - A node of the subject `zookeeper`. */
+/**
+ * Returns the parts of a simulated server.
+ * @param process - A node of the `zookeeper` simulation.
+ */
 export function serverOf(process: unknown): Server {
   const { execution, log } = (process as ServiceNode).replica;
   const store = execution.machine as ZooKeeperStore;

@@ -16,21 +16,21 @@ export interface ReadRequest {
 export type Request =
   | Write
   | ReadRequest
-  /** `committed`: the latest zxid when it was sent. */
+  /** `committed` is the latest committed zxid at the time when the `sync` was sent. */
   | { readonly xid: number; readonly type: "sync"; readonly committed: number }
   | { readonly xid: number; readonly type: "setWatches" | "close" };
 
 interface Watch {
-  /** Its list in `setWatches`. */
+  /** The list of a `setWatches` request in which this watch belongs. */
   readonly kind: "data" | "exist" | "children";
-  /** Up to this zxid it has had no reason to fire. */
+  /** The zxid up to which the watch has had no reason to fire. */
   since: number;
 }
 
 export class SessionChecker {
-  /** The latest zxid in a reply. */
+  /** The highest zxid that the session has seen in a reply. */
   lastZxid = 0;
-  /** The watches that have not fired, by path. Only the root has one for children. */
+  /** The watches that have not fired, by path. Only the root gets a watch on its children. */
   readonly watches: Map<string, Watch> = new Map();
   private readonly run: Run;
   private readonly history: History;
@@ -43,8 +43,10 @@ export class SessionChecker {
   }
 
   /**
-   * @param later - The requests after it on the connection.
-   * @param isReadOnly - Such a connection does not replace the one before, so writes of that may still follow.
+   * Checks a reply against the history.
+   * @param later - The requests that follow this one on the connection.
+   * @param isReadOnly - Whether the connection is read-only. It then does not replace the previous connection, whose
+   *   writes may still take effect.
    */
   onReply(request: Request, reply: Reply, later: readonly Request[], isReadOnly: boolean): void {
     const { run } = this;
@@ -144,7 +146,7 @@ export class SessionChecker {
     }
   }
 
-  /** The types of the events that a watch may cause up to a zxid. */
+  /** Returns the types of the events that a watch may cause up to the zxid `until`. */
   private changes(path: string, { kind, since }: Watch, until: number): readonly number[] {
     const types: number[] = [];
     const states = this.history.between(since, until);

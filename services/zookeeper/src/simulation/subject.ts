@@ -180,7 +180,8 @@ function startGateway(
   bug?.inGateway?.(gateway);
   gateway.start();
   return (link) => {
-    // As at the client port, a connection that closes accepts no more packets, and ends after the pending replies.
+    // As at the real client port, a closing connection accepts no more packets, and ends once its pending replies are
+    // sent.
     let [received, handled, isClosing] = [0, 0, false];
     const endIfDone = (): void => {
       if (!isClosing || handled < received) return;

@@ -1,4 +1,7 @@
-/** Access control lists by number. Nodes with equal lists share one, which is removed with its last node. */
+/**
+ * Stores access control lists under numbers. Nodes with equal lists share one entry, which is reference-counted and
+ * removed with its last node.
+ */
 
 import { crc32 } from "node:zlib";
 
@@ -11,14 +14,14 @@ interface SharedAcl {
   nodes: number;
 }
 
-/** Approximate memory of a list and of each entry, besides their text. */
+/** Approximate memory that a list and each of its entries take, not counting their text. */
 const LIST_BYTES = 400;
 const ENTRY_BYTES = 150;
 
 export class AclTable {
   /** Approximate memory of all lists. */
   bytes = 0;
-  /** The open list has number 0 and no reference count. */
+  /** The stored lists by their text. The open list is not stored: it has number 0 and no reference count. */
   private readonly numbers = new Map<string, SharedAcl>();
   private readonly lists = new Map<number, SharedAcl>();
   private last = 0;
@@ -48,7 +51,7 @@ export class AclTable {
     this.bytes -= bytesOf(shared.acl, key);
   }
 
-  /** Equal for equal lists, on every replica. */
+  /** Returns a list's checksum. Unlike its number, that is the same on every replica. */
   checksumAt(number: number): number {
     return this.lists.get(number)?.checksum ?? 0;
   }
@@ -60,7 +63,10 @@ export class AclTable {
 
 const OPEN_KEY = aclKey(OPEN_ACL);
 
-/** The text is in the entries and in the key, with up to two bytes for a character. */
+/**
+ * Estimates a list's memory. Its text is stored twice, in the entries and in the key, with up to two bytes per
+ * character.
+ */
 function bytesOf(acl: Acl, key: string): number {
   return LIST_BYTES + acl.length * ENTRY_BYTES + 4 * key.length;
 }

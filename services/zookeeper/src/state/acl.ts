@@ -45,8 +45,8 @@ export function isAllowed(
 }
 
 /**
- * Converts a client's list for storage: `auth` is replaced by the authentic identities of the
- * connection. Undefined if an entry is invalid or the list is empty.
+ * Converts a client's list for storage. An `auth` entry is replaced by the connection's authenticated identities.
+ * Returns undefined if an entry is invalid or the list is empty.
  */
 export function resolveAcl(
   asked: Acl,
@@ -54,7 +54,8 @@ export function resolveAcl(
 ): Acl | undefined {
   if (isOpen(asked)) return OPEN_ACL;
   const resolved: AclEntry[] = [];
-  // As in ZooKeeper, an entry that results from `auth` may repeat another one.
+  // Duplicates are removed only from the client's own entries. As in ZooKeeper, an entry that results from `auth` may
+  // repeat another.
   for (const entry of new Map(asked.map((each) => [textOf(each), each])).values()) {
     const { scheme, id, permissions } = entry;
     if (scheme === "auth") {
@@ -106,7 +107,7 @@ function isValidEntry(scheme: string, id: string): boolean {
 
 function matches(entry: AclEntry, identity: Identity): boolean {
   if (entry.scheme !== identity.scheme) return false;
-  // As in ZooKeeper, this user has the permissions of all others that log in by SASL.
+  // As in ZooKeeper, the SASL user `super` has the permissions of all other SASL users.
   if (entry.scheme === "sasl" && identity.id === "super") return true;
   return entry.scheme === "ip" ? isInRange(identity.id, entry.id) : entry.id === identity.id;
 }
@@ -114,13 +115,14 @@ function matches(entry: AclEntry, identity: Identity): boolean {
 /** Whether an address lies in a range like `10.0.0.0/8`. */
 function isInRange(address: string, range: string): boolean {
   const [network = "", bits] = range.split("/");
-  // Servers of all releases must decide alike, so a connection has an identity for each form of its address.
+  // Compare as text, because servers of all releases must decide alike. To make up for that, a connection has an
+  // identity for each form of its address.
   if (bits === undefined) return address === network;
   const [own, wanted] = [addressBits(address), addressBits(network)];
   return own.length === wanted.length && own.slice(0, +bits) === wanted.slice(0, +bits);
 }
 
-/** The bits of an address as text. */
+/** Returns an address as a string of zeros and ones. */
 function addressBits(address: string): string {
   if (isIP(address) === 4) {
     return address

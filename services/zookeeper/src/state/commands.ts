@@ -1,6 +1,6 @@
 /**
- * Commands in the replicated log: requests of clients as received, and commands of servers about
- * sessions and expired nodes.
+ * The commands in the replicated log. There are two kinds: clients' requests, stored as they were received, and
+ * commands that servers propose themselves, mostly about sessions and expired nodes.
  */
 
 import { Buffer } from "node:buffer";
@@ -23,7 +23,10 @@ import type { Identity } from "./acl.ts";
 import type { FullRecord } from "./data-tree.ts";
 import { binary, recordCodec } from "./records.ts";
 
-/** First byte of a command: a client's request, or one of {@link ServerCommand}. Stored on disks: never renumber. */
+/**
+ * The first byte of a command says whether it is a client's request or a {@link ServerCommand}. These values are stored
+ * on disk, so never renumber them.
+ */
 export const REQUEST = 1;
 const SERVER = 2;
 
@@ -52,7 +55,7 @@ export type ServerCommand =
       readonly password: string;
       readonly server: string;
     }
-  /** Clients have sent requests since the last renewal. */
+  /** Renews sessions whose clients have sent something since the last renewal. */
   | { readonly type: "renew"; readonly server: string; readonly sessions: readonly number[] }
   /**
    * A server has started and has no clients yet. Sessions that expired while it was down end at
@@ -60,9 +63,12 @@ export type ServerCommand =
    * nodes.
    */
   | { readonly type: "start"; readonly server: string }
-  /** A server has become the leader. From the first such command on, each new term begins an epoch of zxids. */
+  /**
+   * A server has become the leader. From the first such command on, each new term begins a new epoch in the upper half
+   * of the zxid.
+   */
   | { readonly type: "lead" }
-  /** Sessions expire, unless they were renewed since. */
+  /** Ends sessions that have timed out, except those that were renewed after this command was proposed. */
   | {
       readonly type: "expire";
       readonly sessions: readonly { readonly id: number; readonly renewals: number }[];
@@ -70,17 +76,17 @@ export type ServerCommand =
   /** Containers and nodes with a time to live are deleted, if they are empty and expired. */
   | { readonly type: "reap"; readonly paths: readonly string[] }
   /**
-   * A part of an imported tree. With its last part it replaces the current tree, and all sessions
-   * end, since their clients have seen the old one.
+   * One part of an imported tree. When the last part arrives, the import replaces the current tree, and all sessions
+   * end because their clients have seen the old one.
    */
   | {
       readonly type: "load";
       readonly part: "first" | "next" | "last";
       readonly records: readonly FullRecord[];
     }
-  /** Replaces the text of `/zookeeper/config` if that has this version, the zxid of its last change. */
+  /** Replaces the text of `/zookeeper/config`, provided that `version` is still the zxid of its last change. */
   | { readonly type: "reconfigure"; readonly config: string; readonly version: number }
-  /** The same without a condition. */
+  /** Replaces the text of `/zookeeper/config` unconditionally. */
   | { readonly type: "configure"; readonly config: string };
 
 const serverCommand: Codec<ServerCommand> = union<ServerCommand>({
@@ -110,12 +116,12 @@ export function decodeServerCommand(command: Uint8Array): ServerCommand {
   return serverCommand.read(reader);
 }
 
-/** Whether this release knows a command of a server. */
+/** Whether these bytes are a {@link ServerCommand} that this release can decode. */
 export function isServerCommand(command: Uint8Array): boolean {
   return command[0] === SERVER && decodes(serverCommand, command.subarray(1));
 }
 
-/** Marks the requests of a local session. */
+/** The session id that the log records for requests from a local session. */
 export const LOCAL_SESSION = 0;
 
 /** Whether a command is a request that has no effect once its session has moved or ended. */
@@ -134,7 +140,10 @@ export interface Origin {
 
 const identities: Codec<readonly Identity[]> = list(struct<Identity>({ scheme: text, id: text }));
 
-/** The bytes before every request of a connection, encoded once until its identities change. */
+/**
+ * Encodes the header that precedes each of a connection's requests in the log. The connection reuses it until its
+ * identities change.
+ */
 export function encodeOrigin(origin: Origin): Uint8Array {
   const writer = new Writer();
   writer.byte(REQUEST);
@@ -162,7 +171,7 @@ export class LoggedRequest {
   readonly connection: number;
   readonly enforcesQuotas: boolean;
   readonly op: number;
-  /** Offset of the record. */
+  /** Offset of the client's own record within the command. */
   readonly offset: number;
   private readonly command: Uint8Array;
   private readonly identitiesAt: number;
@@ -181,7 +190,10 @@ export class LoggedRequest {
     this.offset = reader.offset;
   }
 
-  /** Decoded on demand: most access control lists are open. */
+  /**
+   * The client's identities. They are decoded on demand, because most access control lists are open and do not need
+   * them.
+   */
   get identities(): readonly Identity[] {
     const reader = new Reader(this.command);
     reader.offset = this.identitiesAt;

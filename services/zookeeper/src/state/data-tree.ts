@@ -1,9 +1,9 @@
 /**
- * The tree of nodes. The checks of requests are in `operations.ts`.
+ * The tree of znodes. It applies changes without validating them; the checks are in `operations.ts`.
  *
- * Each change appends events for watches, in ZooKeeper's order. A transaction of several operations
- * is rolled back if one of them fails. Images show the tree at the time they were opened: a row is
- * copied for them before its first change.
+ * Each change appends events for watches, in ZooKeeper's order. A transaction of several operations is rolled back if
+ * one of them fails. A snapshot sees the tree as it was when the snapshot began, because each row is copied for it
+ * before that row first changes.
  */
 
 import { type ValueName, type ValueRef, Values } from "@quorate/consensus";
@@ -15,7 +15,7 @@ import { contentOf, type Data, idOf, keptData } from "./node-data.ts";
 import { Int, Long, type NodeRecord, NodeTable, NONE, type Stat } from "./node-table.ts";
 import { nameOf, parentOf, ROOT } from "./paths.ts";
 
-/** Numbers in the wire protocol. */
+/** The types of watch events, with their numbers in the wire protocol. */
 export const EventType = { created: 1, deleted: 2, dataChanged: 3, childrenChanged: 4 } as const;
 export type EventType = (typeof EventType)[keyof typeof EventType];
 
@@ -23,9 +23,9 @@ export interface TreeEvent {
   readonly type: EventType;
   readonly path: string;
   readonly zxid: number;
-  /** Connections without read permission are not notified. */
+  /** The node's ACL. Connections without read permission are not notified. */
   readonly acl: Acl;
-  /** As `acl`, for the parent. */
+  /** The parent's ACL, which decides who is notified that its children have changed. */
   readonly parentAcl: Acl;
 }
 
@@ -52,17 +52,22 @@ export interface TreeReader {
   keep(row: number): void;
 }
 
-/** Ephemeral nodes of locks and elections: as in ZooKeeper's recipes, and those of Curator and kazoo. */
+/**
+ * Matches the names of the ephemeral nodes that locks and elections use in the recipes of ZooKeeper, Curator and kazoo.
+ */
 const IN_QUEUE = /(?:(?:^|-)(?:lock-|latch-|n_|read-|write-)|__(?:r?lock|READ|WRIT)__)(\d{10})$/;
 
-/** Approximate memory of a node besides its path and data, and what a lifetime adds with the queue of a lock. */
+/**
+ * Approximate memory of a node, not counting its path and data. `LIFETIME_BYTES` is added for an ephemeral, container
+ * or TTL node, and includes its entry in a lock's queue.
+ */
 const NODE_BYTES = 350;
 const LIFETIME_BYTES = 600;
 
 export class DataTree {
   readonly nodes: NodeTable = new NodeTable();
   readonly values: Values;
-  /** Locks and elections of clients, by the path of the parent. Their entries are the names of nodes. */
+  /** The queues of clients' locks and elections, by the parent's path. Their entries are node names. */
   readonly locks: LockQueues = new LockQueues();
   /** Events since the last {@link takeEvents}, if a gateway keeps watches. */
   private events: TreeEvent[] = [];
@@ -91,7 +96,10 @@ export class DataTree {
     return this.rows.size;
   }
 
-  /** An estimate from above, without `values`. A character of a path may take two bytes. */
+  /**
+   * An upper estimate of the tree's memory, not counting data stored in `values`. Paths count twice, because a
+   * character may take two bytes.
+   */
   get memoryBytes(): number {
     const fixed = this.rows.size * NODE_BYTES + this.lifetimes.size * LIFETIME_BYTES;
     return fixed + this.bytes - this.storedBytes + this.pathLength + this.acls.bytes;
@@ -108,12 +116,18 @@ export class DataTree {
     return this.rows.get(path);
   }
 
-  /** The data of a node, one character per byte; undefined for null. May read the disk. @throws ValueLost */
+  /**
+   * Returns a node's data with one character per byte, or undefined if the data is null. It may read from disk.
+   * @throws ValueLost
+   */
   contentAt(row: number): string | undefined {
     return contentOf(this.values, this.nodes.dataAt(row));
   }
 
-  /** Names the data with these references by its checksum, length and path, so that other servers can repair it. */
+  /**
+   * Gives each of these stored values a name that all servers understand, made of its checksum, length and path.
+   * Another server can then supply a copy to repair it.
+   */
   *nameValues(refs: ReadonlySet<ValueRef>): Iterable<readonly [ValueRef, ValueName]> {
     for (const [path, row] of this.rows) {
       const data = this.nodes.dataAt(row);
@@ -122,7 +136,11 @@ export class DataTree {
     }
   }
 
-  /** The data that another server has named, unless the node has other data here. @throws ValueLost */
+  /**
+   * Returns the data that another server asks for by its name from {@link nameValues}, or undefined if the node has
+   * different data here.
+   * @throws ValueLost
+   */
   copyValue(id: string): Uint8Array | undefined {
     const path = id.slice(id.indexOf("/"));
     const row = this.find(path);
@@ -140,7 +158,7 @@ export class DataTree {
     return this.lifetimes.get(row);
   }
 
-  /** Containers and nodes with a time to live. */
+  /** Lists the rows of all containers and TTL nodes. */
   *reapable(): IterableIterator<number> {
     for (const [row, { type }] of this.lifetimes) if (type !== "ephemeral") yield row;
   }
@@ -160,7 +178,7 @@ export class DataTree {
       ctime: nodes.long(row, Long.ctime),
       mtime: nodes.long(row, Long.mtime),
       version: nodes.int(row, Int.version),
-      // Number of created and deleted children.
+      // `cversion` counts the creations plus the deletions of children.
       cversion: nodes.int(row, Int.created) * 2 - children,
       aversion: nodes.int(row, Int.aversion),
       ephemeralOwner: lifetime?.type === "ephemeral" ? lifetime.session : 0,
@@ -179,7 +197,8 @@ export class DataTree {
 
   /** Rows of all nodes below a node, parents first. */
   *below(row: number): IterableIterator<number> {
-    // A list, since neither the depth of the tree nor the number of children has a limit.
+    // Use an explicit stack instead of recursion, because neither the tree's depth nor the number of children is
+    // limited.
     const open = [row];
     for (let next = open.pop(); next !== undefined; next = open.pop()) {
       for (const child of this.childRows(next)) {
@@ -189,7 +208,10 @@ export class DataTree {
     }
   }
 
-  /** @param first - The child to begin with. */
+  /**
+   * Lists the rows of a node's children.
+   * @param first - The child to begin with.
+   */
   *childRows(
     row: number,
     first: number = this.nodes.int(row, Int.first),
@@ -249,7 +271,7 @@ export class DataTree {
     nodes.setLong(row, Long.mtime, timeMs);
     nodes.setInt(row, Int.version, version + 1);
     this.undo?.push(() => {
-      // A rolled-back deletion may have moved the node to another row.
+      // Look the row up again, because undoing a later deletion may have moved the node to another row.
       const now = this.rows.get(path)!;
       nodes.setLong(now, Long.mzxid, mzxid);
       nodes.setLong(now, Long.mtime, mtime);
@@ -258,7 +280,10 @@ export class DataTree {
     this.fire(EventType.dataChanged, path, zxid, this.aclAt(row), OPEN_ACL);
   }
 
-  /** Changes data that the server itself maintains (usage of quotas): no new version, no event. */
+  /**
+   * Replaces a node's data without a new version or an event. The server uses this for data that it maintains itself,
+   * such as quota usage.
+   */
   replaceData(row: number, data: Data): void {
     const path = this.nodes.pathAt(row)!;
     const before = this.nodes.dataAt(row);
@@ -268,7 +293,7 @@ export class DataTree {
     this.undo?.push(() => this.replaceData(this.rows.get(path)!, before));
   }
 
-  /** Never called in a transaction of several operations. */
+  /** Replaces a node's ACL. It records no undo step, because `setAcl` is never part of a `multi`. */
   setAcl(row: number, acl: Acl): void {
     this.keep(row);
     this.acls.release(this.nodes.int(row, Int.acl));
@@ -301,7 +326,10 @@ export class DataTree {
     return { ...record, acl: this.aclAt(row), lifetime: this.lifetimes.get(row) };
   }
 
-  /** Inserts a recorded node below its parent, if that exists. The root is replaced. */
+  /**
+   * Inserts a node from its record, and links it to its parent if that exists already. A record for the root replaces
+   * the current root.
+   */
   load(record: FullRecord): number {
     const { nodes } = this;
     const { path, data, acl, lifetime } = record;
@@ -330,7 +358,7 @@ export class DataTree {
     }
   }
 
-  /** Copies rows for a reader before they change. Returns a function that ends this. */
+  /** Registers a reader, which is told about each row before it changes. Returns a function that unregisters it. */
   open(reader: TreeReader): () => void {
     this.readers.push(reader);
     return () => {
@@ -338,7 +366,7 @@ export class DataTree {
     };
   }
 
-  /** Releases the values of a tree that is no longer used. */
+  /** Releases the data on disk of a tree that is no longer used. */
   release(): void {
     for (const row of this.rows.values()) this.discard(this.nodes.dataAt(row));
   }

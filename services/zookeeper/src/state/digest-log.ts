@@ -1,6 +1,6 @@
 /**
- * Hashes of the replicated state at some zxids. All servers record them at the same ones, so an operator can compare the
- * servers: they differ if their trees have diverged.
+ * Records a hash of the replicated state at regular zxids. All servers use the same zxids, so an operator can compare
+ * their hashes to find a tree that has diverged.
  */
 
 export interface ZxidDigest {
@@ -8,7 +8,7 @@ export interface ZxidDigest {
   readonly digest: number;
 }
 
-/** As in ZooKeeper, at every 128th zxid, and the last 1024 of them. */
+/** As in ZooKeeper, a hash is recorded at every 128th zxid, and the last 1024 are kept. */
 const INTERVAL = 128;
 const LIMIT = 1024;
 
@@ -19,7 +19,7 @@ export class DigestLog {
     return this.entries;
   }
 
-  /** A command has led from one zxid to another, perhaps past several. */
+  /** Records the digest if a command, which may take several zxids, has crossed a multiple of {@link INTERVAL}. */
   observe(before: number, zxid: number, digest: number): void {
     if (Math.floor(before / INTERVAL) === Math.floor(zxid / INTERVAL)) return;
     this.entries.push({ zxid, digest });

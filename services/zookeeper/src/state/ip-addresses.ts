@@ -1,12 +1,12 @@
 /**
- * Forms of IPv6 addresses. An `ip` entry without a mask is compared as text, and must stay so, because the replicas of
- * all releases have to compute the same result for a command. So a connection has an identity for each of two forms, and
- * an entry gets one of these forms before it enters the log.
+ * Normalises IPv6 addresses for ACLs. An `ip` entry without a mask is compared as text. That cannot change, because
+ * replicas of all releases must compute the same result for a command. So a connection has two identities, for the
+ * shortest and the full form of its address, and an entry is converted to one of these forms before it enters the log.
  */
 
 import { isIPv6 } from "node:net";
 
-/** An IPv6 address with all eight numbers, as Java writes it in access control lists. */
+/** Expands an IPv6 address to all eight groups, as Java writes it in access control lists. */
 export function inFull(address: string): string {
   const [head = "", tail] = address.split("::");
   if (tail === undefined) return address;
@@ -16,7 +16,10 @@ export function inFull(address: string): string {
   return [...before, ...zeros, ...after].join(":");
 }
 
-/** The id of an `ip` entry in a form that connections have. Ranges, IPv4 and invalid ids are unchanged. */
+/**
+ * Converts the id of an `ip` entry into one of the two forms that a connection's identities have. Ranges, IPv4
+ * addresses and invalid ids are unchanged.
+ */
 export function inMatchingForm(id: string): string {
   if (!isIPv6(id) || /[.%]/.test(id)) return id;
   const shortest = new URL(`http://[${id}]`).hostname.slice(1, -1);

@@ -1,4 +1,4 @@
-/** The data of a node: in memory if it is small, otherwise among the state's values, on disk. */
+/** A node's data. Small data is kept in memory, and large data on disk in the state's `Values`. */
 
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
@@ -7,20 +7,29 @@ import { LARGE_VALUE_BYTES, type ValueRef, type Values } from "@quorate/consensu
 
 import { binaryAt } from "../wire/strings.ts";
 
-/** Stats and digests need the length and the checksum, and must not read the disk. */
+/**
+ * A reference to data on disk. It includes the length and the checksum, because stats and digests need them and must
+ * not read the disk.
+ */
 export interface StoredData {
   readonly ref: ValueRef;
   readonly length: number;
   readonly checksum: number;
 }
 
-/** A string has one character per byte; undefined is null. */
+/** A node's data: a string with one character per byte, a reference to data on disk, or undefined for null. */
 export type Data = string | StoredData | undefined;
 
-/** The server reads the configuration and the quotas itself, also in commands. */
+/**
+ * Data below this path always stays in memory, because the server reads the configuration and the quotas while it
+ * applies commands.
+ */
 const OWN_NODES = "/zookeeper/";
 
-/** The form in which a node keeps `data`. The caller must release the value of a {@link StoredData}. */
+/**
+ * Returns the form in which a node keeps `data`, and moves large data to disk. The caller must eventually release the
+ * value of a {@link StoredData}.
+ */
 export function keptData(values: Values, path: string, data: Data): Data {
   const isLarge = typeof data === "string" && data.length >= LARGE_VALUE_BYTES;
   if (!isLarge || path.startsWith(OWN_NODES)) return data;
@@ -28,17 +37,20 @@ export function keptData(values: Values, path: string, data: Data): Data {
   return { ref: values.append(bytes), length: bytes.length, checksum: crc32(bytes) + 1 };
 }
 
-/** @throws ValueLost */
+/**
+ * Returns the data as a string, and reads it from disk if necessary.
+ * @throws ValueLost
+ */
 export function contentOf(values: Values, data: Data): string | undefined {
   return typeof data === "object" ? binaryAt(values.read(data.ref), 0, data.length) : data;
 }
 
-/** Identifies the data of a node among the servers. */
+/** A name for a node's stored data that is the same on all servers. */
 export function idOf(path: string, { checksum, length }: StoredData): string {
   return `${checksum} ${length} ${path}`;
 }
 
-/** Equal for both forms of the same bytes. */
+/** A checksum of the data, which is the same whether the data is in memory or on disk. */
 export function dataChecksum(data: Data): number {
   if (typeof data === "string") return crc32(Buffer.from(data, "latin1")) + 1;
   return data?.checksum ?? 0;

@@ -1,13 +1,12 @@
 /**
- * The nodes of the tree as rows of a table. Their numbers are in two typed arrays, so a node needs
- * no object of its own. A million nodes take 92 MB plus paths and data, and cost the garbage
- * collector nothing.
+ * Stores the tree's nodes as rows of a table. Their numeric fields are in two typed arrays, so a node needs no object
+ * of its own. A million nodes take 92 MB plus paths and data, and cost the garbage collector nothing.
  *
- * A node is identified by its row, which is reused after the node was deleted. The children of a
- * node are a linked list of rows.
+ * A node is identified by its row, which is reused after the node is deleted. A node's children form a linked list of
+ * rows.
  *
- * The checksum of the table is a sum with one term for each field of each node, so a change replaces one term. It
- * depends neither on rows nor on links, which differ between replicas.
+ * The table's checksum is a sum with one term for each field of each node, so a change only replaces one term. It does
+ * not depend on row numbers or links, because those differ between replicas.
  */
 
 import { crc32 } from "node:zlib";
@@ -32,13 +31,16 @@ export interface Stat {
 /** Columns with numbers beyond 32 bits. */
 export const Long = { czxid: 0, mzxid: 1, pzxid: 2, ctime: 3, mtime: 4 } as const;
 const LONGS = 5;
-/** Columns with 32-bit numbers. `created` counts all children that a node ever had, `below` its present descendants. */
+/**
+ * Columns with 32-bit numbers. `created` counts all children that a node has ever had, and `below` counts its current
+ * descendants.
+ */
 export const Int = {
   version: 0,
   aversion: 1,
   created: 2,
   dataChecksum: 3,
-  /** Of the access control list and the lifetime. */
+  /** Checksum of the node's access control list and lifetime. */
   accessChecksum: 4,
   pathChecksum: 5,
   children: 6,
@@ -50,18 +52,18 @@ export const Int = {
   below: 12,
 } as const;
 const INTS = 13;
-/** The first columns, which are equal on all replicas and part of the checksum. */
+/** Number of leading `Int` columns that are equal on all replicas, and so are part of the checksum. */
 const SUMMED_INTS = 5;
 
-/** Marks the end of a list. */
+/** Stands for "no row", as at the end of a list of children. */
 export const NONE = -1;
 
-/** A node without its links: the fields for images and rollbacks. */
+/** A node without its links, as snapshots and rollbacks need it. */
 export interface NodeRecord {
   readonly path: string;
   readonly data: Data;
   readonly longs: readonly number[];
-  /** Version, aversion and created. */
+  /** The node's `version`, `aversion` and `created`, in this order. */
   readonly ints: readonly number[];
 }
 
@@ -70,7 +72,7 @@ const FIRST_ROWS = 1024;
 export class NodeTable {
   /** Number of rows that were ever in use. */
   size = 0;
-  /** Of the paths, data, access control lists and stats of all nodes; a signed 32-bit number. */
+  /** Checksum over all nodes' paths, data, access control lists and stats, as a signed 32-bit number. */
   checksum = 0;
   private longs: Float64Array = new Float64Array(FIRST_ROWS * LONGS);
   private ints: Int32Array = new Int32Array(FIRST_ROWS * INTS);

@@ -1,7 +1,7 @@
 /**
- * Write requests of clients. The checks are those of ZooKeeper's request processors in the same
- * order, so a client gets the same error when several apply. Each operation decodes its record from
- * the client's bytes.
+ * Validates and applies clients' write requests. The checks are the same as in ZooKeeper's request processors, and run
+ * in the same order, so a client gets the same error when several apply. Each operation decodes its record from the
+ * client's bytes.
  */
 
 import type { JuteReader } from "../wire/reader.ts";
@@ -29,7 +29,7 @@ export interface Outcome {
   readonly op?: number | undefined;
   readonly path?: string | undefined;
   readonly stat?: Stat | undefined;
-  /** One for each operation in a `multi`. */
+  /** The outcome of each operation in a `multi`. */
   readonly parts?: readonly Outcome[] | undefined;
 }
 
@@ -52,7 +52,10 @@ export class Operations {
     this.quotas = quotas;
   }
 
-  /** @throws MalformedInput if the record is not valid for `op`. */
+  /**
+   * Validates one write operation, and applies it if it is valid.
+   * @throws MalformedInput if the record is not valid for `op`.
+   */
   apply(op: number, record: JuteReader, caller: Caller, at: Moment): Outcome {
     switch (op) {
       case Op.create:
@@ -79,7 +82,7 @@ export class Operations {
     const { tree } = this;
     const { op, path: asked, data, acl } = creation;
     const kind = kindOf(creation, caller.session);
-    // The root counts as its own parent: with a sequence number, `/` becomes the path of a child.
+    // The root counts as its own parent, because appending a sequence number turns `/` into the path of a child.
     const parentPath = asked === ROOT ? ROOT : parentIn(asked);
     if (kind === undefined || parentPath === undefined) return refused(Code.badArguments);
     const granted = resolveAcl(acl, caller);
@@ -184,7 +187,7 @@ export class Operations {
       return failed < 0;
     });
     if (failed < 0) return { code: Code.ok, op: Op.multi, parts };
-    // A quota may have been created and rolled back.
+    // Reload the quotas, because the failed `multi` may have created one that was then rolled back.
     this.quotas.reload();
     // The operations before the failed one report success although they were rolled back.
     const reported = parts.map(({ code }, index) => ({ code: index < failed ? Code.ok : code }));
@@ -207,7 +210,10 @@ export class Operations {
   }
 }
 
-/** The path of the parent of a node to create or delete; undefined if it is rejected before all other checks. */
+/**
+ * Returns the parent's path for a node to create or delete, or undefined if the path is so malformed that it is
+ * rejected before all other checks.
+ */
 function parentIn(path: string): string | undefined {
   return path.includes("\0") ? undefined : parentOf(path);
 }
@@ -221,7 +227,10 @@ function refused(code: Code): Outcome {
   return { code };
 }
 
-/** Paths of existing nodes are valid, so only the others are checked. */
+/**
+ * The error for a node that does not exist. The path is validated only here, because the path of an existing node is
+ * always valid.
+ */
 function missing(path: string): Outcome {
   return refused(isValidPath(path) ? Code.noNode : Code.badArguments);
 }

@@ -5,7 +5,7 @@ export const ROOT = "/";
 /** Control characters, surrogates and non-characters, which are not allowed in paths. */
 // oxlint-disable-next-line no-control-regex -- The expression matches these characters.
 const FORBIDDEN = /[\0-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]/;
-/** An empty component, `.` or `..`. */
+/** Matches a path component that is empty, `.` or `..`. */
 const EMPTY_OR_RELATIVE = /\/(\/|\.{1,2}(\/|$))/;
 
 /** Whether a node may be at `path`. */
@@ -22,7 +22,7 @@ export function parentOf(path: string): string | undefined {
   return slash === 0 ? ROOT : path.slice(0, slash);
 }
 
-/** The last component. */
+/** Returns the last component of a path. */
 export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
 }

@@ -37,7 +37,7 @@ export class Quotas {
       bytes: limits.get("byteHardLimit") ?? -1,
     };
     if (count > 0 && most.count >= 0 && used.count + count > most.count) return false;
-    // As in ZooKeeper, data cannot shrink to a size that is still above the limit.
+    // As in ZooKeeper, even a write that shrinks the data is refused if the total would still be above the limit.
     return bytes === 0 || most.bytes < 0 || used.bytes + bytes <= most.bytes;
   }
 
@@ -50,7 +50,7 @@ export class Quotas {
     this.write(limited, { count: used.count + count, bytes: used.bytes + bytes });
   }
 
-  /** Finds the quotas after a tree was loaded. */
+  /** Rebuilds the set of paths with quotas from the tree, after a load or a rollback. */
   reload(): void {
     this.limited.clear();
     const root = this.tree.find(QUOTA_ROOT);
@@ -113,12 +113,14 @@ export class Quotas {
   }
 }
 
-/** The path that a node below `/zookeeper/quota` limits. */
+/**
+ * Given the path of a quota's limits or stats node below `/zookeeper/quota`, returns the path that the quota limits.
+ */
 export function limitedBy(path: string): string {
   return parentOf(path)!.slice(QUOTA_ROOT.length);
 }
 
-/** The data of a node {@link COUNTS}. */
+/** Formats a quota's usage as the data of its {@link COUNTS} node. */
 export function formatUsage({ count, bytes }: Usage): string {
   return `count=${count},bytes=${bytes}`;
 }

@@ -1,4 +1,4 @@
-/** Encoding of nodes, for images and for the import of a tree through the log. */
+/** Encodes nodes for snapshots, and for importing a tree through the log. */
 
 import {
   type Codec,
@@ -40,7 +40,10 @@ export const binary: Codec<string> = {
 
 const stored = struct<StoredData>({ ref: uint, length: uint, checksum: uint });
 
-/** The first byte tells null (0), bytes (1) and a reference (2) apart. Only snapshots have references. */
+/**
+ * Encodes a node's data. The first byte is 0 for null, 1 for inline bytes, and 2 for a reference to data on disk. Only
+ * snapshots contain references.
+ */
 const data: Codec<Data> = {
   write(writer, value) {
     writer.byte(value === undefined ? 0 : typeof value === "string" ? 1 : 2);

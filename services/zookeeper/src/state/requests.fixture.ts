@@ -22,7 +22,7 @@ export function setAcl(path: string, acl: Acl, version: number = -1): Operation 
   });
 }
 
-/** A client with a store of its own, or of another client. */
+/** A session that applies requests directly to a store, which is either its own or shared with another client. */
 export class TestClient {
   readonly store: ZooKeeperStore;
   readonly session: number;

@@ -1,4 +1,4 @@
-/** The records of write requests: their types, what they contain, and the modes of new nodes. */
+/** Decodes and classifies write requests: their opcodes, their records, and the create modes of new nodes. */
 
 import { MalformedInput } from "@quorate/kernel";
 
@@ -29,19 +29,19 @@ export const CREATIONS: ReadonlySet<number> = new Set([
 /** Operations that are allowed in a `multi`. */
 const PARTS: ReadonlySet<number> = new Set([...CREATIONS, Op.delete, Op.setData, Op.check]);
 
-/** A request of one of the types {@link CREATIONS}. */
+/** A decoded request with one of the opcodes in {@link CREATIONS}. */
 export interface Creation {
   readonly op: number;
   readonly path: string;
   readonly data: string | undefined;
   readonly acl: Acl;
-  /** An index of {@link MODES}, if it is valid. */
+  /** The create mode. A valid one is an index into {@link MODES}. */
   readonly flags: number;
-  /** Negative for none. */
+  /** Time to live in milliseconds, or a negative number for none. */
   readonly ttlMs: number;
 }
 
-/** By the flags of a creation. */
+/** ZooKeeper's create modes, indexed by the `flags` of a create request. */
 const MODES: readonly { readonly type?: Lifetime["type"]; readonly sequential: boolean }[] = [
   { sequential: false },
   { type: "ephemeral", sequential: false },
@@ -63,11 +63,11 @@ export function readCreation(op: number, record: JuteReader): Creation {
 }
 
 export function readAclEntry(record: JuteReader): AclEntry {
-  // Snapshots store no negative numbers.
+  // Read the permissions as unsigned, because snapshots cannot store a negative number here.
   return { permissions: record.int() >>> 0, scheme: record.text(), id: record.text() };
 }
 
-/** In a `multi`, the flags of a creation take precedence over its type. */
+/** Adjusts a create request inside a `multi`, where its flags take precedence over its opcode. */
 export function inMulti(creation: Creation): Creation {
   const type = MODES[creation.flags]?.type;
   if (type === "container") return { ...creation, op: Op.createContainer, ttlMs: -1 };
@@ -75,7 +75,10 @@ export function inMulti(creation: Creation): Creation {
   return { ...creation, op: Op.create, ttlMs: -1 };
 }
 
-/** Undefined if the flags are invalid, or do not match the time to live. */
+/**
+ * Returns what kind of node a create request asks for, or undefined if its flags are invalid or do not fit its time to
+ * live.
+ */
 export function kindOf(
   { op, flags, ttlMs }: Creation,
   session: number,
@@ -88,7 +91,7 @@ export function kindOf(
     return isValid ? { sequential, lifetime: { type, ttlMs } } : undefined;
   }
   if (ttlMs >= 0) return undefined;
-  // Only the type of the request makes a container, not its flags.
+  // Only the request's opcode makes a node a container. The flags alone do not.
   if (op === Op.createContainer) return { sequential, lifetime: { type: "container" } };
   return { sequential, lifetime: type === "ephemeral" ? { type, session } : undefined };
 }
@@ -101,13 +104,19 @@ export function readMultiHeader(record: JuteReader): number | undefined {
   return done ? undefined : type;
 }
 
-/** What is checked before a request enters the log: it only deletes nodes, adds an ephemeral one, or adds others. */
+/**
+ * What the gateway needs to know about a write before it enters the log: whether it is malformed, only deletes or
+ * checks nodes, creates an ephemeral node, or makes some other change.
+ */
 type Content = "malformed" | "removal" | "ephemeral" | "other";
 
 /** Consumes one entry of an access control list. */
 type OnAclEntry = (record: JuteReader) => void;
 
-/** @param record - The record of an operation `op`. */
+/**
+ * Classifies a write request without applying it.
+ * @param record - The record of an operation `op`.
+ */
 export function contentOf(op: number, record: JuteReader, onEntry?: OnAclEntry): Content {
   try {
     if (op !== Op.multi) return partOf(op, skipRecord(op, record, onEntry));

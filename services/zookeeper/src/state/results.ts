@@ -1,4 +1,4 @@
-/** Results and their encoding, since replicas keep them for clients that repeat a command. */
+/** The results of commands. They need an encoding because replicas keep them, to answer a command that is repeated. */
 
 import { type Codec, int, list, option, struct, text, uint } from "@quorate/kernel";
 

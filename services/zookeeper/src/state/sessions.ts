@@ -13,7 +13,10 @@ export interface Session {
   readonly password: string;
   /** The zxid at which the current connection opened or resumed the session. */
   readonly connection: number;
-  /** Increases with each renewal. An expiry contains it, so that it does not end a session that was renewed since. */
+  /**
+   * Number of renewals so far. An `expire` command carries this number, so that it does not end a session that was
+   * renewed since.
+   */
   readonly renewals: number;
   /** Cluster time of the last renewal. */
   readonly renewedMs: number;
@@ -41,8 +44,8 @@ export class Sessions {
   }
 
   /**
-   * A server has restarted, so its clients are no longer connected. Returns those of their sessions
-   * that have expired since.
+   * Disconnects the sessions of a server that has restarted. Returns all sessions without a server whose timeout has
+   * passed.
    */
   abandon(server: string, timeMs: number): readonly Session[] {
     for (const session of this.sessions.values()) {

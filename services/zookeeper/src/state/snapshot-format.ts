@@ -1,4 +1,7 @@
-/** The rows of snapshots of the store: sessions, and nodes in no order, with references in place of large data. */
+/**
+ * The store's snapshot format. Its rows are the sessions and the nodes, in no particular order. Large data is
+ * represented by references.
+ */
 
 import { MalformedInput, type Reader, uint, type Writer } from "@quorate/kernel";
 import { PADDING, type RowSink, type RowSource, unknownRow, Values } from "@quorate/consensus";
@@ -10,12 +13,12 @@ import { type Session, Sessions } from "./sessions.ts";
 import { TreeCut } from "./tree-cut.ts";
 
 const FORMAT = 2;
-/** Kinds of rows. They are on disks: append, never renumber. */
+/** The kinds of rows. These numbers are stored on disk, so add new ones but never renumber. */
 const Kind = { session: 2, node: 3, loading: 5, term: 8 } as const;
-/** Free rows of the table that are skipped in one step. */
+/** Maximum number of free table rows that one call of `writeRow` skips. */
 const SKIPPED = 4096;
 
-/** An incomplete tree that replaces the present one once it is complete, and its latest zxid so far. */
+/** A tree that is being imported and will replace the current one once it is complete, with its highest zxid so far. */
 export interface LoadingTree {
   readonly tree: DataTree;
   zxid: number;
@@ -36,7 +39,7 @@ export class StoreRows implements RowSource {
   private readonly cuts: { readonly kind: number; readonly cut: TreeCut }[];
   private readonly sessions: Session[];
   private readonly header: readonly number[];
-  /** Until it is written. */
+  /** The store's term, or undefined once its row has been written. */
   private term: number | undefined;
   private nodes = 0;
 
@@ -47,7 +50,7 @@ export class StoreRows implements RowSource {
       this.cuts.push({ kind: Kind.loading, cut: new TreeCut(loading.tree) });
     }
     this.sessions = [...sessions.all()];
-    // The zxid of a loading tree plus one; 0 if there is none.
+    // The third number is the zxid of a tree that is being imported plus one, or 0 if there is none.
     this.header = [zxid, history, loading === undefined ? 0 : loading.zxid + 1];
   }
 

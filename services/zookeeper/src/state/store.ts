@@ -46,11 +46,14 @@ import { Sessions } from "./sessions.ts";
 /** The type byte of a request that ends its session (-11 in the protocol). */
 export const CLOSE_SESSION = 245;
 
-/** The zxids of one epoch. The first epoch is 1, as in a new ZooKeeper ensemble. */
+/** Number of zxids in one epoch. The first epoch is 1, as in a new ZooKeeper ensemble. */
 export const EPOCH: number = 2 ** 32;
-/** Leaders continue this epoch, so that zxids stay exact numbers, and below the ids of local sessions. */
+/**
+ * The epoch stops rising at this value, so that zxids remain exact JavaScript numbers and stay below the ids of local
+ * sessions.
+ */
 const LAST_EPOCH = 2 ** 19;
-/** The number of nodes that one slice of a command deletes. */
+/** Number of ephemeral nodes that a command deletes before it yields to the event loop. */
 const SLICE_NODES = 2000;
 /** Approximate memory of a session. */
 const SESSION_BYTES = 400;
@@ -75,30 +78,30 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     return this.tree.stat(this.tree.find(CONFIG_NODE)!).mzxid;
   }
 
-  /** Number of imports that have replaced the whole tree, which fires no watches. */
+  /** Number of times that an import or a snapshot has replaced the whole tree. A replacement fires no watches. */
   replacements = 0;
   /** Bytes of the commands that this replica has applied. */
   readonly applied: Range = new Range();
   /** Number of expired sessions in the commands that this replica has applied. */
   expired = 0;
-  /** For comparisons of replicas. */
+  /** Hashes of the state at regular zxids, with which operators compare replicas. */
   readonly digests: DigestLog = new DigestLog();
-  /** The latest snapshot of this replica, written or read, and the time of day then. */
+  /** The zxid and wall-clock time of the last snapshot that this replica wrote or installed. */
   lastImage: { readonly zxid: number; readonly timeMs: number } | undefined;
   private loading: LoadingTree | undefined;
   /** Whether a gateway collects events and released sessions. */
   private observed = false;
   /** The zxid of the last change. */
   zxid: number = EPOCH;
-  /** The term of the last command; undefined before the first command `lead`. */
+  /** The consensus term of the last command. Undefined until the first `lead` command. */
   private term: number | undefined;
   /** Sessions that ended or got another connection since the last {@link takeReleased}, if events are recorded. */
   private released: number[] = [];
   /** Sessions that the current command has ended. */
   private readonly ended: { readonly id: number; readonly zxid: number }[] = [];
-  /** By this replica, in any command. */
+  /** Number of ephemeral nodes that this replica has deleted so far, over all commands. */
   private deletedEphemerals = 0;
-  /** The zxid before the command that is being applied in slices. */
+  /** While a large command is half applied: the zxid before that command. Otherwise undefined. */
   private unfinishedAfter: number | undefined;
   /** Hash over all results: equal on replicas that have applied the same commands. */
   private history = 0;
@@ -111,13 +114,16 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     this.tree.create(QUOTA_ROOT, "", OPEN_ACL, undefined, start);
     const config = this.tree.create(CONFIG_NODE, "", READ_ACL, undefined, start);
     this.tree.nodes.setInt(config, Int.aversion, -1);
-    // These nodes always exist and are not counted: the first sequence number below the root is 0.
+    // The built-in nodes do not count as created children, so that the first sequence number below the root is 0.
     for (const path of [ROOT, "/zookeeper"]) {
       this.tree.nodes.setInt(this.tree.find(path)!, Int.created, 0);
     }
   }
 
-  /** The record of a request comes from the client, so it is not examined. */
+  /**
+   * Returns the cluster version that a command needs, or undefined for an unknown command. A request's record is not
+   * examined, because it comes from the client.
+   */
   versionOf(command: Uint8Array): number | undefined {
     if (command[0] !== REQUEST) return isServerCommand(command) ? 1 : undefined;
     try {
@@ -149,7 +155,10 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     return this.tree.values;
   }
 
-  /** No command reads large data, so the store needs no `checkCommand`. */
+  /**
+   * Names data on disk so that other servers can repair it. No command reads such data, so the store needs no
+   * `checkCommand`.
+   */
   nameValues(refs: ReadonlySet<ValueRef>): ReadonlyMap<ValueRef, ValueName> {
     return new Map([...this.tree.nameValues(refs), ...(this.loading?.tree.nameValues(refs) ?? [])]);
   }
@@ -163,13 +172,13 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     return this.tree.storedBytes + (this.loading?.tree.storedBytes ?? 0);
   }
 
-  /** An estimate from above, without {@link values}. */
+  /** An upper estimate of the store's memory, not counting data stored in {@link values}. */
   get memoryBytes(): number {
     const { tree, loading, sessions } = this;
     return tree.memoryBytes + (loading?.tree.memoryBytes ?? 0) + sessions.size * SESSION_BYTES;
   }
 
-  /** Whether the tree shows only a part of a command. Clients must not read it then. */
+  /** Whether a large command is only half applied. Clients must not read the tree then. */
   get isUnfinished(): boolean {
     return this.unfinishedAfter !== undefined;
   }
@@ -185,7 +194,10 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     this.term = term;
   }
 
-  /** Deletes the nodes of each session that the command has ended, with the zxid of that end. */
+  /**
+   * Deletes the ephemeral nodes of each session that the command has ended. Each deletion gets the zxid at which its
+   * session ended.
+   */
   private *deleteEphemerals(before: number, result: StoreResult): Work<StoreResult> {
     for (const { id, zxid } of this.ended.splice(0)) {
       for (const path of this.tree.ephemeralsOf(id)) {
@@ -282,7 +294,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     { timeoutMs, password, server }: Extract<ServerCommand, { type: "open" }>,
     timeMs: number,
   ) {
-    // The zxid is also the session's id, so it is unique.
+    // The zxid serves as the session's id, which makes the id unique.
     const zxid = ++this.zxid;
     const session = {
       id: zxid,
@@ -302,7 +314,8 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     timeMs: number,
   ): StoreResult {
     const times = { timeoutMs, renewals: 0, renewedMs: timeMs };
-    // The connection keeps the zxid 0, since its next requests may already be in flight.
+    // The session keeps the connection number 0, because the client's next requests may already be in flight with that
+    // number.
     this.sessions.put({ id, password, server, connection: 0, ...times });
     return { zxid: ++this.zxid, code: Code.ok };
   }
@@ -331,7 +344,10 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     this.tree.recordsEvents = true;
   }
 
-  /** Sessions that ended or moved to another connection: their old connections must be closed. */
+  /**
+   * Returns the sessions that have ended or moved to another connection since the last call. Their old connections must
+   * be closed.
+   */
   takeReleased(): readonly number[] {
     const { released } = this;
     if (released.length > 0) this.released = [];
@@ -362,7 +378,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     // An earlier part is missing because its server failed, or because another import has begun.
     if (loading === undefined) return { zxid: this.zxid, code: Code.badArguments };
     for (const record of records) {
-      // It names the servers of the ensemble that wrote the files.
+      // Skip the imported `/zookeeper/config`, because it names the servers of the old ensemble.
       if (record.path === CONFIG_NODE) continue;
       loading.tree.load(record);
       loading.zxid = Math.max(loading.zxid, ...record.longs.slice(0, 3));
@@ -409,7 +425,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   }
 
   install(snapshot: SnapshotSink): void {
-    // All snapshots come from {@link receive}.
+    // The cast is safe because every sink comes from {@link receive}.
     const { state } = (snapshot as RowSnapshotSink<StoreReader>).rows;
     this.unfinishedAfter = undefined;
     this.loading = state.loading;
@@ -420,7 +436,10 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     this.lastImage = { zxid: state.zxid, timeMs: Date.now() };
   }
 
-  /** Covers the results of all commands, and the path, data, access control list and stat of each node. */
+  /**
+   * A checksum of the state. It covers the results of all commands, and each node's path, data, access control list and
+   * stat.
+   */
   digest(): number {
     return (this.history + this.tree.nodes.checksum) >>> 0;
   }

@@ -1,15 +1,18 @@
-/** Reads all nodes as of one moment while the tree changes. */
+/** A point-in-time view of the tree, which can be read row by row while the tree keeps changing. */
 
 import type { DataTree, FullRecord, TreeReader } from "./data-tree.ts";
 
 export class TreeCut implements TreeReader {
   private readonly tree: DataTree;
   private readonly stop: () => void;
-  /** Number of rows at that moment; later ones are not included. */
+  /** Number of rows when the view was opened. Later rows are not included. */
   private readonly end: number;
   /** The next row to read. */
   private row = 0;
-  /** Rows that have changed since that moment, as they were then; undefined for rows that were free. */
+  /**
+   * The original content of unread rows that have changed since the view was opened. It is undefined for a row that was
+   * free.
+   */
   private readonly kept = new Map<number, FullRecord | undefined>();
 
   constructor(tree: DataTree) {

@@ -45,7 +45,7 @@ export class JuteReader {
     return high * TWO_32 + (this.int() >>> 0);
   }
 
-  /** A string; `""` also for null. */
+  /** Reads a string. Null is returned as `""`. */
   text(): string {
     const length = this.length();
     if (length <= 0) return "";
@@ -67,7 +67,7 @@ export class JuteReader {
     if (length > 0) this.take(length);
   }
 
-  /** Items of a vector; none for null. */
+  /** Reads a vector's items. A null vector gives an empty array. */
   vector<T>(item: (reader: JuteReader) => T): T[] {
     const count = this.int();
     // An item has at least one byte, so a longer list is invalid.

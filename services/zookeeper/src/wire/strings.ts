@@ -18,7 +18,7 @@ export function binaryAt(bytes: Uint8Array, start: number, end: number): string 
   return conversions.latin1Slice.call(bytes, start, end);
 }
 
-/** Writes such a string; returns its length. */
+/** Writes a string with one character per byte into `bytes`, and returns the number of bytes written. */
 export function writeBinary(bytes: Uint8Array, value: string, offset: number): number {
   return conversions.latin1Write.call(bytes, value, offset);
 }

@@ -47,8 +47,8 @@ export class JuteWriter {
   }
 
   text(value: string): void {
-    // Most paths are ASCII: the length is assumed to be the number of characters, and corrected if
-    // that was wrong.
+    // Write the number of characters as the length, and correct it afterwards if needed. That is rare, because most
+    // paths are ASCII.
     const start = this.length;
     this.int(value.length);
     this.reserve(value.length * 3);
@@ -57,7 +57,7 @@ export class JuteWriter {
     if (written !== value.length) this.replaceInt(start, written);
   }
 
-  /** Bytes from a string with one character per byte; undefined for null. */
+  /** Writes a buffer from a string with one character per byte. Undefined is written as null. */
   binary(value: string | undefined): void {
     if (value === undefined) return this.int(-1);
     this.int(value.length);
@@ -65,7 +65,7 @@ export class JuteWriter {
     this.length += this.buffer.write(value, this.length, "latin1");
   }
 
-  /** Bytes as they are, without a length. */
+  /** Writes bytes as they are, without a length prefix. */
   raw(bytes: Uint8Array): void {
     this.reserve(bytes.length);
     this.buffer.set(bytes, this.length);
