@@ -4,7 +4,7 @@ import { TLSSocket } from "node:tls";
 
 import { REPLICA_DEFAULTS } from "@quorate/consensus";
 import { memberAddress } from "@quorate/host";
-import { type Address, formatUrl, isTrusted, parseAddress, stateMemoryBytes } from "@quorate/net";
+import { type Address, formatUrl, isTrusted, parseAddress } from "@quorate/net";
 import { heapBudget, type Member, type PreparedService, type ServiceHost } from "@quorate/service";
 import { reasonOf, ServerError } from "@quorate/service/settings";
 import { type Registry } from "prom-client";
@@ -16,7 +16,7 @@ import { idSources } from "./gateway/founders.ts";
 import type { MemberUrls } from "./gateway/members.ts";
 import type { Denials } from "./gateway/operations.ts";
 import { EtcdServer } from "./gateway/server.ts";
-import type { EtcdSettings, MemberSettings } from "./settings.ts";
+import { type EtcdSettings, type MemberSettings, memoryQuotaOf } from "./settings.ts";
 import { EtcdStore } from "./state/store.ts";
 
 export { importSnapshot } from "./snapshot/import.ts";
@@ -29,29 +29,16 @@ export interface EtcdService extends PreparedService {
 /** A generous upper bound for the bytes that a command adds to its request. */
 const COMMAND_OVERHEAD = 1 << 20;
 
-/** Upper limit for the default memory quota. It equals etcd's default quota. */
-const DEFAULT_MEMORY_BYTES = 2 ** 31;
-
-/**
- * Replaces a quota of 0 by one that fits into this member's memory. Members with different limits still enforce the same
- * quota, because this is only the member's proposal: the group agrees on one value in its log.
- */
-function withMemoryQuota(settings: MemberSettings): MemberSettings {
-  if (settings.quotaMemoryBytes > 0) return settings;
-  return { ...settings, quotaMemoryBytes: Math.min(DEFAULT_MEMORY_BYTES, stateMemoryBytes()) };
-}
-
 /**
  * Sets up the etcd service on a node: creates the store, its replicated group and its gateway.
  * @param registry - The registry for metrics. The node's own registry can hold the metrics of only one store.
  */
 export function prepare(
   host: ServiceHost,
-  given: MemberSettings,
+  settings: MemberSettings,
   registry: Registry = host.node.metrics.registry,
 ): EtcdService {
-  const settings = withMemoryQuota(given);
-  const { quotaBytes, quotaMemoryBytes, etcdClientsAreOperators } = settings;
+  const { quotaBytes, etcdClientsAreOperators } = settings;
   const { node, clusterToken, changeMembers, founders } = host;
   const store = new EtcdStore();
   const group = node.replicate({
@@ -65,7 +52,7 @@ export function prepare(
       ),
     },
     quotaBytes,
-    memoryQuotaBytes: quotaMemoryBytes,
+    memoryQuotaBytes: memoryQuotaOf(settings),
   });
   const server = new EtcdServer({
     node,

@@ -1,5 +1,5 @@
 import type { Http2Limits } from "@quorate/grpc";
-import { type Listener, parseUrl, type ServerUrl } from "@quorate/net";
+import { type Listener, parseUrl, type ServerUrl, stateMemoryBytes } from "@quorate/net";
 import {
   parsedText,
   type SettingTable,
@@ -18,6 +18,7 @@ const urls = parsedText(
 
 export interface EtcdSettings {
   readonly quotaBytes: number;
+  /** The default of 0 means "automatic", so read this through {@link memoryQuotaOf}. */
   readonly quotaMemoryBytes: number;
   readonly authToken: string;
   readonly authTokenTtl: number;
@@ -156,3 +157,15 @@ export const settings: SettingTable<EtcdSettings> = {
     isCompared: true,
   },
 };
+
+/** Upper limit for the automatic memory quota. It equals etcd's default quota. */
+const DEFAULT_MEMORY_BYTES = 2 ** 31;
+
+/**
+ * Returns this member's memory quota in bytes: the configured one, or for 0 one that fits into its memory. Members with
+ * different limits still enforce the same quota, because this is only a proposal: the group agrees on one value in its log.
+ */
+export function memoryQuotaOf({ quotaMemoryBytes }: EtcdSettings): number {
+  if (quotaMemoryBytes > 0) return quotaMemoryBytes;
+  return Math.min(DEFAULT_MEMORY_BYTES, stateMemoryBytes());
+}

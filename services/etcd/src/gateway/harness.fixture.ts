@@ -98,7 +98,7 @@ export class TestCluster {
       ({ node, group: own }) => {
         const store = new EtcdStore();
         const group = node.replicate({ ...own, machine: store });
-        const settings = { ...defaultsOf(table), quotaMemoryBytes: 2 ** 31, ...this.options };
+        const settings = { ...defaultsOf(table), ...this.options };
         const server = new EtcdServer({ settings, node, group, store, members, ...this.options });
         return { group, store, server, close: () => server.close(0) };
       },

@@ -19,7 +19,7 @@ import { type Address, heapPart, type Listener, type PortTls } from "@quorate/ne
 import { type Registry } from "prom-client";
 
 import { type EtcdResult } from "../state/results.ts";
-import type { MemberSettings } from "../settings.ts";
+import { type MemberSettings, memoryQuotaOf } from "../settings.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { AutoCompaction, type Retention } from "./auto-compaction.ts";
 import { Callers } from "./auth/callers.ts";
@@ -296,6 +296,7 @@ function limitsOf(options: EtcdServerOptions): CoreLimits {
   const electionMs = Math.max(options.electionMs ?? 0, 1000);
   return {
     ...options.settings,
+    quotaMemoryBytes: memoryQuotaOf(options.settings),
     requestTimeoutMs: options.requestTimeoutMs ?? 5000 + 2 * electionMs,
     leaderlessMs: options.leaderlessMs ?? 3 * electionMs,
     leastTtl: Math.ceil((1.5 * electionMs) / 1000),
