@@ -10,7 +10,9 @@ import path from "node:path";
 import { test } from "node:test";
 
 /** Their classes also have handlers for drivers. `libraries.long.test.ts` requires and runs an example for each export. */
-const LIBRARIES = /^\.\/(blockchain|clocks|commit|consensus|crdt|gossip|lab)$/;
+const LIBRARIES = /^\.\/(blockchain|clocks|commit|crdt|gossip|lab)$/;
+/** `quorate/consensus` is such a library too, except for `open` and its replica, which applications call. */
+const PROTOCOL_SOURCES = /^@quorate\/consensus\b|json-state-machine/;
 /** A method, or a property with a function. */
 const CALL = /^(?:static |readonly )*(\w+)\??(?:: )?[<(]/;
 /** Listeners and methods of `Map`. */
@@ -61,8 +63,9 @@ interface Call {
 
 function callsOfEntry(entry: string): readonly Call[] {
   const file = declarationsOf(entry, import.meta.filename);
-  const names = linksIn(fs.readFileSync(file, "utf8")).map(({ name }) => name);
-  const calls = names.flatMap((name) => callsOf(name, file));
+  const calls = linksIn(fs.readFileSync(file, "utf8"))
+    .filter(({ from }) => !PROTOCOL_SOURCES.test(from))
+    .flatMap(({ name }) => callsOf(name, file));
   assert.ok(calls.length > 0);
   return calls;
 }

@@ -262,6 +262,7 @@ export class RunningReplica<M extends SomeMachine> {
   /**
    * Hands over the leadership, and stops this member. Waiting calls reject as `closed`. Once the promise has resolved, no method of
    * the machine is running, so you can close its database. For that reason, do not await it inside `apply` or `read`.
+   * It never rejects: an error from closing the transport or the storage is logged.
    *
    * @example
    * process.once("SIGTERM", () => void replica.close());

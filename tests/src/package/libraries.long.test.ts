@@ -63,16 +63,15 @@ test("each class and function of the libraries has an @example that runs", async
     const all = Object.entries<object>(require(`quorate/${library}`));
     const header = `import { ${all.map(([name]) => name).join()} } from "quorate/${library}";`;
     const examples = examplesIn(
-      library === "lab" ? ["kernel", "lab"] : [`protocols/${library}`, "package"],
+      library === "lab" ? ["kernel", "lab"] : ["runtime/host", `protocols/${library}`, "package"],
     );
-    // Transports and storages need a browser or a server. The conformance suites run them.
-    const hosted = library === "consensus" ? require("quorate/process") : {};
     return all
-      .filter(([name]) => !(name in hosted))
       .filter(([name, value]) => typeof value === "function" && !/Error$|^Malformed/.test(name))
-      .map(([name]) => {
+      .flatMap(([name]) => {
         const code = examples.get(name === "raftDefaults" ? "leaderDefaults" : name) ?? "";
         assert.ok(code.includes(name), `quorate/${library}: ${name} has no example`);
+        // This example listens on a fixed port for ever. The conformance suite of the transport runs the relay instead.
+        if (name === "webSocketRelay") return [];
         return installed.write(`${library}-${name}.mjs`, `${header}{${withChecks(code)}}`);
       });
   });
