@@ -78,18 +78,33 @@ async function losesVolume(
   deployment.loseVolume(lost!);
   deployment.start(lost!);
   await deployment.ready(lost!, () => isReady(lost!));
+  // A member serves as soon as it has caught up, which is shortly before the leader gives it its vote back.
+  const http = `${deployment.host(lost!)}:7000`;
+  await until(`${lost} votes`, async () => (await rolesAt(http))[lost!]?.etcd === "voter");
+  // That was the leader's view. Both survivors have the promotion once they have a later write.
+  await write(endpoint(lost!), "promoted");
+  await hasKey(endpoint(others[1]!), "promoted");
   // Without its vote there would be no majority now.
   await deployment.kill(others[0]!);
   await write(endpoint(lost!), "written");
   await hasKey(endpoint(lost!), "kept");
-  const http = `${deployment.host(lost!)}:7000`;
+  const voter = { etcd: "voter" };
+  const roles = await rolesAt(http);
+  assert.deepEqual(roles, { [others[0]!]: voter, [others[1]!]: voter, [lost!]: voter });
+}
+
+/** A member's role in each group. */
+interface Roles {
+  readonly etcd?: string;
+}
+
+/** The roles that `quorate members` shows, by the name of the member. */
+async function rolesAt(http: string): Promise<Readonly<Record<string, Roles>>> {
   const { stdout } = await quorate("members", "--endpoints", http, "--json");
   const { members } = JSON.parse(stdout) as {
-    readonly members: readonly { readonly name: string; readonly groups: object }[];
+    readonly members: readonly { readonly name: string; readonly groups: Roles }[];
   };
-  const parts = Object.fromEntries(members.map(({ name, groups }) => [name, groups]));
-  const voter = { etcd: "voter" };
-  assert.deepEqual(parts, { [others[0]!]: voter, [others[1]!]: voter, [lost!]: voter });
+  return Object.fromEntries(members.map(({ name, groups }) => [name, groups]));
 }
 
 interface ComposeFile {

@@ -258,6 +258,10 @@ test("members behind mapped ports share a certificate, are ready with a quorum, 
     return (await request(`${peerA}/status`, options)).status === 200;
   });
 
+  // c stops before b is renamed, so it cannot tell a the new name at the end.
+  const c = start(2);
+  await ready(c);
+  await c.terminate();
   await b.terminate();
   const renamed = start(1, "b:2");
   await ready(renamed);
@@ -270,7 +274,8 @@ test("members behind mapped ports share a certificate, are ready with a quorum, 
     fs.readFileSync(site.file("a/member/addresses.json"), "utf8").includes("b:2"),
   );
   await Promise.all([a.killed(), renamed.killed()]);
-  await start(0).line((line) => line.includes(" serves "));
+  // A restarted member answers only once it has a majority. With b down, a must have b's name from its own disk.
+  await ready(start(0), start(2));
   assert.deepEqual((await membersAt(`${host}:2379`)).slice(0, 2), listed);
 });
 

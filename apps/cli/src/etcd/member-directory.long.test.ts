@@ -10,6 +10,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { ask, run, Running } from "../harness.fixture.ts";
 
+const isRoot = process.getuid?.() === 0;
 const ANY = "http://127.0.0.1:0";
 const URLS = [
   `--listen-client-urls=${ANY}`,
@@ -53,10 +54,12 @@ test("commands with the --data-dir of `quorate etcd` name the directory `member`
   assert.deepEqual(fs.readdirSync(dataDir), ["member"]);
   const other = temporaryDirectory(t);
   const { stdout } = await ask("restore", file, "--data-dir", path.join(other, "member"));
-  assert.ok(stdout.endsWith(`: quorate etcd --name n1 --data-dir ${other} …\n`), stdout);
+  const lines = stdout.trimEnd().split("\n");
+  if (isRoot) assert.match(lines.pop()!, /^The data belongs to root\./);
+  assert.ok(lines.at(-1)!.endsWith(`: quorate etcd --name n1 --data-dir ${other} …`), stdout);
 });
 
-const skip = process.getuid?.() === 0 ? false : "only root can change the owner of a file";
+const skip = isRoot ? false : "only root can change the owner of a file";
 
 test("a `member` that root restores belongs to the owner of its parent", { skip }, async (t) => {
   const { dataDir, file } = await stoppedMember(t);
