@@ -23,7 +23,7 @@ const replica = await open({
 });
 replica.on("leader", (leader) => console.log(`the leader is ${leader ?? "unknown"}`));
 
-const server = createServer(async (request, response) => {
+async function answer(request, response) {
   try {
     const { sql, args } = await json(request);
     const result =
@@ -36,5 +36,7 @@ const server = createServer(async (request, response) => {
     response.statusCode = error.outcome === undefined ? 400 : 503;
     response.end(JSON.stringify({ error: error.message, outcome: error.outcome }));
   }
-});
+}
+
+const server = createServer((request, response) => void answer(request, response));
 server.listen(Number(port), host, () => console.log(`${name} is listening on port ${port}`));

@@ -88,7 +88,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   constructor(machine: M, newSpool: () => Spool) {
     checkMachine(machine);
     this.machine = machine;
-    this.untyped = machine as Machine<unknown, unknown>;
+    this.untyped = machine;
     this.codec = machine.codec ?? jsonCommands;
     this.newSpool = newSpool;
     if (machine.position !== undefined) this.schedule(() => this.readPosition());
@@ -197,7 +197,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
         try {
           // A synchronous machine costs no promise and no microtask.
           const running = typeof job === "function" ? job() : this.applyCommand(job);
-          if (running !== undefined) await running;
+          if (isThenable(running)) await running;
         } catch (error) {
           this.fail(error, typeof job === "function" ? "" : ` at command ${job.position}`);
         }
@@ -225,15 +225,22 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   }
 
   private applyCommand(job: CommandJob): Promise<void> | undefined {
-    if (job.position <= this.position) return void job.caller?.reject(resultLost());
+    if (job.position <= this.position) {
+      job.caller?.reject(resultLost());
+      return undefined;
+    }
     const command = this.codec.decode(job.bytes);
     let result: unknown;
     try {
       result = this.untyped.apply(command, job.position);
     } catch (error) {
-      return void this.onThrown(job, error);
+      this.onThrown(job, error);
+      return undefined;
     }
-    if (!isThenable(result)) return void this.onResult(job, command, result);
+    if (!isThenable(result)) {
+      this.onResult(job, command, result);
+      return undefined;
+    }
     return Promise.resolve(result).then(
       (value) => this.onResult(job, command, value),
       (error: unknown) => this.onThrown(job, error),

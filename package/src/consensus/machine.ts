@@ -82,7 +82,7 @@ export class Refusal extends Error {
 }
 
 /** @throws TypeError that names the missing method. */
-export function checkMachine(machine: SomeMachine): void {
+export function checkMachine(machine: SomeMachine | undefined): void {
   for (const method of ["apply", "snapshot", "restore"] as const) {
     if (typeof machine?.[method] !== "function") {
       throw new TypeError(
@@ -90,7 +90,7 @@ export function checkMachine(machine: SomeMachine): void {
       );
     }
   }
-  if (machine.position !== undefined && typeof machine.position !== "function") {
+  if (machine?.position !== undefined && typeof machine.position !== "function") {
     throw new TypeError(
       "machine.position must be a function that returns the last applied position",
     );

@@ -337,6 +337,7 @@ export class RunningReplica<M extends SomeMachine> {
       } catch (cause) {
         if (!(cause instanceof HostError)) throw cause;
         const error = quorateErrorOf(cause);
+        // oxlint-disable-next-line typescript/no-unnecessary-condition -- `close` may have been called during the request.
         if (this.closing !== undefined) throw this.closedError(error.outcome);
         const mayPass = error.code === "unavailable" && error.outcome === "never";
         if (!mayPass || performance.now() + 2 * RETRY_MS > deadlineMs) throw error;

@@ -84,7 +84,11 @@ export class Embedded {
 
   async stop(graceMs: number): Promise<void> {
     this.stopping.abort();
-    await this.node?.stop(graceMs).finally(this.afterStop);
+    try {
+      await this.node?.stop(graceMs);
+    } finally {
+      await this.afterStop?.();
+    }
   }
 
   private async run({ beforeStart, afterStop, ownServices }: Additions): Promise<void> {

@@ -71,9 +71,11 @@ test("a look-up takes no time from the handshake, and a slow one is named as the
   const { resolver, pending } = controlled();
   const causes: unknown[] = [];
   const limit = (): unknown =>
-    resolver.attempt({ host: "a.test", port: 1 }).limit(100, (slowLookup) => {
-      causes.push((slowLookup as NodeJS.ErrnoException | undefined)?.code ?? "handshake");
-    });
+    resolver
+      .attempt({ host: "a.test", port: 1 })
+      .limit(100, (slowLookup?: NodeJS.ErrnoException) => {
+        causes.push(slowLookup?.code ?? "handshake");
+      });
   limit();
   t.mock.timers.tick(100);
   assert.deepEqual(causes, [SLOW_LOOKUP]);

@@ -287,6 +287,7 @@ export class Wal {
   async beginSegment(): Promise<void> {
     this.segments.isAbandoned = true;
     // The log moves to the next segment only when it writes a record, so append a manifest, which changes nothing.
+    // oxlint-disable-next-line typescript/no-unnecessary-condition -- The write that is awaited below resets the flag.
     while (this.segments.isAbandoned) {
       this.refuseIfOver();
       await this.durableBelow(this.appendManifest() + 1);

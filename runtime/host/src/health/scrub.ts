@@ -84,7 +84,9 @@ export class Scrub implements ScrubStatus {
 
   private async run(wal: Wal): Promise<void> {
     const { intervalMs, logger } = this.options;
-    for (let pauseMs = Math.min(intervalMs, FIRST_PASS_MS); !this.stopping.signal.aborted;) {
+    let pauseMs = Math.min(intervalMs, FIRST_PASS_MS);
+    // After `stop`, the next pause throws, which ends the loop.
+    for (;;) {
       try {
         await this.pause(pauseMs);
         pauseMs = intervalMs;
@@ -93,8 +95,8 @@ export class Scrub implements ScrubStatus {
         if (isComplete) this.finishedMs = Date.now();
         else pauseMs = Math.min(intervalMs, 12 * FIRST_PASS_MS);
       } catch (error) {
-        if (!this.stopping.signal.aborted)
-          logger.warn({ err: error }, "the scrub has failed, and will begin again");
+        if (this.stopping.signal.aborted) return;
+        logger.warn({ err: error }, "the scrub has failed, and will begin again");
       }
     }
   }

@@ -19,7 +19,6 @@ import {
 } from "@quorate/kernel";
 
 import type { SharedTransport } from "../driver.ts";
-import type { NodeGroup } from "../group/node-group.ts";
 
 /** Number of random bytes in a tag. The tag is a `#` followed by these bytes in hexadecimal. */
 export const TAG_BYTES = 6;
@@ -52,11 +51,14 @@ function isReplacedIn(configuration: Configuration, id: NodeId): boolean {
   return members(configuration).some((other) => other !== id && nameOf(other) === nameOf(id));
 }
 
+/** The part of a group that shows which disks are its members. */
+interface GroupDisks {
+  readonly disks: Configuration;
+  readonly log: { readonly configurationIndex: number; readonly commitIndex: number };
+}
+
 /** Whether a group has committed the replacement of a disk. An uncommitted one may still be reverted. */
-export function isReplaced(
-  diskId: NodeId,
-  groups: readonly Pick<NodeGroup, "disks" | "log">[],
-): boolean {
+export function isReplaced(diskId: NodeId, groups: readonly GroupDisks[]): boolean {
   return groups.some(({ disks, log }) => {
     return log.configurationIndex <= log.commitIndex && isReplacedIn(disks, diskId);
   });
