@@ -9,7 +9,7 @@
 /** A leaf is an array of items. */
 export type Sequence<T> = readonly T[] | Branch<T>;
 
-export interface Branch<T> {
+interface Branch<T> {
   /** Number of items in all leaves below this node. */
   readonly length: number;
   /** The first of these items, which guides a {@link search}. */
