@@ -42,6 +42,9 @@ export interface Machine<Command, Result> {
    * For a machine that keeps its state on disk: the position of the last command in that state, or 0. The replica asks once, at
    * its start, and continues after that command. Store the position in the same transaction as the changes of `apply` and of
    * `restore`, and you never get a command twice. Without this method, the machine must be empty at the start.
+   *
+   * @example
+   * const machine = { apply, snapshot, restore, position: () => db.prepare("SELECT position FROM applied").get().position };
    */
   position?(): number | Promise<number>;
 
@@ -56,7 +59,15 @@ export interface Machine<Command, Result> {
   readonly codec?: CommandCodec<Command>;
 }
 
-/** The encoding of commands in the log. The replica keeps the bytes, so neither method may change them later. */
+/**
+ * The encoding of commands in the log. The replica keeps the bytes, so neither method may change them later.
+ *
+ * @example
+ * const codec = {
+ *   encode: (line) => new TextEncoder().encode(line),
+ *   decode: (bytes) => new TextDecoder().decode(bytes),
+ * };
+ */
 export interface CommandCodec<Command> {
   encode(command: Command): Uint8Array;
   decode(bytes: Uint8Array): Command;
