@@ -1,4 +1,4 @@
-/** A chain in memory with funded accounts, and transactions on it. */
+/** Test helpers: an in-memory chain with funded accounts, and transactions for it. */
 
 import { createTx, type TypedTransaction } from "@ethereumjs/tx";
 import { type Address, createAddressFromString, createZeroAddress } from "@ethereumjs/util";

@@ -22,7 +22,7 @@ import { ExecutionClient } from "./execution-client.ts";
 import { TransactionPool } from "./pool/pool.ts";
 import { MemoryStore } from "./storage/store.ts";
 
-/** Executes a payload on the first block. */
+/** Executes a block's payload on top of the genesis block. */
 function execute({ chain, executor }: ExecutionClient, payload: Uint8Array, expected?: Proposal) {
   return executor.execute(payload, chain.genesis, expected ?? proposal(chain.genesis));
 }
@@ -47,7 +47,7 @@ test("the library's own replay of a block gives the same roots", async () => {
   const vm = await createVM({ common: rules });
   await createGenesis(vm, rules, genesis);
   for (const { block } of [first, second]) {
-    // It throws if a root, the bloom filter or the gas differs from the header.
+    // The library's `runBlock` throws if a root, the bloom filter or the gas used differs from the header.
     await runBlock(vm, { block, skipHeaderValidation: true });
   }
 });
@@ -95,7 +95,7 @@ test("a failed read of the disk does not make a block invalid", async () => {
   ]);
   const { chain, executor } = await ExecutionClient.open(store, settings);
   const get = store.get.bind(store);
-  // Keys of state nodes begin with s.
+  // Make reads of the state trie fail. Its nodes' keys begin with "s".
   store.get = async (key) => {
     if (key.startsWith("s")) throw new Error("input/output error");
     return get(key);
@@ -135,7 +135,7 @@ test("a transaction that no block can contain leaves the pool", async () => {
   const { chain, pool } = client;
   const [bad, good] = [transfer(0, 0, addresses[2]!, 9n), transfer(1, 0, addresses[2]!)];
   for (const tx of [bad, good]) await pool.add(tx);
-  // EIP-3607: a contract sends no transactions.
+  // Give the sender code, which invalidates its transaction because contracts may not send any (EIP-3607).
   await client.edit((vm) => vm.stateManager.putCode(addresses[0]!, Uint8Array.of(0)));
   const { head } = chain;
   const { block } = await client.executor.build(head, proposal(head), client.candidates());

@@ -1,8 +1,8 @@
 /**
- * The part of an Ethereum node that executes: state, transactions and blocks, without consensus.
+ * The execution layer of an Ethereum node: state, transactions and blocks, but no consensus.
  *
- * A consensus protocol asks it for blocks, has blocks of others validated, and reports which one is
- * the head: the boundary of Ethereum's own Engine API.
+ * A consensus protocol asks it to build blocks and to validate other nodes' blocks, and tells it which block is the
+ * head. This is the same boundary as Ethereum's own Engine API.
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
@@ -31,11 +31,11 @@ export interface ChainSettings {
   readonly chainId: number;
   readonly hardfork: HardforkName;
   readonly genesis: Genesis;
-  /** Whether transactions may come from contracts, without a valid signature. */
+  /** Whether a transaction may come from any account, even a contract, without a valid signature. */
   readonly impersonation?: boolean;
-  /** Default: all states are kept. */
+  /** Limits how many old states are kept. By default, all are kept. */
   readonly history?: HistoryOptions;
-  /** Sees the calls of contracts in new blocks, in `eth_call`, and in an estimate that fails. */
+  /** Called for each EVM call in a new block, in `eth_call`, and in a gas estimate that fails. */
   readonly onMessage?: MachineOptions["onMessage"];
 }
 
@@ -45,37 +45,45 @@ interface Draft {
   readonly executor: Executor;
 }
 
-/** Maximum duration of a call that no block contains. */
+/** The time limit for an execution outside of a block, such as `eth_call`. */
 const CALL_MS = 5000;
 const CACHED_ACCOUNTS = 10_000;
 /** Maximum time to build the block that JSON-RPC calls `pending`. */
 const PENDING_MS = 200;
-/** For the waiting transactions of a sender, which may fill several blocks. */
+/**
+ * An effectively unlimited block gas limit. It is used to execute all of a sender's pending transactions at once, which
+ * could otherwise fill several blocks.
+ */
 const ANY_GAS = 2n ** 62n;
 
 export class ExecutionClient {
   readonly rules: Rules;
-  /** For calls. The node limits their gas, and not EIP-7825. */
+  /**
+   * The rules for calls such as `eth_call`. They omit EIP-7825's gas cap per transaction, because the node applies its
+   * own limit to calls.
+   */
   readonly callRules: Rules;
   readonly chain: Chain;
   readonly nodes: TrieNodes;
   readonly executor: Executor;
   readonly pool: TransactionPool;
   readonly onMessage: ChainSettings["onMessage"];
-  /** The next block, as far as it is known. A development chain controls it. */
+  /** Returns the expected properties of the next block. A development chain replaces this function. */
   proposal: () => Proposal;
   private readonly store: Store;
   private readonly machine: Machine;
   private readonly history: StateHistory | undefined;
   private readonly slices = new Slices();
   private readonly calls: CallMachines;
-  /** Accounts after the head that the pool has read: many transactions have the same sender. */
+  /**
+   * Caches the accounts that the pool has read from the head's state, because many transactions have the same sender.
+   */
   private readonly headAccounts = new Map<string, Promise<Account>>();
   private pendingBlock:
     | { readonly key: string; readonly block: Promise<ExecutedBlock> }
     | undefined;
   private predecessors: Predecessors | undefined;
-  /** The state of pending blocks, which is never stored. */
+  /** The temporary state of each preview block, such as the `pending` block. It is never written to the store. */
   private readonly drafts = new WeakMap<ExecutedBlock, Draft>();
 
   private constructor(
@@ -119,7 +127,10 @@ export class ExecutionClient {
     });
   }
 
-  /** @throws ForeignChain if the store has a chain with other settings. */
+  /**
+   * Opens the chain in `store`, or creates its genesis block if the store is empty.
+   * @throws ForeignChain if the store holds a chain with other settings.
+   */
   static async open(store: Store, settings: ChainSettings): Promise<ExecutionClient> {
     await loadFastHashing();
     const rules = new Rules(settings);
@@ -146,12 +157,12 @@ export class ExecutionClient {
     return { rules, nodes, ancestorOf, limitMs: CALL_MS, pause: () => slices.next() };
   }
 
-  /** That of the next block. */
+  /** The next block's base fee. */
   get baseFee(): bigint {
     return this.proposal().baseFeePerGas ?? nextBaseFee(this.chain.head);
   }
 
-  /** That of the next block. */
+  /** The next block's gas limit. */
   get gasLimit(): bigint {
     return this.proposal().gasLimit ?? this.chain.head.block.header.gasLimit;
   }
@@ -162,8 +173,8 @@ export class ExecutionClient {
   }
 
   /**
-   * Runs calls on the state after a block. Nothing of them remains.
-   * @throws ExecutionTimeout
+   * Runs `work` on the state after a block, and then discards its changes.
+   * @throws ExecutionTimeout if it exceeds the time limit for calls.
    */
   call<T>(block: ExecutedBlock, work: (vm: VM) => Promise<T>): Promise<T> {
     const base = { hash: parentOf(block), stateRoot: block.stateRoot };
@@ -171,20 +182,20 @@ export class ExecutionClient {
     return calls.run(base, work);
   }
 
-  /** The same, on the state before its transactions. */
+  /** Runs `work` on the state before a block's transactions, and then discards its changes. */
   async replay<T>(block: ExecutedBlock, work: (vm: VM) => Promise<T>): Promise<T> {
     const parent = (await this.chain.get(parentOf(block))) ?? this.chain.genesis;
     const { common } = block.block;
     if (common === this.rules) return this.calls.run(parent, work);
-    // A block of an earlier hardfork.
+    // The block belongs to an earlier hardfork, so it needs a machine with its own rules.
     const options = { ...this.callsOn(this.nodes), rules: common };
     return new Machine(options).run(parent, false, work);
   }
 
   /**
-   * Runs work that creates blocks after another one. Nothing of it remains.
-   * @param hashes - Of that block and the new ones, by number.
-   * @throws ExecutionTimeout
+   * Runs `work` that builds simulated blocks on top of `block`, and then discards its changes.
+   * @param hashes - The hashes of `block` and of the simulated blocks, by block number.
+   * @throws ExecutionTimeout if it exceeds the time limit for calls.
    */
   simulate<T>(
     block: ExecutedBlock,
@@ -202,7 +213,7 @@ export class ExecutionClient {
     return machine.run({ hash: parentOf(block), stateRoot: block.stateRoot }, false, work);
   }
 
-  /** The next block, if it were proposed now with the transactions in the pool. */
+  /** Returns the `pending` block: what the next block would be if it were proposed now from the pool's transactions. */
   pending(): Promise<ExecutedBlock> {
     const { head } = this.chain;
     const proposal = this.proposal();
@@ -216,8 +227,9 @@ export class ExecutionClient {
   }
 
   /**
-   * A block after the head, with the state after the transactions of a sender that wait before a nonce. Undefined if there are none.
-   * @param nonce - Default: the next unused one.
+   * Returns a temporary block on top of the head that has executed a sender's pending transactions below `nonce`.
+   * Returns undefined if there are none.
+   * @param nonce - Defaults to the sender's next unused nonce.
    */
   afterWaiting(sender: Address, nonce?: bigint): Promise<ExecutedBlock> | undefined {
     const waiting = this.pool.before(sender, nonce);
@@ -284,7 +296,10 @@ export class ExecutionClient {
   }
 }
 
-/** Proposer and random value are unknown. Zeros in their place would cost a contract less gas to store. */
+/**
+ * Guesses the next block's proposal. Its proposer and random value are unknown, so values from the head stand in for
+ * them. Zeros would make gas estimates too low, because storing a zero is cheaper.
+ */
 function proposalAfter({ block: { header } }: ExecutedBlock): Proposal {
   const now = Math.floor(Date.now() / 1000);
   const timestamp = Math.max(now, Number(header.timestamp) + 1);

@@ -12,7 +12,7 @@ test("while a node opens its chain, another one can be asked", async () => {
 
 test("a change of a stake is refused with the reason of the contract", async () => {
   const inspection = { stake: () => Promise.reject(new Error("the stake is still locked")) };
-  // The operation uses no other part.
+  // The cast is safe because this operation uses no other part of `ChainInspection`.
   const operations = ethereumOperations(() => inspection as unknown as ChainInspection);
   const stake = operations.find(({ path }) => path.endsWith("/stake"));
   const outcome = await stake!.run({ change: "withdraw", wei: "0" });

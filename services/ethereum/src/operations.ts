@@ -1,4 +1,4 @@
-/** What operators can ask of an Ethereum chain, for `quorate chain`. */
+/** The operator API of an Ethereum chain, which the `quorate chain` command calls. */
 
 import { done, type Operation, operation, type OperationOutcome, refused } from "@quorate/service";
 import { reasonOf } from "@quorate/service/settings";
@@ -16,7 +16,10 @@ const stakeChange = v.strictObject({
   wei: v.pipe(v.string(), v.regex(/^\d{1,40}$/, "must be a number of wei")),
 });
 
-/** @param opened - Returns the chain once it is open. */
+/**
+ * Returns the operations that the node serves under `/ethereum`.
+ * @param opened - Returns the chain, or undefined while it is still being opened.
+ */
 export function ethereumOperations(
   opened: () => ChainInspection | undefined,
 ): readonly Operation[] {

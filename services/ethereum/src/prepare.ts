@@ -1,4 +1,7 @@
-/** An Ethereum chain on a node, with its JSON-RPC port: one for development, or one with validators. */
+/**
+ * Sets up the Ethereum service on a node, with its JSON-RPC port. It runs either a development chain or a chain with
+ * validators.
+ */
 
 import { readFileSync } from "node:fs";
 import path from "node:path";
@@ -113,14 +116,20 @@ async function prepareNetwork(
   };
 }
 
-/** @throws ServerError for fewer blocks than a restart may need. */
+/**
+ * Returns how many blocks' states to keep.
+ * @throws ServerError if that is fewer than a restart may need.
+ */
 function historyOf({ stateHistory: blocks }: EthereumSettings): number {
   if (blocks === 0 || blocks >= LEAST_HISTORY) return blocks;
   const reason = `--state-history is ${blocks}, but must be 0 or at least ${LEAST_HISTORY}`;
   throw new ServerError({ code: "settings", reason });
 }
 
-/** @throws ServerError if the file is wrong. */
+/**
+ * Returns the chain's settings, using the genesis file if there is one.
+ * @throws ServerError if the file cannot be read or is invalid.
+ */
 function genesisOf({ chainId, genesisFile }: EthereumSettings): ReturnType<typeof networkChain> {
   if (genesisFile === "") return networkChain(chainId);
   try {
@@ -131,7 +140,10 @@ function genesisOf({ chainId, genesisFile }: EthereumSettings): ReturnType<typeo
   }
 }
 
-/** @throws ServerError if the file or the password is wrong. */
+/**
+ * Reads the validator's private key from its keystore file, if there is one.
+ * @throws ServerError if the file or the password is wrong.
+ */
 async function keyOf(settings: EthereumSettings): Promise<Uint8Array | undefined> {
   const { validatorKeyFile: file, validatorPasswordFile } = settings;
   if (file === "") return undefined;

@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 test("the example of the README runs", async (t) => {
   const readme = fs.readFileSync(new URL("../README.md", import.meta.url), "utf8");
   const example = /```ts\n(.*?)```/s.exec(readme)![1]!;
-  // In the package's directory, so that its imports are found.
+  // Write the example inside this package, so that its imports resolve.
   const file = fileURLToPath(new URL(`readme-example-${process.pid}.mjs`, import.meta.url));
   fs.writeFileSync(file, example);
   t.after(() => fs.rmSync(file));

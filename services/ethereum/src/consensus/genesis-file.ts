@@ -1,12 +1,12 @@
-/** The first accounts of a chain, from a genesis file as go-ethereum reads it. */
+/** Reads a chain's initial accounts from a genesis file in go-ethereum's format. */
 
 import { address, bytes, type Fields, fields, optional, quantity } from "../rpc/parameters.ts";
 import type { Genesis, GenesisAccount } from "../execution/genesis-state.ts";
 import type { Hex } from "../execution/transactions.ts";
 
 /**
- * Reads `alloc`, and `timestamp`, `gasLimit` and `baseFeePerGas` if they are there. The rules of the
- * chain do not come from the file.
+ * Reads the file's `alloc`, and also its `timestamp`, `gasLimit` and `baseFeePerGas`, which default to those in
+ * `usual`. Any chain rules in the file are ignored.
  * @throws an error that names the invalid field.
  */
 export function readGenesis(text: string, usual: Genesis): Genesis {
@@ -35,7 +35,7 @@ function accountOf(given: Fields): GenesisAccount {
   };
 }
 
-/** Files also have decimal numbers as text. */
+/** Parses a number. Unlike JSON-RPC, genesis files also write numbers as decimal strings. */
 function number(value: unknown, name: string): bigint {
   return typeof value === "string" && /^\d+$/.test(value) ? BigInt(value) : quantity(value, name);
 }

@@ -1,8 +1,8 @@
 /**
- * Tools take a chain with the id 31337 for Hardhat's node. These are the methods without which Hardhat Ignition cannot
- * deploy there. Neither changes the state.
+ * Tools assume that a chain with the id 31337 is Hardhat's node. These two methods are the ones that Hardhat Ignition
+ * then needs in order to deploy. Neither changes the state.
  *
- * Chains with other ids lack them: tools treat a node with `hardhat_metadata` as temporary.
+ * Chains with other ids do not offer them, because tools treat any node that has `hardhat_metadata` as temporary.
  */
 
 import { numberOf } from "../chain/executed-block.ts";
@@ -14,8 +14,9 @@ import { address, quantity, required } from "../rpc/parameters.ts";
 const HARDHAT_CHAIN_ID = 31_337;
 
 /**
- * The sender of the published transaction that deploys CreateX, Ignition's factory for CREATE2. Ignition sets this
- * balance and then sends the transaction. The code of CreateX is under the AGPL, so the first block does not contain it.
+ * The account that signed the published transaction which deploys CreateX, Ignition's CREATE2 factory. Ignition sets
+ * the account's balance to this amount and then sends that transaction. The genesis block cannot simply contain
+ * CreateX, because its code is under the AGPL.
  */
 export const CREATEX_DEPLOYER: readonly [string, GenesisAccount] = [
   "0xed456e05caab11d66c4c797dd6c1d6f9a7f352b5",
@@ -27,7 +28,8 @@ export function hardhatMethods({ client, version }: RpcNode): Methods {
   if (rules.chainId() !== BigInt(HARDHAT_CHAIN_ID)) return {};
   return {
     hardhat_metadata: async () => {
-      // Ignition deletes its records when `instanceId` changes. All chains with equal settings have the same block 0.
+      // Use block 1's hash as `instanceId`, because all chains with equal settings share block 0. Ignition discards its
+      // deployment records when this id changes.
       const first = await chain.at(1);
       if (first === undefined) throw refused("this node has no block after the genesis yet");
       return {

@@ -1,7 +1,4 @@
-/**
- * The identities of validators: Ethereum accounts. So a validator receives its fees at the address that
- * signs its blocks.
- */
+/** A validator's identity is an Ethereum account, so it receives its fees at the same address that signs its blocks. */
 
 import { createHash } from "node:crypto";
 
@@ -40,7 +37,7 @@ export function signerOf(key: Uint8Array): Signer {
     address: addressOf(key),
     sign: (hash: string) => {
       const options = { format: "recovered", prehash: false } as const;
-      // The library puts the recovery bit first.
+      // The library puts the recovery bit first, but our signatures have it last.
       const signature = secp256k1.sign(hexToBytes(hash as Hex), key, options);
       return bytesToHex(Uint8Array.of(...signature.subarray(1), signature[0]!));
     },
@@ -56,8 +53,8 @@ export function newKey(): Uint8Array {
 }
 
 /**
- * The key of a founder that was given none. Each founder can derive the addresses of the others from
- * it. The token of the cluster is enough to sign blocks.
+ * Derives the key of a founding validator that was not given one. Every founder can compute the others' addresses in
+ * the same way. This also means that anyone with the cluster's token can sign blocks.
  */
 export function derivedKey(clusterToken: string, node: string): Uint8Array {
   return createHash("sha256")

@@ -13,7 +13,7 @@ test("a node that sends malformed transactions is ignored, and others are not", 
   await incoming.receive(client, "a", [...malformed, first.serialize()]);
   await incoming.receive(client, "a", [first.serialize()]);
   assert.equal(client.pool.size, 0);
-  // A transaction that the pool refuses is no fault.
+  // A well-formed transaction that the pool refuses, such as a duplicate, does not count against the peer.
   const repeated = Array.from({ length: 6 }, () => second.serialize());
   await incoming.receive(client, "b", [...repeated, first.serialize()]);
   assert.equal(client.pool.size, 2);

@@ -1,4 +1,4 @@
-/** Transactions from other nodes, on their way into the pool. */
+/** Verifies the transactions that other nodes send, and adds them to the pool. */
 
 import { setImmediate as otherEvents } from "node:timers/promises";
 
@@ -9,10 +9,13 @@ import type { ExecutionClient } from "../execution-client.ts";
 import { readTransaction } from "../pool/admission.ts";
 import { Rejection } from "../pool/rejection.ts";
 
-/** Bytes that wait for their verification. Beyond, messages are dropped: their sender repeats the transactions. */
+/**
+ * The most bytes of transactions that may wait for verification. Further messages are dropped, which is safe because
+ * their sender will send the transactions again.
+ */
 const WAITING_BYTES = 16 << 20;
 
-/** Transactions that are verified without letting other events run. */
+/** How many transactions are verified in a row before yielding to the event loop. */
 const AT_ONCE = 50;
 
 export class IncomingTransactions {
@@ -52,7 +55,8 @@ export class IncomingTransactions {
       this.onAccepted(bytes, from);
     } catch (error) {
       if (!(error instanceof Rejection)) throw error;
-      // This node may already have it, or a later state than the sender. But no node accepts a malformed one.
+      // Blame the peer only for a malformed transaction. An honest peer's transaction can be refused too, if this node
+      // already has it or has a newer state.
       if (!isReadable) this.faults.add(performance.now(), from);
     }
   }

@@ -1,4 +1,4 @@
-/** What operators see of a chain. */
+/** The queries and commands with which operators inspect and manage a chain. */
 
 import { bytesToHex, createAddressFromString } from "@ethereumjs/util";
 
@@ -22,26 +22,27 @@ interface BlockSummary {
 
 interface AccountSummary {
   readonly address: string;
-  /** In wei. */
+  /** The account's balance in wei, as a decimal string. */
   readonly balance: string;
   readonly nonce: string;
   readonly codeBytes: number;
 }
 
 export interface ChainInspection {
-  /** The last blocks, the newest first. */
+  /** Returns the latest `count` blocks, newest first. */
   readonly blocks: (count: number) => Promise<readonly BlockSummary[]>;
-  /** By height or hash. */
+  /** Looks up a block by its height or its hash. */
   readonly block: (id: string) => Promise<BlockSummary | undefined>;
   readonly account: (address: string) => Promise<AccountSummary>;
-  /** Of an account after the last block: see {@link verifyAccount}. */
+  /** Builds a Merkle proof of an account's state at the head. {@link verifyAccount} checks it. */
   readonly prove: (address: string) => Promise<AccountProof>;
   readonly validators: () => Promise<readonly ValidatorSummary[]>;
-  /** Has this node vote to add or remove a validator. False if it cannot. */
+  /** Makes this node vote to add or remove a validator. Returns false if the node cannot vote. */
   readonly vote: (address: string, authorize: boolean) => Promise<boolean>;
   /**
-   * Has this node change the stake of its own validator, by a transaction. Undefined if it has no key, or the chain no stakes.
-   * @throws an error with the reason why the change is refused.
+   * Sends a transaction that changes the stake of this node's own validator, and returns its hash. Returns undefined if
+   * the node has no key, or if the chain has no stakes.
+   * @throws an error that says why the change is refused.
    */
   readonly stake: (change: StakeChange, wei: bigint) => Promise<Hex | undefined>;
 }
@@ -76,7 +77,7 @@ export function inspectionOf(
       return found;
     },
     block: async (id) => {
-      // The caller has checked the form.
+      // The cast is safe because the caller has already validated the id's format.
       const found = await (id.startsWith("0x") ? chain.get(id as Hex) : chain.at(Number(id)));
       return found && summary(found);
     },

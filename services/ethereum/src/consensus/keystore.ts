@@ -1,20 +1,26 @@
 /**
- * Private keys in files, encrypted with a password: the Web3 Secret Storage format, version 3, which
- * go-ethereum, ethers and other wallets read and write.
+ * Reads and writes password-encrypted private key files. They use the Web3 Secret Storage format, version 3, as do
+ * go-ethereum, ethers and other wallets.
  */
 
-/** @throws for another format or a wrong password. */
+/**
+ * Decrypts a keystore file, and returns the private key.
+ * @throws Error if the file has another format or the password is wrong.
+ */
 export async function readKeystore(text: string, password: string): Promise<Uint8Array> {
   const { privFromLegacyKeystore } = await import("micro-eth-signer/keystore.js");
   try {
-    // Not strict: some wallets write names in capitals.
+    // Parse in non-strict mode, because some wallets capitalize the field names.
     return await privFromLegacyKeystore(JSON.parse(text), password, true);
   } catch (error) {
     throw new Error(reasonOf(error as Error), { cause: error });
   }
 }
 
-/** With the costs of go-ethereum: about a second and 256 MiB for each guess of a password. */
+/**
+ * Encrypts a private key with go-ethereum's cost parameters, under which each password guess takes about a second and
+ * 256 MiB.
+ */
 export async function writeKeystore(key: Uint8Array, password: string): Promise<string> {
   const { privToLegacyKeystore } = await import("micro-eth-signer/keystore.js");
   const keystore = await privToLegacyKeystore(Uint8Array.from(key), password);

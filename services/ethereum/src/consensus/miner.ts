@@ -1,14 +1,17 @@
-/** Searches for nonces in a thread, so that the node stays responsive. */
+/** Searches for proof-of-work nonces in a worker thread, so that the node stays responsive. */
 
 import { Worker } from "node:worker_threads";
 
 import type { MiningReport, MiningTask } from "./mining-worker.ts";
 
-/** A peer with a fast clock delays a search by at most this. */
+/**
+ * The longest that a search waits for the clock to reach the parent's timestamp. This limits the delay that a peer with
+ * a fast clock can cause.
+ */
 const LONGEST_WAIT_MS = 1000;
 
 export class Miner {
-  /** Attempts since the start. */
+  /** The total number of nonces tried so far. */
   attempts = 0;
   private sinceMs = 0;
   private readonly onFound: (header: string, nonce: number) => void;
@@ -20,18 +23,19 @@ export class Miner {
     this.onFound = onFound;
   }
 
-  /** Attempts per second, on average since the first search; 0 for a node that does not mine. */
+  /** The average number of hashes per second since the first search. It is 0 on a node that does not mine. */
   get rate(): number {
     const seconds = (performance.now() - this.sinceMs) / 1000;
     return this.worker === undefined ? 0 : Math.round(this.attempts / seconds);
   }
 
   /**
-   * Ends the search for an earlier header.
+   * Starts searching for a nonce for `header`, in place of any earlier search.
    *
-   * Each block has a later second than its parent, and a new chain finds several blocks a second. Without a wait, its
-   * timestamps would get so far ahead of the clock that the nodes ignore each other's blocks.
-   * @param aheadMs - How far the timestamp of the parent is ahead of the clock.
+   * The search first waits for the clock to reach the parent's timestamp. Each block's timestamp is at least a second
+   * after its parent's, and a new chain finds several blocks a second. Without the wait, timestamps would run so far
+   * ahead that the nodes ignore each other's blocks.
+   * @param aheadMs - How far the parent's timestamp is ahead of the clock.
    */
   search(header: string, target: bigint, aheadMs: number): void {
     this.task = { header, target: target.toString(16).padStart(64, "0") };
@@ -55,7 +59,7 @@ export class Miner {
   private start(): Worker {
     this.sinceMs = performance.now();
     const worker = new Worker(new URL("mining-worker.js", import.meta.url));
-    // Only the worker sends messages.
+    // The type annotation is safe because only our own worker sends these messages.
     worker.on("message", ({ attempts, found }: MiningReport) => {
       this.attempts += attempts;
       if (found !== undefined) this.onFound(found.header, found.nonce);

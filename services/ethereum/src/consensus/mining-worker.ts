@@ -1,4 +1,4 @@
-/** A thread that searches for nonces. A new task replaces the one before. */
+/** The worker thread that searches for proof-of-work nonces. Each new task replaces the previous one. */
 
 import { randomInt } from "node:crypto";
 import { setImmediate as messages } from "node:timers/promises";
@@ -8,7 +8,7 @@ import { digestOf, inputOf } from "./work-function.ts";
 
 export interface MiningTask {
   readonly header: string;
-  /** 64 hexadecimal digits. */
+  /** The highest hash value that counts as a solution, as 64 hexadecimal digits. */
   readonly target: string;
 }
 
@@ -18,12 +18,12 @@ export interface MiningReport {
   readonly found?: { readonly header: string; readonly nonce: number };
 }
 
-/** Attempts between two looks at the messages, about 50 ms. */
+/** How many nonces are tried before checking for a new task. This takes about 50 ms. */
 const ATTEMPTS = 20_000;
 const port = parentPort!;
 let current: MiningTask | undefined;
 
-// Only the miner sends messages.
+// The type annotation is safe because only `Miner` sends messages to this thread.
 port.on("message", (task: MiningTask) => {
   const isIdle = current === undefined;
   current = task;
@@ -35,7 +35,7 @@ async function search(): Promise<void> {
     const { header, target } = current;
     const input = inputOf(header);
     const limit = Buffer.from(target, "hex");
-    // Other nodes search elsewhere.
+    // Start at a random nonce, so that different nodes do not try the same ones.
     const first = randomInt(2 ** 47);
     let attempts = 0;
     let nonce: number | undefined;

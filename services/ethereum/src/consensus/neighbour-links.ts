@@ -1,7 +1,9 @@
 /**
- * Connections to nodes outside the cluster, which are named by the addresses of their Ethereum ports: WebSockets at those
- * ports, with their TLS. A connection is opened for the first message, carries both directions, and ends when it is idle. So a
- * node has one to each neighbour, and few others.
+ * Manages connections to nodes outside the cluster. Such a node is named by the address of its Ethereum port, and is
+ * reached by a WebSocket on that port, with that port's TLS settings.
+ *
+ * A connection is opened for the first message, carries both directions, and closes when it is idle. So a node keeps
+ * one connection to each neighbour, and few others.
  */
 
 import type { IncomingMessage } from "node:http";
@@ -21,39 +23,51 @@ import {
 import { WebSocket } from "ws";
 
 export interface LinkOptions {
-  /** The hash of the first block. Nodes with another one are rejected. */
+  /** The genesis block's hash. Nodes with a different one are rejected. */
   readonly chain: string;
-  /** What such a node has to change. */
+  /** The advice that a node on a different chain gets with its rejection. */
   readonly remedy: string;
-  /** Of the Ethereum port. Other nodes have certificates of the same authorities. */
+  /** The Ethereum port's TLS settings. Other nodes' certificates must come from the same authorities. */
   readonly tls: PortTls | undefined;
-  /** @throws MalformedInput, which ends the connection. */
+  /**
+   * Handles a message from another node.
+   * @throws MalformedInput to close the connection.
+   */
   readonly onMessage: (from: NodeId, message: Uint8Array) => void;
-  /** An attempt to connect has failed. */
+  /** Called when an attempt to connect to a node has failed. */
   readonly onUnreachable: (node: NodeId, reason: string) => void;
 }
 
 interface Link {
   readonly node: NodeId;
-  /** Messages until the connection is open. */
+  /** The messages that are queued until the connection is open. */
   readonly waiting: Uint8Array[];
   isUsed: boolean;
 }
 
-/** Browsers cannot send these headers, so a web page cannot act as a node. */
+/**
+ * The HTTP headers with which a node introduces itself. Browsers cannot set them on a WebSocket, so a web page cannot
+ * pose as a node.
+ */
 const CHAIN = "quorate-chain";
 const ADDRESS = "quorate-address";
 
 const LINKS_MAX = 256;
-/** More than a batch of blocks. Also the unsent bytes of a connection beyond which messages are dropped. */
+/**
+ * The maximum size of a message, which is more than a batch of blocks needs. Outgoing messages are also dropped while a
+ * connection has this many unsent bytes.
+ */
 const MESSAGE_BYTES = 16 << 20;
 const WAITING_MAX = 64;
 const HANDSHAKE_MS = 5000;
-/** Longer than the interval between keep-alives of neighbours. */
+/**
+ * A connection that is unused for a whole interval of this length is closed. Neighbours send keep-alives more often
+ * than that.
+ */
 const IDLE_MS = 10_000;
 const REASON_LENGTH = 8192;
 
-/** Whether a request for a WebSocket is that of a node, not of a client. */
+/** Whether a WebSocket upgrade request comes from another node rather than from a client. */
 export function isOfNode({ headers }: IncomingMessage): boolean {
   return CHAIN in headers;
 }
@@ -61,9 +75,12 @@ export function isOfNode({ headers }: IncomingMessage): boolean {
 export class NeighbourLinks {
   private readonly options: LinkOptions;
   private readonly links = new Map<WebSocket, Link>();
-  /** The connection to send on. Two nodes that dial each other at the same time have two. */
+  /**
+   * The connection on which to send to each node. There can be two to choose from, if both nodes dialled at the same
+   * time.
+   */
   private readonly latest = new Map<NodeId, WebSocket>();
-  /** The address of this node, while it is open to others. */
+  /** This node's own address. It is undefined while the node neither makes nor accepts connections. */
   private self: NodeId | undefined;
   private sweeping: NodeJS.Timeout | undefined;
 
@@ -76,12 +93,15 @@ export class NeighbourLinks {
     this.sweeping = setInterval(() => this.closeIdle(), IDLE_MS).unref();
   }
 
-  /** Names of members contain no colon. */
+  /**
+   * Whether a node is outside the cluster, and so is reached through these links. Such a node is named `host:port`,
+   * while members' names contain no colon.
+   */
   reaches(node: NodeId): boolean {
     return node.includes(":");
   }
 
-  /** The message may be lost. */
+  /** Sends a message, and connects first if necessary. Delivery is not guaranteed. */
   send(to: NodeId, message: Uint8Array): void {
     const socket = this.latest.get(to) ?? this.dial(to);
     const link = socket && this.links.get(socket);
@@ -126,7 +146,7 @@ export class NeighbourLinks {
 
   private dial(node: NodeId): WebSocket | undefined {
     const { chain, tls, onUnreachable } = this.options;
-    // Other nodes have sent the address.
+    // Validate the address before dialling, because it may have come from another node.
     const isAddress = /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(node) && URL.canParse(`ws://${node}`);
     if (this.self === undefined || !isAddress || this.links.size >= LINKS_MAX) return undefined;
     const { cert, key, ca = cert } = (tls instanceof RenewableTls ? tls.options : tls) ?? {};
@@ -165,7 +185,7 @@ export class NeighbourLinks {
     this.links.set(socket, link);
     this.latest.set(node, socket);
     socket.on("error", () => socket.terminate());
-    // ws passes a Buffer by default.
+    // The type annotation is safe because ws delivers messages as a `Buffer` by default.
     socket.on("message", (message: Buffer) => {
       link.isUsed = true;
       try {
@@ -192,8 +212,9 @@ export class NeighbourLinks {
 }
 
 /**
- * The address that a node claims, if it connects from that host: no node is blamed for the faults of another machine.
- * Otherwise, as behind NAT, the address of its connection.
+ * Decides what to call a connecting node. The address that it claims is accepted only if it connects from that host, so
+ * that no node can be blamed for another machine's faults. Otherwise, for example behind NAT, its name is the
+ * connection's remote address.
  */
 async function nameOf({ headers }: IncomingMessage, socket: Socket): Promise<NodeId> {
   const host = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");

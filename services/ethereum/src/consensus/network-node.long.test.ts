@@ -13,7 +13,10 @@ function isIn(url: string, hash: unknown): () => Promise<boolean> {
   return async () => (await call(url, "eth_getTransactionReceipt", hash)).result !== null;
 }
 
-/** Sends a transaction that each node needs seconds for: a loop that uses the most gas that a transaction can have. */
+/**
+ * Sends a transaction that takes each node seconds to execute: an endless loop with nearly the maximum gas for a
+ * transaction.
+ */
 async function sendSlow(url: string, nonce: number): Promise<unknown> {
   const fields = { data: "0x5b5f56", gas: 16_000_000n, gasPrice: 3_000_000_000n } as const;
   const raw = await alice.signTransaction({ ...fields, nonce, chainId: 31_337 });
@@ -56,7 +59,7 @@ test("a node reports a block that it has executed with another result", async (t
 });
 
 test("clients of a node that restarts at once see none of its earlier blocks as new", async (t) => {
-  // With a single validator, no block is replaced.
+  // Use a single validator, so that there are no forks and no block is ever replaced.
   const validators = [addressOf(keyOf("n1"))];
   const network = await startNetwork(t, { kind: "proof-of-authority", validators });
   const first = network.running.get("n1")!;

@@ -1,6 +1,6 @@
 /**
- * An Ethereum node of a chain with several validators: an engine that orders blocks, the exchange of
- * transactions, and execution with its JSON-RPC port. State and blocks are on disk.
+ * An Ethereum node on a chain with several validators. It combines a consensus engine that orders blocks, gossip that
+ * spreads transactions, and the execution layer with its JSON-RPC port. State and blocks are stored on disk.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -39,36 +39,41 @@ import { type Following, Overlay } from "./overlay.ts";
 import { OwnTransactions } from "./own-transactions.ts";
 
 export interface NetworkOptions {
-  /** The node that runs the engine. The chain must be created before it starts. */
+  /** The cluster node that hosts the consensus engine. Create the `NetworkNode` before starting it. */
   readonly node: ServiceNode;
-  /** Two ids for processes on the node. */
+  /** The group ids under which the node hosts the consensus engine and the transaction gossip. */
   readonly ids: readonly [engine: number, gossip: number];
-  /** A directory of its own. */
+  /** The directory for the chain's data. Nothing else may use it. */
   readonly dataDir: string;
   readonly kind: EngineKind;
   readonly chain: ChainSettings;
-  /** States that are kept before the last final block; 0: all. */
+  /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
-  /** Addresses of the first validators, the same on every node. */
+  /** The addresses of the initial validators. They must be the same on every node. */
   readonly validators: readonly string[];
   /** The private key with which this node signs blocks, if it is a validator. */
   readonly key: Uint8Array | undefined;
-  /** Proof of stake: a validator without a vote in so many blocks in a row is jailed. The same on every node. Default: 1,000. */
+  /**
+   * Under proof of stake, a validator that fails to vote in this many consecutive blocks is jailed. It must be the same
+   * on every node. Default: 1,000.
+   */
   readonly downtimeBlocks?: number;
-  /** Undefined if the node exchanges blocks with members only. */
+  /**
+   * The settings for exchanging blocks with nodes outside the cluster. If undefined, the node talks only to cluster
+   * members.
+   */
   readonly following?: Following | undefined;
   readonly origins: AllowedOrigins;
   readonly tls: PortTls | undefined;
   readonly version: string;
-  /** The chain cannot go on, and must be closed. */
+  /** Called when the chain cannot continue. The caller must then close it. */
   readonly onFatal: (error: unknown) => void;
 }
 
 /**
- * A chain that begins with the accounts of development chains: everyone has their keys, so the ether
- * on it has no value. The same on every node with the same id.
- *
- * @param genesisFile - The text of a file with other accounts.
+ * Returns the settings of a new chain, which are the same on every node with the same chain id. By default the
+ * development accounts are funded. Their keys are public, so the ether on such a chain has no value.
+ * @param genesisFile - The contents of a genesis file, to start with other accounts.
  */
 export function networkChain(chainId: number, genesisFile?: string): ChainSettings {
   const usual = {
@@ -84,21 +89,21 @@ export function networkChain(chainId: number, genesisFile?: string): ChainSettin
   return { chainId, hardfork: "osaka", genesis };
 }
 
-/** A head of this age is followed by few other blocks, if any. */
+/** A head that is younger than this counts as caught up, because few blocks, if any, can have followed it. */
 const RECENT_MS = 3000;
 const CATCH_UP_MS = 10_000;
 const POLL_MS = 50;
-/** 1 January 2026. */
+/** The default genesis timestamp: 1 January 2026. */
 const BEGIN = 1_767_225_600;
-/** Interval at which the engine receives the time and the list of nodes, and transactions are sent again. */
+/** How often the engine is told the time and the list of peers, and pending transactions are sent again. */
 const ENVIRONMENT_MS = 5000;
 
 export class NetworkNode {
   readonly engine: Engine;
   private readonly options: NetworkOptions;
-  /** The engine's hash of the first block. */
+  /** The genesis block's hash in the consensus engine. */
   private readonly genesis: Hash;
-  /** Of this node's key. */
+  /** The Ethereum address of this node's validator key, if it has one. */
   private readonly address: string | undefined;
   private readonly expelled: () => readonly string[];
   private readonly execution: Promise<OpenExecution>;
@@ -113,7 +118,7 @@ export class NetworkNode {
   private endpoint: Endpoint | undefined;
   private open: OpenExecution | undefined;
   private own: OwnTransactions | undefined;
-  /** Defined with proof of stake if the node has a key. */
+  /** Manages this validator's stake. It exists only under proof of stake, and only if the node has a key. */
   private stake: OwnStake | undefined;
   private readonly incoming = new IncomingTransactions((...accepted) =>
     this.overlay.spread(...accepted),
@@ -176,7 +181,7 @@ export class NetworkNode {
       engine: this.consensus,
       onTransactions: (from, transactions) => {
         this.receive(from, transactions).catch((error: unknown) => {
-          // The data may be closed while transactions arrive.
+          // Ignore errors during shutdown, because the store may be closed while transactions are still arriving.
           if (!this.isClosed) onError(error);
         });
       },
@@ -185,7 +190,7 @@ export class NetworkNode {
   }
 
   /**
-   * Serves clients, after the node has started.
+   * Opens the chain, catches up, and starts serving clients. Call it after the hosting node has started.
    * @throws ListenError, or the reason why the chain cannot be opened.
    */
   async listen(address: Address): Promise<Address> {
@@ -223,7 +228,8 @@ export class NetworkNode {
       this.endpoint?.setFault(this.consensus.fault);
     }, ENVIRONMENT_MS);
     await this.replayed(client, storedHeight);
-    // Neighbours know a node by its port. If the system chooses that, a follower cannot catch up before it listens.
+    // A node is known to its neighbours by its port. With port 0 that is unknown until it listens, so a follower then
+    // cannot catch up first.
     if (address.port > 0) this.join(address);
     if (address.port > 0 || !this.isFollower) await this.caughtUp(client);
     const bound = await this.endpoint.listen(address);
@@ -241,7 +247,7 @@ export class NetworkNode {
     this.overlay.join(formatAddress({ host: following.host, port }), following.contacts);
   }
 
-  /** For operators; undefined until the chain is open. */
+  /** The operators' interface to the chain. It is undefined until the chain is open. */
   get inspection(): ChainInspection | undefined {
     if (this.open === undefined) return undefined;
     const vote = (candidate: string, authorize: boolean): Promise<boolean> => {
@@ -264,12 +270,12 @@ export class NetworkNode {
     return summariesOf(validators, this.expelled(), client.stateAfter(client.chain.head));
   }
 
-  /** For the status of a node. */
+  /** Returns the chain's metrics for the node's status report. */
   stats(): Readonly<Record<string, number>> {
     if (this.open === undefined) return {};
     const { chain, pool } = this.open.client;
     const height = numberOf(chain.head);
-    // The genesis block has no time of its own.
+    // The genesis timestamp is a fixed setting rather than a real time, so count from this node's start instead.
     const blockMs =
       height === 0 ? this.createdMs : Number(chain.head.block.header.timestamp) * 1000;
     return {
@@ -289,7 +295,10 @@ export class NetworkNode {
     };
   }
 
-  /** The power of this node as a validator, and that of the validators that must run. Proof of work has none. */
+  /**
+   * Returns this node's voting power, and the power that must be online for the chain to advance. Proof of work has
+   * neither.
+   */
   private powers(): Readonly<Record<string, number>> {
     const { validators } = this.engine;
     if (this.options.kind === "proof-of-work") return {};
@@ -306,15 +315,16 @@ export class NetworkNode {
     this.overlay.links.close();
     await this.miner.close();
     await this.endpoint?.close(graceMs);
-    // Outputs of the engine wait for the data, which was never opened otherwise.
+    // If the store was never opened, closing the link would hang, because its queued work waits for the store.
     if (this.open === undefined) return;
     await this.link.close();
     await this.open.client.close();
   }
 
   /**
-   * Waits until the head has its stored height again: the engine begins at the last archived block, and has the later ones
-   * executed again. Ends if the head stays lower, since a shorter branch may have replaced them.
+   * Waits until the head is back at its stored height after a restart. The engine starts from the last archived block,
+   * and has the later ones executed again. The wait gives up if the head stops moving below that height, because a
+   * shorter branch may have replaced those blocks.
    */
   private async replayed({ chain }: ExecutionClient, height: number): Promise<void> {
     let deadline = performance.now() + CATCH_UP_MS;
@@ -327,8 +337,8 @@ export class NetworkNode {
   }
 
   /**
-   * Waits until the head is recent. A client that changes to a node with an old state would use nonces
-   * again. If the chain does not go on, the node serves what it has.
+   * Waits until the head is recent, because a client that switched to a node with an old state would reuse nonces. If
+   * the chain does not advance, the wait times out and the node serves what it has.
    */
   private async caughtUp({ chain }: ExecutionClient): Promise<void> {
     const deadline = performance.now() + CATCH_UP_MS;
@@ -339,7 +349,10 @@ export class NetworkNode {
     return this.options.node.clock.wallMs() - Number(block.header.timestamp) * 1000 < RECENT_MS;
   }
 
-  /** Tells both processes what they cannot know. */
+  /**
+   * Gives the engine and the gossip process what they cannot observe themselves: the time and the peers. It also
+   * resends pending transactions, and tries to get a jailed validator released.
+   */
   private inform(): void {
     this.sendTime();
     this.overlay.setPeers([...this.options.node.peers.keys()]);
@@ -354,8 +367,9 @@ export class NetworkNode {
   }
 
   /**
-   * A validator with a wrong clock would sign a block that the others reject, and keep it. So it waits until it has
-   * compared its clock with that of a peer, without which the chain could not go on anyway. A follower has no peers.
+   * Tells the engine the time. A validator with a wrong clock would sign a block that the others reject, and keep it.
+   * So a validator first waits until its clock has been compared with a peer's, which costs nothing because the chain
+   * cannot advance without peers. A follower has no peers, and does not wait.
    */
   private sendTime(): void {
     const { clock } = this.options.node;
@@ -366,26 +380,29 @@ export class NetworkNode {
   }
 
   private async rejoin(): Promise<void> {
-    // An old state may still list this node as a validator.
+    // Act only when the head is recent, because an old state may still list this node as a validator.
     if (this.stake === undefined || !this.isRecent(this.open!.client.chain.head)) return;
     await this.stake.rejoin(this.engine.validators);
   }
 
   private async receive(from: NodeId, transactions: readonly Uint8Array[]): Promise<void> {
-    // Until the chain is open, nothing waits: the transactions are sent again.
+    // Drop transactions that arrive before the chain is open. Their sender will send them again.
     if (this.open !== undefined) {
       await this.incoming.receive(this.open.client, from, transactions);
     }
   }
 }
 
-/** Under proof of stake, the chain begins with the stakes of its founders. */
+/** Returns the chain's settings. Under proof of stake, it adds the initial validators' stakes to the genesis state. */
 function chainOf({ kind, chain, validators }: NetworkOptions): ChainSettings {
   if (kind !== "proof-of-stake") return chain;
   return { ...chain, genesis: withStakes(chain.genesis, validators) };
 }
 
-/** @throws HostError if the disk cannot be used, or ForeignChain. */
+/**
+ * Opens the chain's store and its execution client.
+ * @throws HostError if the disk cannot be used, or ForeignChain if it holds a different chain.
+ */
 async function openExecution(
   dataDir: string,
   chain: ChainSettings,
@@ -401,13 +418,18 @@ async function openExecution(
   }
 }
 
-/** What determines the first block. */
+/**
+ * Returns the command-line flags that determine the genesis block. Another node needs the same ones to join this chain.
+ */
 function flagsOf({ kind, chain, validators }: NetworkOptions): string {
   const flags = `--chain ${kind} --chain-id ${chain.chainId} --validators ${validators.join(",")}`;
   return `${flags}, and the same --genesis-file if there is one`;
 }
 
-/** Different for chains that begin with other accounts or rules. */
+/**
+ * Serializes the chain's rules and initial accounts. The result goes into the engine's genesis block, so that chains
+ * with different settings get different hashes.
+ */
 function fingerprintOf({ chainId, hardfork, genesis }: ChainSettings): Uint8Array {
   const accounts = [...genesis.accounts];
   const text = JSON.stringify(

@@ -1,4 +1,4 @@
-/** Chains with several nodes for tests. */
+/** Starts chains with several nodes for tests. */
 
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -14,10 +14,10 @@ import { alice, bob, call } from "../clients/node.fixture.ts";
 import { addressOf, derivedKey } from "./identity.ts";
 import { networkChain, NetworkNode, type NetworkOptions } from "./network-node.ts";
 
-/** The founders. Proof of stake needs more than two thirds of them. */
+/** The initial validators. Under proof of stake, more than two thirds of them must run. */
 const VALIDATORS = ["n1", "n2", "n3", "n4"];
 
-/** Deadline for what takes several blocks. */
+/** The timeout for anything that takes several blocks. */
 export const CHAIN_MS = 60_000;
 
 export interface Running {
@@ -41,7 +41,10 @@ export class Network {
     this.settings = settings;
   }
 
-  /** @param key - Of a validator. By default, only founders have one. */
+  /**
+   * Starts a member of the cluster.
+   * @param key - The node's validator key. By default, only the initial validators have one.
+   */
   start(
     name: string,
     key: Uint8Array | undefined = VALIDATORS.includes(name) ? keyOf(name) : undefined,
@@ -49,7 +52,7 @@ export class Network {
     return this.launch(name, this.addresses, { key });
   }
 
-  /** Starts a node in a cluster of its own. */
+  /** Starts a follower of the given nodes. It runs outside their cluster, in a cluster of its own. */
   follow(name: string, ...nodes: readonly Running[]): Promise<Running> {
     const following = { host: "127.0.0.1", contacts: nodes.map(({ url }) => new URL(url).host) };
     return this.launch(name, new Map([[name, ANY_PORT]]), { key: undefined, following });
@@ -111,7 +114,7 @@ export function keyOf(name: string): Uint8Array {
   return derivedKey("test", name);
 }
 
-/** Sends 1 wei from a funded account of the usual chain. Returns the hash of the transaction. */
+/** Sends 1 wei from one of the default chain's funded accounts. Returns the transaction's hash. */
 export async function transfer(url: string, nonce: number): Promise<unknown> {
   const fees = { maxFeePerGas: 3_000_000_000n, maxPriorityFeePerGas: 1n };
   const fields = { type: "eip1559", to: bob.address, value: 1n, gas: 21_000n, ...fees } as const;

@@ -1,6 +1,7 @@
 /**
- * The network of a node beside its engine: the process that spreads transactions and finds neighbours, and the connections to
- * those. Members of the cluster are peers, and use the connections of the node.
+ * A node's peer-to-peer overlay: the gossip process that spreads transactions and finds neighbours, and the connections
+ * to those neighbours. A neighbour is a node outside the cluster. Cluster members are called peers, and are reached
+ * over the cluster's own connections.
  */
 
 import {
@@ -20,18 +21,20 @@ import { NeighbourLinks } from "./neighbour-links.ts";
 
 /** How a node takes part in the network of followers. */
 export interface Following {
-  /** The host at which other nodes reach its Ethereum port. */
+  /** The host name or IP address at which other nodes can reach this node's Ethereum port. */
   readonly host: string;
-  /** Ethereum ports of the nodes that it follows; none for a member that only accepts followers. */
+  /**
+   * The Ethereum port addresses of the nodes to follow. It is empty for a cluster member that only accepts followers.
+   */
   readonly contacts: readonly NodeId[];
 }
 
 export interface OverlayOptions {
   readonly node: ServiceNode;
-  /** Of the process on the node. */
+  /** The group id under which the node hosts the gossip process. */
   readonly id: number;
   readonly genesis: Hash;
-  /** The flags that give a node this chain. */
+  /** The command-line flags that another node needs to join this chain. They appear in logs and error messages. */
   readonly flags: string;
   readonly tls: PortTls | undefined;
   readonly engine: Driver<EngineVocabulary>;
@@ -55,7 +58,7 @@ const NO_RECORDS: Codec<never> = {
   },
 };
 
-/** Other messages of an engine are for peers. */
+/** The engine messages that nodes outside the cluster may send. Proposals and votes are accepted only from members. */
 const OF_NEIGHBOURS: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]);
 
 export class Overlay {
@@ -96,7 +99,10 @@ export class Overlay {
     });
   }
 
-  /** Looks for neighbours, and accepts them. @param self - The address of this node's Ethereum port. */
+  /**
+   * Starts looking for neighbours and accepting their connections.
+   * @param self - The address of this node's Ethereum port.
+   */
   join(self: NodeId, contacts: readonly NodeId[]): void {
     const { node, flags } = this.options;
     this.contacts = contacts;
@@ -110,13 +116,16 @@ export class Overlay {
     this.gossip.request({ type: "peers", peers }, () => {});
   }
 
-  /** Sends a transaction of the pool to other nodes. @param from - The node that has sent it, unless a client has. */
+  /**
+   * Gossips a transaction from the pool to other nodes.
+   * @param from - The node that it came from. Leave it out for a transaction from a client.
+   */
   spread(transaction: Uint8Array, from?: NodeId): void {
     const request = { type: "spread", transaction, ...(from !== undefined && { from }) } as const;
     this.gossip.request(request, () => {});
   }
 
-  /** Returns false if the receiver is a member. */
+  /** Sends a packet to a node outside the cluster. For a cluster member it sends nothing and returns false. */
   send(to: NodeId, packet: Packet): boolean {
     if (!this.links.reaches(to)) return false;
     this.links.send(to, encode(PACKET, packet));

@@ -1,9 +1,10 @@
 /**
- * Transactions of this node's clients. Messages to other nodes can be lost, so those that no block
- * contains yet are sent again from time to time.
+ * Tracks the transactions that this node's clients have submitted. Messages to other nodes can be lost, so these
+ * transactions are sent again periodically until a block includes them.
  *
- * So are other transactions that stay in the pool although a block could contain them. Their first node
- * may have failed before a validator received them, and the later ones of their sender wait for them.
+ * Other nodes' transactions are sent again too, if they stay in the pool although a block could include them. Their
+ * original node may have failed before any validator received them, and their sender's later transactions are stuck
+ * behind them.
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
@@ -11,15 +12,18 @@ import type { TypedTransaction } from "@ethereumjs/tx";
 import { hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 
-/** Transactions that are sent again at a time. */
+/** The most transactions of each kind that one round sends again. */
 const AT_ONCE = 100;
 
 export class OwnTransactions {
   private readonly client: ExecutionClient;
   private readonly send: (transaction: Uint8Array) => void;
-  /** Those sent longest ago are the first. */
+  /** The hashes of our clients' transactions that no block includes yet, the least recently sent first. */
   private readonly waiting = new Set<Hex>();
-  /** The first candidates for a block at the last call of {@link sendAgain}. */
+  /**
+   * The pool's top candidates for a block at the previous call of {@link sendAgain}. One that is still a candidate at
+   * the next call counts as stuck.
+   */
   private candidates: ReadonlySet<Hex> = new Set();
 
   constructor(client: ExecutionClient, send: (transaction: Uint8Array) => void) {
@@ -27,7 +31,10 @@ export class OwnTransactions {
     this.send = send;
   }
 
-  /** Puts a transaction into the pool, and sends it to the other nodes. @throws Rejection */
+  /**
+   * Adds a client's transaction to the pool, and sends it to the other nodes.
+   * @throws Rejection if the pool refuses it.
+   */
   async add(tx: TypedTransaction): Promise<Hex> {
     const hash = await this.client.pool.add(tx);
     this.waiting.add(hash);

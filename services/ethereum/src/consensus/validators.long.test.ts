@@ -9,7 +9,7 @@ import { keyOf, type Running, startNetwork, transfer, CHAIN_MS } from "./network
 import { networkChain } from "./network-node.ts";
 
 const ETHER = 10n ** 18n;
-/** As much as each founder has, so that the newcomer proposes soon. */
+/** The new validator stakes as much as each initial one, so that its turn to propose comes soon. */
 const STAKE = 100_000n * ETHER;
 
 test("an account becomes a validator, is jailed, returns, and is punished for two votes", async (t) => {
@@ -49,7 +49,8 @@ test("an account becomes a validator, is jailed, returns, and is punished for tw
   await network.start("n5", key);
   await becomes("active");
 
-  // A second node with the same key. It has other transactions when both propose a block, and votes for its own.
+  // Provoke a double vote by starting a second node with the same key. The two have different transactions, so they
+  // propose different blocks, and each votes for its own.
   const twin = await network.start("n6", key);
   let nonce = 0;
   await until(

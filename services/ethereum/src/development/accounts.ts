@@ -1,6 +1,6 @@
 /**
- * The funded accounts of development chains: those of the mnemonic `test test test test test test test
- * test test test test junk`, which Hardhat and Foundry use, too. Everyone has their keys.
+ * The funded accounts on development chains. They come from the mnemonic `test test test test test test test test test
+ * test test junk`, which Hardhat and Foundry also use, so their keys are public.
  */
 
 import { hexToBytes, privateToAddress, Address } from "@ethereumjs/util";
@@ -23,7 +23,7 @@ export const DEVELOPMENT_KEYS: readonly Hex[] = [
 
 const BALANCE = 10_000n * 10n ** 18n;
 
-/** The keys by address. */
+/** Indexes private keys by their addresses. */
 export function keysByAddress(keys: readonly Hex[]): ReadonlyMap<string, Uint8Array> {
   return new Map(
     keys.map((text) => {

@@ -1,8 +1,8 @@
-/** The time of a development chain, in seconds. Tests move it forward, and snapshots take it back. */
+/** The clock of a development chain, in seconds. Tests can move it forward, and restoring a snapshot sets it back. */
 
 import { refused } from "../rpc/errors.ts";
 
-/** A moment from which a clock can continue. */
+/** A saved state of the clock, from which it can resume. */
 export interface ClockState {
   readonly now: number;
   readonly skipped: number;
@@ -11,24 +11,30 @@ export interface ClockState {
 }
 
 export class Clock {
-  /** Seconds between all blocks, whatever time has passed. */
+  /** If set, the fixed number of seconds between blocks, regardless of how much real time has passed. */
   interval: number | undefined;
-  /** Seconds by which the chain is ahead of the host. */
+  /** How many seconds the chain's time is ahead of the host's clock. */
   private offset = 0;
-  /** Seconds that were added since the last block. */
+  /** How many seconds a test has skipped since the last block. */
   private skipped = 0;
   /** The timestamp that a test has set for the next block. */
   private next: number | undefined;
 
-  /** @param last - The timestamp of the head. */
+  /**
+   * Returns the timestamp for the next block.
+   * @param last - The head block's timestamp.
+   */
   timestampAfter(last: number): number {
     if (this.next !== undefined) return this.next;
     if (this.interval !== undefined) return last + this.interval + this.skipped;
-    // Blocks in quick succession are ahead of the clock, since each needs a second of its own.
+    // Each block must be at least a second after its parent, so blocks in quick succession run ahead of the clock.
     return Math.max(hostTime() + this.offset, last + Math.max(this.skipped, 1));
   }
 
-  /** @returns the seconds by which the chain is ahead of the host. */
+  /**
+   * Moves the clock forward.
+   * @returns how many seconds the chain is now ahead of the host's clock.
+   */
   increase(seconds: number): number {
     this.offset += seconds;
     this.skipped += seconds;
@@ -36,14 +42,20 @@ export class Clock {
     return this.offset;
   }
 
-  /** Sets the time, which runs on. @throws RpcError if it is before `last`. */
+  /**
+   * Sets the clock to `now`, from where it keeps running.
+   * @throws RpcError if `now` is before `last`, the head block's timestamp.
+   */
   set(now: number, last: number): void {
     if (now < last)
       throw refused(`Timestamp ${now} is lower than previous block's timestamp ${last}`);
     this.restore({ now, skipped: now - last, next: undefined, interval: this.interval });
   }
 
-  /** @throws RpcError unless it is after `last`. */
+  /**
+   * Fixes the next block's timestamp.
+   * @throws RpcError unless it is after `last`, the head block's timestamp.
+   */
   setNext(timestamp: number, last: number): void {
     if (timestamp <= last) {
       throw refused(
@@ -53,7 +65,7 @@ export class Clock {
     this.next = timestamp;
   }
 
-  /** Time continues from a block with a timestamp that a test has chosen. */
+  /** Call this for each new block. If a test chose the block's timestamp, the clock continues from that time. */
   onBlock(timestamp: number): void {
     const isChosen = this.next !== undefined || this.interval !== undefined || this.skipped > 0;
     if (isChosen) this.offset = timestamp - hostTime();

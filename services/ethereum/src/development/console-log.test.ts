@@ -13,7 +13,7 @@ import { alice, bob, call, startNode } from "../clients/node.fixture.ts";
 import { viemClient } from "../clients/viem.fixture.ts";
 
 const to = `0x${"c0".repeat(20)}` as const;
-/** Passes its input on to the console by STATICCALL, and reverts if it has got ether. */
+/** A contract that forwards its input to the console address with STATICCALL, and then reverts if it was sent ether. */
 const FORWARDER = "0x365f5f375f5f365f6a636f6e736f6c652e6c6f675afa34601b57005b5f5ffd";
 
 function logCall(types: string, ...values: readonly unknown[]): Hex {

@@ -1,6 +1,6 @@
 /**
- * Solidity's `console.log`, of Hardhat and of forge-std. It calls an address without code, and the selector of the call states the
- * types of the arguments.
+ * Implements Solidity's `console.log`, as provided by Hardhat and forge-std. Those libraries call a fixed address that
+ * has no code, and the call's selector identifies the argument types.
  */
 
 import type { Message } from "@ethereumjs/evm";
@@ -11,7 +11,7 @@ import { keccak256 } from "../execution/hashing.ts";
 const CONSOLE = hexToBytes("0x000000000000000000636f6e736f6c652e6c6f67");
 const WORD = 32;
 
-/** The types of the arguments by selector; computed at the first use. */
+/** Maps each `console.log` selector to its argument types. It is computed on first use. */
 let signatures: ReadonlyMap<string, readonly string[]> | undefined;
 
 export class ConsoleLog {
@@ -28,7 +28,7 @@ export class ConsoleLog {
   };
 }
 
-/** The line that a message prints; undefined unless it is a call of `console.log`. */
+/** Returns the line that an EVM call prints, or undefined if it is not a call to `console.log`. */
 function lineOf({ to, data }: Message): string | undefined {
   if (to === undefined || Buffer.compare(to.bytes, CONSOLE) !== 0) return undefined;
   signatures ??= allSignatures();
@@ -58,7 +58,8 @@ function allSignatures(): ReadonlyMap<string, readonly string[]> {
   const bySelector = new Map<string, readonly string[]>();
   for (const types of all) {
     const signature = `log(${types.join()})`;
-    // Earlier releases of both libraries write `uint` and `int`.
+    // Older releases of Hardhat and forge-std compute their selectors from `uint` and `int`, so accept those spellings
+    // too.
     for (const text of [signature, signature.replaceAll("int256", "int")]) {
       bySelector.set(bytesToHex(keccak256(Buffer.from(text)).subarray(0, 4)), types);
     }
@@ -66,7 +67,9 @@ function allSignatures(): ReadonlyMap<string, readonly string[]> {
   return bySelector;
 }
 
-/** Bytes that `data` lacks count as absent, so that no input fails the call. */
+/**
+ * Decodes one ABI-encoded argument as text. It tolerates truncated data, so that logging can never make a call fail.
+ */
 function decode(type: string, data: Uint8Array, at: number): string {
   const numberAt = (offset: number): bigint => bytesToBigInt(data.subarray(offset, offset + WORD));
   const value = numberAt(at);

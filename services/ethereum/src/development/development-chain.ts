@@ -1,6 +1,6 @@
 /**
- * A chain of one node for development: every transaction gets a block at once, and tests control time
- * and state. It uses no consensus protocol, and all its blocks are final.
+ * A single-node chain for development. By default every transaction is mined at once, and tests can control time and
+ * state. It uses no consensus protocol, and all its blocks are final.
  */
 
 import { randomBytes, randomInt } from "node:crypto";
@@ -22,11 +22,11 @@ import { Clock, type ClockState } from "./clock.ts";
 import { addEmptyBlocks } from "./empty-blocks.ts";
 import type { SavedState } from "./saved-state.ts";
 
-/** What a test has chosen for new blocks. */
+/** The block properties that a test has set for new blocks. */
 interface Choices {
   coinbase: Address;
   gasLimit?: bigint;
-  /** These two hold for the next block only. */
+  /** `baseFeePerGas` and `random` apply only to the next block. */
   baseFeePerGas?: bigint | undefined;
   random?: Uint8Array | undefined;
 }
@@ -38,30 +38,39 @@ interface Snapshot {
   readonly choices: Readonly<Choices>;
 }
 
-/** In milliseconds; each one is drawn from this range. */
+/** A range of times between blocks, in milliseconds. Each wait is drawn from it at random. */
 export type Interval = readonly [shortest: number, longest: number];
 
-/** So many empty blocks in a row are not executed one by one. */
+/** From this many empty blocks in a row, they are added in bulk instead of being executed one by one. */
 const MANY_BLOCKS = 100;
 
 export class DevelopmentChain {
-  /** Whether each transaction gets a block at once. */
+  /** Whether each transaction is mined into a block as soon as it arrives. */
   automine = true;
   interval: Interval | undefined;
   choices: Choices = { coinbase: createZeroAddress() };
   clock: Clock = new Clock();
-  /** Changes when the chain is replaced: tools then forget what they have deployed. */
+  /**
+   * A random id that changes when the chain is reset or replaced. Tools then discard their records of what they have
+   * deployed.
+   */
   instance: Uint8Array = randomBytes(32);
   private readonly client: ExecutionClient;
   private readonly genesis: ExecutedBlock;
   private readonly onError: (error: unknown) => void;
   private readonly turns = new OneAtATime();
   private readonly snapshots = new Map<number, Snapshot>();
-  /** Numbers are not given again: a test could restore the snapshot of another one. */
+  /**
+   * The highest snapshot id so far. Ids are never reused, or a test with an old id could restore another test's
+   * snapshot.
+   */
   private lastSnapshot = 0;
   private timer: NodeJS.Timeout | undefined;
 
-  /** @param onError - Called if a block that nothing waits for could not be created. */
+  /**
+   * @param onError - Called if interval mining fails to create a block, since no request is waiting to receive that
+   *   error.
+   */
   constructor(client: ExecutionClient, onError: (error: unknown) => void) {
     this.client = client;
     this.genesis = client.chain.genesis;
@@ -69,12 +78,15 @@ export class DevelopmentChain {
     client.proposal = () => this.proposal();
   }
 
-  /** That of the head. */
+  /** The head block's timestamp. */
   get timestamp(): number {
     return timestampOf(this.client.chain.head);
   }
 
-  /** Puts a transaction into the pool and, by default, into a block. @throws Rejection */
+  /**
+   * Adds a transaction to the pool, and mines it at once if `automine` is on.
+   * @throws Rejection if the transaction is refused.
+   */
   async send(tx: TypedTransaction): Promise<Hex> {
     const { baseFee } = this.client;
     if (this.automine && feeCapOf(tx) < baseFee) {
@@ -87,8 +99,8 @@ export class DevelopmentChain {
   }
 
   /**
-   * Creates blocks, the first one with all transactions that fit.
-   * @param intervalSeconds - Between them; 0 leaves that to the clock.
+   * Mines `count` blocks. The first one takes all pending transactions that fit.
+   * @param intervalSeconds - The time between the blocks' timestamps. With 0, the clock decides.
    */
   mine(count: number = 1, intervalSeconds: number = 0): Promise<void> {
     return this.turns.run(async () => {
@@ -111,7 +123,7 @@ export class DevelopmentChain {
     });
   }
 
-  /** Creates blocks at an interval; undefined ends that. */
+  /** Starts mining blocks at an interval, or stops doing so if `interval` is undefined. */
   mineEvery(interval: Interval | undefined): void {
     clearTimeout(this.timer);
     this.interval = interval;
@@ -128,14 +140,17 @@ export class DevelopmentChain {
     return this.turns.run(() => this.client.edit(work));
   }
 
-  /** Drops the waiting transactions of a sender, or all. */
+  /** Drops one sender's pending transactions, or everyone's if no sender is given. */
   dropWaiting(sender?: Address): void {
     for (const tx of this.waiting()) {
       if (sender?.equals(tx.getSenderAddress()) ?? true) this.client.pool.drop(hashOf(tx));
     }
   }
 
-  /** @returns the number of the snapshot, from 1. */
+  /**
+   * Saves the head, the pool, the clock and the block settings, so that `revert` can restore them.
+   * @returns the snapshot's id, counted from 1.
+   */
   snapshot(): Promise<number> {
     return this.turns.run(async () => {
       const { head } = this.client.chain;
@@ -145,7 +160,7 @@ export class DevelopmentChain {
     });
   }
 
-  /** Restores a snapshot, and deletes it and later ones. */
+  /** Restores a snapshot, and deletes it along with all later snapshots. Returns false for an unknown id. */
   revert(id: number): Promise<boolean> {
     return this.turns.run(async () => {
       const snapshot = this.snapshots.get(id);
@@ -158,7 +173,10 @@ export class DevelopmentChain {
     });
   }
 
-  /** Removes the last blocks and their transactions. @throws RpcError if there are fewer. */
+  /**
+   * Removes the last `depth` blocks and their transactions.
+   * @throws RpcError if the chain has fewer blocks.
+   */
   rollback(depth: number): Promise<void> {
     return this.turns.run(async () => {
       const { chain } = this.client;
@@ -168,7 +186,7 @@ export class DevelopmentChain {
     });
   }
 
-  /** Returns to the first block. */
+  /** Resets the chain to its genesis block. */
   reset(): Promise<void> {
     return this.turns.run(async () => {
       this.snapshots.clear();
@@ -196,7 +214,7 @@ export class DevelopmentChain {
     });
   }
 
-  /** Replaces the chain, and empties the pool. Earlier snapshots stay valid. */
+  /** Replaces the chain with a saved state, and empties the pool. Earlier snapshots stay valid. */
   load(state: SavedState): Promise<void> {
     return this.turns.run(async () => {
       const { chain, nodes } = this.client;
@@ -219,25 +237,25 @@ export class DevelopmentChain {
 
   private async restore(head: ExecutedBlock, waiting: readonly TypedTransaction[]): Promise<void> {
     const { chain, pool } = this.client;
-    // The state may have been changed since.
+    // Store the block again, because a test may have edited its state since, which changes the stored state root.
     await chain.add(head);
     await chain.adopt(head.hash, { safe: head.hash, finalized: head.hash });
     pool.clear();
     for (const tx of waiting) {
-      // Its sender may be unable to pay in this state.
+      // Ignore rejections, because the sender may be unable to pay in the restored state.
       await pool.add(tx).catch((error: unknown) => {
         if (!(error instanceof Rejection)) throw error;
       });
     }
   }
 
-  /** A block for each transaction that can be executed. */
+  /** Mines one block for each executable transaction in the pool. */
   private async mineEach(): Promise<void> {
     for (;;) {
       const [tx] = this.client.candidates();
       if (tx === undefined) return;
       const { block } = await this.propose([tx]);
-      // An earlier transaction has spent what this one needs.
+      // If the block came out empty, an earlier transaction has spent the funds that this one needs, so drop it.
       if (block.transactions.length === 0) this.client.pool.drop(hashOf(tx), UNPAYABLE);
     }
   }
@@ -273,7 +291,10 @@ function timestampOf({ block }: ExecutedBlock): number {
   return Number(block.header.timestamp);
 }
 
-/** Different in each block, and the same in each run of a test. */
+/**
+ * Returns a block's "random" value, which is just its number. It differs between blocks, but is the same in every run
+ * of a test.
+ */
 function randomAt(number: number): Uint8Array {
   const random = new Uint8Array(32);
   new DataView(random.buffer).setBigUint64(24, BigInt(number));

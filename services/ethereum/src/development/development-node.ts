@@ -1,4 +1,7 @@
-/** An Ethereum node for development: ready within a second, in this process, and gone with it. */
+/**
+ * An Ethereum node for development. It starts within a second, runs inside this process, and keeps nothing once the
+ * process exits.
+ */
 
 import type { AllowedOrigins } from "@quorate/http";
 import type { Address, PeerWarnings, PortTls } from "@quorate/net";
@@ -23,21 +26,21 @@ import { REQUEST_BYTES } from "./saved-state.ts";
 import { Wallet } from "./wallet.ts";
 
 export interface DevelopmentOptions {
-  /** Default 31337, as on other development chains. */
+  /** The chain id. Default: 31337, as on other development chains. */
   readonly chainId?: number;
-  /** Default `osaka`. */
+  /** The hardfork whose rules apply. Default: `osaka`. */
   readonly hardfork?: HardforkName;
   /** Private keys of the funded accounts. Default: those of Hardhat and Foundry. */
   readonly keys?: readonly Hex[];
-  /** Web pages that may use the node. Default: all. */
+  /** The origins of the web pages that may use the node. Default: all. */
   readonly origins?: AllowedOrigins;
   readonly tls?: PortTls | undefined;
   readonly warnings?: PeerWarnings | undefined;
-  /** For metrics. */
+  /** The registry to which the node reports its metrics. */
   readonly registry?: Registry | undefined;
-  /** A line of Solidity's `console.log`. Default: printed. */
+  /** Receives each line from Solidity's `console.log`. By default the line is printed. */
   readonly onLog?: (line: string) => void;
-  /** An error of the node itself. Default: printed. */
+  /** Called for an internal error in the node. By default the error is printed. */
   readonly onBug?: (context: string, error: unknown) => void;
 }
 
@@ -45,7 +48,8 @@ const DEFAULTS = defaultsOf(settings);
 const GAS_LIMIT = 30_000_000n;
 const GWEI = 1_000_000_000n;
 /**
- * Hardhat's helpers for tests refuse other names than those of Hardhat and Foundry.
+ * The client version starts with "anvil" because Hardhat's test helpers refuse any node that is not named like
+ * Hardhat's or Foundry's.
  */
 const VERSION = "anvil/quorate/0.1.0";
 
@@ -83,6 +87,7 @@ export class DevelopmentNode {
   }
 
   /**
+   * Creates a node with a new chain in memory.
    * @example
    * const node = await DevelopmentNode.create();
    * const { port } = await node.listen({ host: "127.0.0.1", port: 8545 });
@@ -102,12 +107,15 @@ export class DevelopmentNode {
     return new DevelopmentNode(client, wallet, log, options);
   }
 
-  /** @throws ListenError */
+  /**
+   * Starts serving JSON-RPC, and returns the bound address.
+   * @throws ListenError if the address cannot be bound.
+   */
   listen(address: Address): Promise<Address> {
     return this.endpoint.listen(address);
   }
 
-  /** For operators. The chain has no validators, and so no votes. */
+  /** The operators' interface to the chain. A development chain has no validators, so voting and staking do nothing. */
   get inspection(): ChainInspection {
     return inspectionOf(this.client, {
       validators: () => Promise.resolve([]),
@@ -116,7 +124,7 @@ export class DevelopmentNode {
     });
   }
 
-  /** For the status of a node. */
+  /** Returns the chain's metrics for the node's status report. */
   stats(): Readonly<Record<string, number>> {
     const { chain, pool } = this.client;
     const height = numberOf(chain.head);

@@ -1,8 +1,9 @@
 /**
  * Adds many empty blocks to a development chain, without executing each.
  *
- * An empty block only stores the hash of its parent and its time in two contracts, and nearly all of its cost is the new state root.
- * Here only the last block gets a new state, with the writes of all. The others have the state from before.
+ * An empty block only writes its parent's hash and its timestamp into two system contracts, and nearly all of its cost
+ * is computing the new state root. So only the last block gets a new state here, with the writes of all of them. The
+ * others keep the previous state.
  */
 
 import { setImmediate as otherEvents } from "node:timers/promises";
@@ -17,13 +18,16 @@ import { slotKey, startWrites } from "../execution/system-contracts.ts";
 import { withEntries } from "../execution/tries.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 
-/** By contract and slot. */
+/** Pending storage writes, by contract and slot. */
 type Writes = Map<Address, Map<bigint, Uint8Array>>;
 
-/** Blocks that become canonical together. Other calls are served in between. */
+/** How many blocks are made canonical at a time. Other requests are served between these batches. */
 const AT_ONCE = 256;
 
-/** @param propose - Called for each block, with its parent. */
+/**
+ * Appends `count` empty blocks to the chain.
+ * @param propose - Returns the proposal for each block, given its parent.
+ */
 export async function addEmptyBlocks(
   client: ExecutionClient,
   count: number,
@@ -50,14 +54,14 @@ export async function addEmptyBlocks(
 
 function collect(writes: Writes, header: BlockHeader): void {
   for (const { address, slot, value } of startWrites(header)) {
-    // The root of the beacon chain is 0 in every block, so its slots stay empty.
+    // Skip zero values. The beacon root is 0 in every block here, so its slots stay empty.
     if (value.every((byte) => byte === 0)) continue;
     const slots = writes.get(address) ?? new Map<bigint, Uint8Array>();
     writes.set(address, slots.set(slot, value));
   }
 }
 
-/** The root of the state after `parent` and the writes. */
+/** Applies the writes to the state after `parent`, and returns the new state root. */
 async function stateWith(
   client: ExecutionClient,
   parent: ExecutedBlock,

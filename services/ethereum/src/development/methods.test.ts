@@ -81,7 +81,7 @@ test("transactions that an account sends at the same time get different nonces",
     new Wallet(keysByAddress(DEVELOPMENT_KEYS)),
     new ConsoleLog(() => {}),
   );
-  // In one turn of the event loop, as a WebSocket delivers them.
+  // Send all three in the same turn of the event loop, as happens when a WebSocket delivers them together.
   await Promise.all([1, 2, 3].map(() => methods["eth_sendTransaction"]!([PAYMENT])));
   assert.equal(numberOf(client.chain.head), 3);
 });

@@ -1,6 +1,6 @@
 /**
- * The methods with which tests control a development chain. Hardhat and Foundry have the same ones
- * with different prefixes.
+ * The RPC methods with which tests control a development chain. Hardhat and Foundry offer the same methods, under the
+ * prefixes `hardhat_` and `anvil_`.
  */
 
 import { bytesToHex, hexToBytes } from "@ethereumjs/util";
@@ -36,7 +36,7 @@ export function developmentMethods(
   wallet: Wallet,
   log: ConsoleLog,
 ): Methods {
-  // These began with ganache.
+  // These methods originated in Ganache, so they are also offered under its `evm_` prefix.
   const oldest: Methods = {
     ...timeMethods(chain),
     snapshot: async () => hex(await chain.snapshot()),
@@ -65,7 +65,7 @@ function prefixed(prefix: string, methods: Methods): Methods {
   );
 }
 
-/** A method that returns true. */
+/** Wraps a handler so that the RPC method returns true once the work is done. */
 function done(work: Method): Method {
   return async (params) => {
     await work(params);
@@ -73,7 +73,7 @@ function done(work: Method): Method {
   };
 }
 
-/** Changes of accounts. */
+/** The methods that change accounts directly, without a transaction. */
 function accountMethods({ client }: RpcNode, chain: DevelopmentChain): Methods {
   const edit = (account: AccountOverride) => chain.edit((vm) => applyOverrides(vm, [account]));
   const set = (read: (values: readonly unknown[]) => Omit<AccountOverride, "address">): Method => {
@@ -133,7 +133,7 @@ function historyMethods({ client: { rules } }: RpcNode, chain: DevelopmentChain)
   return {
     reset: done(([given]) => {
       const { forking, ...others } = optional(fields, given, "options") ?? {};
-      // viem sends `forking` without values.
+      // viem always sends a `forking` object, so refuse only if it contains a value.
       if (Object.values(optional(fields, forking, "forking") ?? {}).some((each) => each !== null)) {
         throw refused(
           "this node cannot fork another chain: deploy the contracts, or use hardhat_setCode",
@@ -214,7 +214,7 @@ function descriptionMethods({ client, version }: RpcNode, chain: DevelopmentChai
   };
 }
 
-/** A number as 32 bytes. */
+/** Parses a numeric parameter into a 32-byte word. */
 function wordOf(value: unknown, name: string): Uint8Array {
   return hexToBytes(word(quantity(value, name)));
 }

@@ -1,23 +1,23 @@
-/** The methods that decide when a development chain creates blocks, and with which time. */
+/** The RPC methods that control when a development chain mines blocks, and which timestamps they get. */
 
 import { invalidParams } from "../rpc/errors.ts";
 import type { Method, Methods } from "../rpc/method.ts";
 import { flag, list, optional, options, wholeNumber } from "../rpc/parameters.ts";
 import type { DevelopmentChain, Interval } from "./development-chain.ts";
 
-/** Blocks of one call. */
+/** The most blocks that one call may mine. */
 const BLOCKS = 100_000;
-/** Timers with a longer time would fire at once. */
+/** The longest mining interval. A Node.js timer with a longer delay would fire at once. */
 const INTERVAL_MS = 2 ** 31 - 1;
 /**
- * `evm_setIntervalMining` takes seconds in anvil and milliseconds in Hardhat, and this node serves the clients of both. A number
- * below this one means seconds.
+ * `evm_setIntervalMining` takes seconds in anvil and milliseconds in Hardhat, and this node serves the clients of both.
+ * So a value below this threshold is read as seconds, and any other as milliseconds.
  */
 const LEAST_MS = 100;
-/** A larger timestamp is in milliseconds, as from `Date.now()`. */
+/** A timestamp above this value is taken to be in milliseconds, as from `Date.now()`. */
 const LAST_SECOND = 10 ** 12;
 
-/** Without a prefix. */
+/** The methods that change the chain's time. The caller adds the prefixes to their names. */
 export function timeMethods(chain: DevelopmentChain): Methods {
   return {
     increaseTime: ([seconds]) => chain.clock.increase(wholeNumber(seconds, "seconds")),
@@ -34,7 +34,10 @@ export function timeMethods(chain: DevelopmentChain): Methods {
   };
 }
 
-/** With their prefixes, on which parameters and units depend. */
+/**
+ * The methods that mine blocks. They are listed with their prefixes, because parameters and units differ between
+ * `evm_`, `anvil_` and `hardhat_`.
+ */
 export function miningMethods(chain: DevelopmentChain): Methods {
   const mine: Method = async ([count, interval]) => {
     const blocks = optional(blockCount, count, "blocks");
@@ -67,13 +70,16 @@ export function miningMethods(chain: DevelopmentChain): Methods {
     },
     anvil_setBlockTimestampInterval: ([seconds]) =>
       setTimestampInterval(wholeNumber(seconds, "interval")),
-    // Hardhat lacks it; viem sends milliseconds.
+    // Hardhat itself has no such method, but viem calls it in Hardhat mode, with milliseconds.
     hardhat_setBlockTimestampInterval: ([ms]) =>
       setTimestampInterval(wholeNumber(ms, "interval") / 1000),
   };
 }
 
-/** In anvil, a block for each transaction and blocks at an interval exclude each other. In Hardhat they do not. */
+/**
+ * The methods that switch automining and interval mining. In anvil the two modes exclude each other, while in Hardhat
+ * both can be on.
+ */
 function modeMethods(chain: DevelopmentChain): Methods {
   let isExclusive = false;
   const setAutomine: Method = ([on]) => {
@@ -101,7 +107,10 @@ function modeMethods(chain: DevelopmentChain): Methods {
   };
 }
 
-/** A number or a range; undefined for 0. */
+/**
+ * Parses a mining interval, given as one number or as a range. Returns undefined for 0, which turns interval mining
+ * off.
+ */
 function readInterval(value: unknown, unitMs: number): Interval | undefined {
   const [first, last = first] = Array.isArray(value) ? list(value, "interval", 2) : [value];
   const [shortest, longest] = [

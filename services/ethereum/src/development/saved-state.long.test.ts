@@ -18,7 +18,7 @@ test("another node continues a saved chain, with its blocks, logs, earlier state
   const [first, head] = [await saved.getBlock({ blockTag: "earliest" }), await saved.getBlock()];
   const state = await saved.dumpState();
 
-  // Its first block is another one.
+  // Fund different accounts, so that this node has a different genesis block from the saved one.
   const { url } = await startNode(t, { keys: DEVELOPMENT_KEYS.slice(0, 1) });
   const client = viemClient(url);
   await client.mine({ blocks: 4 });
@@ -33,7 +33,7 @@ test("another node continues a saved chain, with its blocks, logs, earlier state
   await client.writeContract({ ...token, functionName: "transfer", args: [bob.address, 1n] });
   assert.equal(await client.readContract(balance), 4n);
   assert.ok((await client.getBlock()).timestamp >= head.timestamp + 3600n);
-  // Returns BLOCKHASH(2).
+  // This bytecode returns BLOCKHASH(2).
   assert.equal((await call(url, "eth_call", { data: "0x6002405f5260205ff3" })).result, head.hash);
   await client.revert({ id });
   assert.deepEqual(await client.getBlock(), own);
@@ -46,6 +46,6 @@ test("a state that is damaged, of anvil or of another chain is refused", async (
     (await call(url, "anvil_loadState", given)).error!.message;
   assert.match(await refusal(state), /of chain 31337 .* this is chain 5/);
   assert.match(await refusal(state.slice(0, -2)), /damaged/);
-  // Longer than requests to a chain with validators may be.
+  // This request is larger than a chain with validators would accept, but a development node must still read it.
   assert.match(await refusal(`0x1f8b${"00".repeat(3 << 20)}`), /states of anvil/);
 });

@@ -1,6 +1,6 @@
 /**
- * Sets what a function of a token returns, such as a balance. The layout of its storage is unknown, so each slot that the function
- * reads is tried.
+ * Makes an ERC-20 token's getter, such as `balanceOf`, return a chosen amount. The token's storage layout is unknown,
+ * so this tries each slot that the getter reads.
  */
 
 import {
@@ -20,7 +20,10 @@ import { word } from "../rpc/format.ts";
 /** The selectors of ERC-20. */
 const GETTERS = { balanceOf: "0x70a08231", allowance: "0xdd62ed3e" } as const;
 
-/** The change after which the getter returns `amount`. @throws RpcError if no single slot has that effect. */
+/**
+ * Finds the storage change that makes the getter return `amount`.
+ * @throws RpcError if no single slot has that effect.
+ */
 export async function tokenOverride(
   client: ExecutionClient,
   token: Address,
@@ -39,7 +42,7 @@ export async function tokenOverride(
   };
   for (const { address, storageKeys } of accessList) {
     for (const slot of storageKeys) {
-      // With two values, since the getter may return one of them anyway.
+      // Test the slot with two different values, because the getter might happen to return one of them anyway.
       if (!(await returns(address, slot, amount)) || !(await returns(address, slot, amount ^ 1n)))
         continue;
       const stateDiff = [{ key: hexToBytes(slot), value: hexToBytes(word(amount)) }];

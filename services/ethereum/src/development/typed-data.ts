@@ -1,4 +1,4 @@
-/** Signatures of structured data (EIP-712). */
+/** Signs typed structured data (EIP-712). */
 
 import { invalidParams } from "../rpc/errors.ts";
 import { fields } from "../rpc/parameters.ts";
@@ -6,14 +6,15 @@ import { fields } from "../rpc/parameters.ts";
 type Types = Readonly<Record<string, readonly { name: string; type: string }[] | undefined>>;
 
 /**
- * @param given - `{ domain, types, primaryType, message }`, or its JSON.
- * @throws RpcError
+ * Signs typed data with a private key.
+ * @param given - `{ domain, types, primaryType, message }`, as an object or as JSON.
+ * @throws RpcError if the data is invalid.
  */
 export async function signTypedData(given: unknown, key: Uint8Array): Promise<string> {
   const { signTyped } = await import("micro-eth-signer");
   try {
     const data = fields(typeof given === "string" ? JSON.parse(given) : given, "typed data");
-    // The library checks the shapes.
+    // The casts are safe because the signing library validates the data's shape.
     const types = fields(data["types"], "types") as Types;
     const domain = declared(types, "EIP712Domain", data["domain"] ?? {});
     const message = declared(types, String(data["primaryType"]), data["message"] ?? {});
@@ -23,7 +24,10 @@ export async function signTypedData(given: unknown, key: Uint8Array): Promise<st
   }
 }
 
-/** Drops the fields that a type does not declare. Clients send them, and the library rejects them. */
+/**
+ * Removes the fields that a type does not declare, because clients send such fields and the signing library rejects
+ * them.
+ */
 function declared(types: Types, type: string, value: unknown): unknown {
   if (Array.isArray(value))
     return value.map((item) => declared(types, type.replace(/\[\d*\]$/, ""), item));

@@ -1,4 +1,6 @@
-/** The methods for accounts for which a development node signs, or that it impersonates. */
+/**
+ * The RPC methods that sign and send for a development node's own accounts, and for the accounts that it impersonates.
+ */
 
 import { bytesToHex } from "@ethereumjs/util";
 import { OneAtATime } from "@quorate/kernel";
@@ -33,7 +35,7 @@ export function walletMethods({ client, send }: RpcNode, wallet: Wallet): Method
   return {
     eth_accounts: () => wallet.addresses,
     eth_requestAccounts: () => wallet.addresses,
-    // Two at once would get the same nonce.
+    // Send one transaction at a time, because two concurrent ones would be given the same nonce.
     eth_sendTransaction: ([given]) => sending.run(async () => send(await signed(given))),
     eth_sendUnsignedTransaction: ([given]) => {
       const message = readMessage(given);

@@ -1,4 +1,7 @@
-/** Signs for the funded accounts of a development chain, and sends for accounts that it impersonates. */
+/**
+ * A development chain's wallet. It signs transactions for the funded accounts, and fakes signatures for impersonated
+ * ones.
+ */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
 import { type Address, bytesToBigInt } from "@ethereumjs/util";
@@ -19,7 +22,10 @@ export class Wallet {
     return [...this.keys.keys()];
   }
 
-  /** Undefined if the account has no key here and is not impersonated. */
+  /**
+   * Signs a transaction for `sender`. Returns undefined if the wallet has no key for that account and does not
+   * impersonate it.
+   */
   sign(tx: TypedTransaction, sender: Address): TypedTransaction | undefined {
     const key = this.keys.get(sender.toString());
     if (key !== undefined) return withSender(tx.sign(key), sender);
@@ -27,13 +33,16 @@ export class Wallet {
     return impersonate(tx, sender);
   }
 
-  /** Undefined for an account that is not in the wallet. */
+  /** Returns an account's private key, or undefined if the account is not in the wallet. */
   keyOf(signer: Address): Uint8Array | undefined {
     return this.keys.get(signer.toString());
   }
 }
 
-/** The signature is not a real one, but different for each sender, and so is the hash of the transaction. */
+/**
+ * Gives a transaction a fake signature and attributes it to `sender`. The signature contains the sender's address, so
+ * that equal transactions from different senders get different hashes.
+ */
 export function impersonate(tx: TypedTransaction, sender: Address): TypedTransaction {
   return withSender(tx.addSignature(0n, bytesToBigInt(sender.bytes), 1n, true), sender);
 }

@@ -1,9 +1,8 @@
 /**
- * Executes the transactions of a block, one after the other, and computes its header.
+ * Executes a block's transactions in order, and computes its header.
  *
- * The same code builds blocks and validates them: a block is valid if its execution gives its own
- * header. The library's builder is not used, since it creates the whole block again for each
- * transaction.
+ * The same code builds blocks and validates them: a block is valid if executing it reproduces its header. We do not use
+ * the block builder of EthereumJS, because it recreates the whole block for each transaction.
  */
 
 import { Block, type BlockHeader, createBlockHeader, type HeaderData } from "@ethereumjs/block";
@@ -24,7 +23,7 @@ import { listRoot } from "./tries.ts";
 import { beginBlock, endBlock } from "./system-contracts.ts";
 import { blobGasOf } from "./transactions.ts";
 
-/** What a block decides before its transactions are known. */
+/** The header fields that are decided before the block's transactions are known. */
 export type BlockStart = Pick<
   HeaderData,
   | "parentHash"
@@ -46,7 +45,7 @@ export class BlockExecution {
   private readonly rules: Common;
   private readonly start: BlockStart;
   private readonly offenders: readonly string[];
-  /** With the header as far as it is known. */
+  /** A provisional block for the EVM to run in. Its header has only the fields that are known from the start. */
   readonly block: Block;
   private readonly receipts: Receipt[] = [];
   private readonly encoded: Uint8Array[] = [];
@@ -62,8 +61,9 @@ export class BlockExecution {
   }
 
   /**
-   * @param vm - On the state after the parent, inside a checkpoint.
-   * @param offenders - Validators that lose their stakes.
+   * Starts a block, and makes the system writes that precede its transactions.
+   * @param vm - A VM on the parent's state, inside a checkpoint.
+   * @param offenders - The validators whose stakes this block slashes.
    */
   static async begin(
     vm: VM,
@@ -80,7 +80,7 @@ export class BlockExecution {
     return this.block.header.baseFeePerGas!;
   }
 
-  /** Up to the gas limit of the block. */
+  /** The gas that is left under the block's gas limit. */
   get gasLeft(): bigint {
     return this.block.header.gasLimit - this.gasUsed;
   }
@@ -93,8 +93,9 @@ export class BlockExecution {
   }
 
   /**
-   * @param options - For blocks that are only simulated.
-   * @throws an error of the library if the transaction must not be in the block.
+   * Executes a transaction, and appends it to the block.
+   * @param options - Overrides for blocks that are only simulated.
+   * @throws an EthereumJS error if the transaction is not valid in this block.
    */
   async include(
     tx: TypedTransaction,
@@ -119,7 +120,7 @@ export class BlockExecution {
     return result;
   }
 
-  /** Ends the block. Its state is in the trie, but not committed yet. */
+  /** Finishes the block and computes its header. The resulting state is in the trie, but is not committed yet. */
   async seal(): Promise<ExecutedBlock> {
     const { vm, rules, transactions, receipts, offenders } = this;
     const requestsHash = await endBlock(vm);

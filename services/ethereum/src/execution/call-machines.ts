@@ -1,4 +1,7 @@
-/** Machines for calls. Each call has one of its own, so that a long one does not delay the others. */
+/**
+ * A pool of virtual machines for calls such as `eth_call`. Each call gets its own machine, so that a long call does not
+ * delay the others.
+ */
 
 import { setImmediate as otherEvents } from "node:timers/promises";
 
@@ -6,7 +9,7 @@ import type { VM } from "@ethereumjs/vm";
 
 import { type Base, Machine, type MachineOptions } from "./machine.ts";
 
-/** Machines that are kept for further calls, with the accounts that they have read. */
+/** How many idle machines are kept for later calls, along with their caches of accounts. */
 const IDLE = 2;
 
 export class CallMachines {
@@ -17,7 +20,7 @@ export class CallMachines {
     this.options = options;
   }
 
-  /** Runs `work` on the state of `base`. Nothing of it remains. */
+  /** Runs `work` on the state of `base`, and then discards its changes. */
   async run<T>(base: Base, work: (vm: VM) => Promise<T>): Promise<T> {
     const machine = this.idle.pop() ?? new Machine(this.options);
     try {
@@ -28,11 +31,14 @@ export class CallMachines {
   }
 }
 
-/** Lets long executions alternate. Only one of them continues at a time, so that they do not delay other events. */
+/**
+ * Time-slices long executions. Only one of them resumes in each turn of the event loop, so that together they do not
+ * starve other events.
+ */
 export class Slices {
   private last: Promise<unknown> = Promise.resolve();
 
-  /** Resolves when the caller may continue. */
+  /** Resolves when it is the caller's turn to continue. */
   next(): Promise<unknown> {
     this.last = this.last.then(() => otherEvents());
     return this.last;

@@ -1,8 +1,8 @@
-/** Bytes of clients and other nodes, before the library decodes them. */
+/** Prepares untrusted bytes from clients and other nodes for RLP decoding. */
 
 /**
- * A copy for RLP. The library copies the content of each list in a `Uint8Array`, so that many lists within each other would fill the
- * memory. It does not copy that of a `Buffer`.
+ * Copies bytes into a `Buffer` for the RLP decoder. Given a plain `Uint8Array`, the decoder copies the content of every
+ * list, so deeply nested lists could exhaust memory. Given a `Buffer`, it makes no such copies.
  */
 export function decodable(bytes: Uint8Array): Buffer {
   return Buffer.from(new Uint8Array(bytes).buffer);

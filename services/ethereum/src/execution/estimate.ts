@@ -1,8 +1,8 @@
 /**
- * The least gas limit with which a transaction succeeds.
+ * Estimates the lowest gas limit with which a transaction succeeds.
  *
- * A contract may need more than it uses, since a call gets at most 63/64 of what is left. So the
- * limit is searched between what was used and the maximum, with a tolerance of 1.5 %.
+ * A contract may need a higher limit than the gas that it uses, because a nested call gets at most 63/64 of the
+ * remaining gas. So this does a binary search between the gas used and the maximum, to within 1.5 %.
  */
 
 import type { RunTxResult } from "@ethereumjs/vm";
@@ -11,14 +11,17 @@ export type Attempt = (gas: bigint) => Promise<RunTxResult>;
 
 export type Estimate =
   | { readonly type: "gas"; readonly gas: bigint }
-  /** It fails with any limit. */
+  /** The transaction fails even with the maximum gas limit. */
   | { readonly type: "failed"; readonly result: RunTxResult };
 
 const TOLERANCE = 66n;
-/** What a call with a value gives its recipient for nothing. */
+/** The free gas that a call which transfers ether gives to its recipient. */
 const STIPEND = 2300n;
 
-/** @param attempt - Runs the transaction with a gas limit. Must not fail for a limit of `minimum`. */
+/**
+ * Searches for the gas limit between `minimum` and `maximum`.
+ * @param attempt - Runs the transaction with a given gas limit. It must not throw for a limit of `minimum`.
+ */
 export async function estimateGas(
   attempt: Attempt,
   minimum: bigint,
@@ -29,7 +32,8 @@ export async function estimateGas(
   const used = result.totalGasSpent;
   let low = used - 1n;
   let high = maximum;
-  // Enough for most transactions: the refund is paid only at the end.
+  // Start with a guess that suffices for most transactions. It adds back the refund, because that is paid only after
+  // execution.
   const guess = ((used + result.gasRefund + STIPEND) * 64n) / 63n;
   const isPlain = result.execResult.executionGasUsed === 0n;
   const first = isPlain && result.gasRefund === 0n ? used : guess;
@@ -38,7 +42,7 @@ export async function estimateGas(
     else low = first;
   }
   while (high - low > 1n && (high - low) * TOLERANCE > high) {
-    // Most limits are close to the lower end.
+    // Bias the search towards the lower end, where most results lie: try at most twice the lower bound.
     const middle = (low + high) / 2n;
     const gas = middle > low * 2n ? low * 2n : middle;
     if (await succeeds(attempt, gas, minimum)) high = gas;

@@ -10,9 +10,9 @@ export interface GenesisAccount {
 }
 
 export interface Genesis {
-  /** By address. */
+  /** The initial accounts, by address. */
   readonly accounts: ReadonlyMap<string, GenesisAccount>;
-  /** In seconds. */
+  /** The genesis block's time, in Unix seconds. */
   readonly timestamp: number;
   readonly gasLimit: bigint;
   readonly baseFeePerGas: bigint;

@@ -1,6 +1,6 @@
 /**
- * The first block. Validators with the same settings create the same one, so that nothing has to be
- * exchanged before a chain starts.
+ * Creates the genesis block. Validators with the same settings create the same block, so they need not exchange
+ * anything before the chain starts.
  */
 
 import { Block, createBlockHeader } from "@ethereumjs/block";
@@ -21,9 +21,9 @@ import type { Hex } from "./transactions.ts";
 import type { GenesisAccount, Genesis } from "./genesis-state.ts";
 
 /**
- * Deploys contracts to addresses that depend only on their code (EIP-1014). Compilers and wallets
- * expect it on every chain, and its own deployment by a signed transaction from the year 2018
- * depends on gas prices that no longer exist.
+ * The standard CREATE2 factory, which deploys contracts to addresses that depend only on their code (EIP-1014).
+ * Compilers and wallets expect it on every chain. It is part of the genesis state because its usual deployment, a
+ * transaction signed in 2018, depends on gas prices that no longer apply.
  */
 const DEPLOYMENT_FACTORY = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
 
@@ -55,7 +55,7 @@ const CONTRACTS: ReadonlyMap<string, GenesisAccount> = new Map([
   [MULTICALL, { balance: 0n, nonce: 1n, code: MULTICALL_CODE }],
 ]);
 
-/** Writes the first state and creates its block. `vm` is on the empty state. */
+/** Writes the genesis state and creates its block. The VM must start on the empty state. */
 export async function createGenesis(
   { stateManager }: VM,
   rules: Rules,

@@ -1,14 +1,16 @@
 /**
- * Keccak-256 with a memory for short inputs. Execution hashes the same addresses, topics and keys of storage again and again, and
- * a hash takes as long as a hundred instructions of a contract.
+ * Keccak-256 with a cache for short inputs. Execution hashes the same addresses, topics and storage keys again and
+ * again, and one hash takes as long as a hundred EVM instructions.
  */
 
 import { keccak_256 } from "@noble/hashes/sha3.js";
 import wasm from "hash-wasm/dist/keccak.umd.min.js";
 
-/** Two words, as for the key of a mapping's entry. */
+/** The longest input that is cached. It is two words, which is what Solidity hashes to locate an entry of a mapping. */
 const SHORT_BYTES = 64;
-/** Of one generation. When it is full, the older one is dropped. */
+/**
+ * The cache has two generations of at most this many entries. When the recent one is full, it replaces the older one.
+ */
 const MOST = 20_000;
 
 let recent = new Map<string, Uint8Array>();
@@ -16,12 +18,14 @@ let older: ReadonlyMap<string, Uint8Array> = new Map();
 
 let hasher: Awaited<ReturnType<typeof wasm.createKeccak>> | undefined;
 
-/** Changes to WebAssembly, which is four to seven times as fast but cannot be loaded synchronously. */
+/**
+ * Switches to the WebAssembly implementation, which is four to seven times as fast but cannot be loaded synchronously.
+ */
 export async function loadFastHashing(): Promise<void> {
   hasher ??= await wasm.createKeccak(256);
 }
 
-/** The result is shared: it must not be changed. */
+/** Hashes `data`. The result may be shared through the cache, so the caller must not modify it. */
 export function keccak256(data: Uint8Array): Uint8Array {
   if (data.length > SHORT_BYTES) return compute(data);
   const key = Buffer.from(data.buffer, data.byteOffset, data.length).toString("latin1");

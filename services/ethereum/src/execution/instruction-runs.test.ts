@@ -12,7 +12,10 @@ const rules = new Rules({ chainId: 7, hardfork: "osaka" });
 const PIECES = 30;
 const PROGRAMS = Number(process.env["QUORATE_SEEDS"] ?? 2) * 75;
 
-/** Pieces of eight bytes that use memory, jump, compute, hide destinations in an operand, or have any instruction. The last is cut short. */
+/**
+ * Generates a random program from eight-byte pieces. A piece uses memory, jumps, computes, hides a jump destination in
+ * an operand, or has an arbitrary instruction. The last piece is truncated.
+ */
 function programOf(random: Random): Uint8Array {
   const pieces = Array.from({ length: PIECES }, () => {
     const [small, target] = [random.below(70), 8 * random.below(PIECES)];
@@ -37,7 +40,7 @@ async function resultOf(evm: EVM, code: Uint8Array, gasLimit: bigint) {
   await evm.journal.cleanup();
   evm.transientStorage.clear();
   const { stack, memory, memoryWordCount, programCounter } = runState!;
-  // A failed instruction may have counted memory that it could not pay.
+  // Compare at most 1 KiB, because a failed instruction may have raised the memory size by more than it could pay for.
   const content = bytesToHex(memory.read(0, Math.min(Number(memoryWordCount) * 32, 1024)));
   return [executionGasUsed, exceptionError?.error, programCounter, stack.getStack(), content];
 }

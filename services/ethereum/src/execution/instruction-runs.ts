@@ -1,9 +1,10 @@
 /**
- * Executes runs of simple instructions in one step of the library's interpreter.
+ * Speeds up the EthereumJS interpreter by executing a whole run of simple instructions in one of its steps.
  *
- * That interpreter awaits each instruction, and analyses the whole code of a contract again for each call. Most instructions have a
- * fixed price and read no state. Here each of them continues with the following ones of its kind, by the library's own handlers, on
- * code that was analysed once. The interpreter takes over at any other instruction, and at all of them while a tracer watches.
+ * That interpreter awaits every instruction, and analyses a contract's code anew for every call. But most instructions
+ * have a fixed gas price and read no state. We replace each such instruction with one that goes on to execute the
+ * simple instructions after it, using the library's own handlers and a cached analysis of the code. The interpreter
+ * takes over again at any other instruction, and runs every instruction itself while a tracer is watching.
  */
 
 import type { Common } from "@ethereumjs/common";
@@ -15,16 +16,16 @@ type Frame = Parameters<Handler>[0];
 
 export interface RunOptions {
   readonly rules: Common;
-  /** Whether each instruction must be a step of its own. */
+  /** Whether a tracer is watching, in which case each instruction must be a separate step. */
   readonly isTraced: () => boolean;
-  /** Called at each jump destination. The execution waits for its promise. */
+  /** Called at each jump destination. If it returns a promise, execution waits for it. */
   readonly onDestination: () => Promise<void> | undefined;
 }
 
 interface Analysis {
-  /** 1 at each valid jump destination. */
+  /** For each position in the code, 1 if it is a valid jump destination. */
   readonly destinations: Uint8Array;
-  /** The operand of the PUSH at a position, once it has been executed. */
+  /** Caches the operand of each PUSH that has been executed, by its position in the code. */
   readonly operands: (bigint | undefined)[];
 }
 
@@ -35,10 +36,15 @@ const PUSH0 = 0x5f;
 const PUSH32 = 0x7f;
 const WORD_BYTES = 32;
 
-/** The state manager returns the same bytes for each call of a contract. */
+/**
+ * Caches each contract's analysis. The code array can serve as the key because the state manager returns the same array
+ * for every call to a contract.
+ */
 const analyses = new WeakMap<Uint8Array, Analysis>();
 
-/** Replacements for the synchronous instructions of the library, with the same names, prices and effects. */
+/**
+ * Returns replacements for the library's synchronous instructions. They have the same names, gas prices and effects.
+ */
 export function instructionRuns({ rules, isTraced, onDestination }: RunOptions): Opcode[] {
   const { opcodeMap } = getOpcodesForHF(rules);
   const own: Readonly<Record<number, Handler>> = {
@@ -103,7 +109,7 @@ function analysisOf(code: Uint8Array): Analysis {
   return analysis;
 }
 
-/** Bytes after the end of the code are 0. */
+/** Reads the operand of the PUSH at position `at`. Bytes past the end of the code count as 0. */
 function operandAt(code: Uint8Array, at: number): bigint {
   const length = code[at]! - PUSH0;
   let value = 0n;
@@ -111,13 +117,13 @@ function operandAt(code: Uint8Array, at: number): bigint {
   return value;
 }
 
-/** Whether an instruction reads or writes a word of memory that is paid for already. Then its price is fixed. */
+/** Whether an MLOAD or MSTORE touches only memory that has already been paid for. Its gas price is then fixed. */
 function usesPaidWord({ stack, memoryWordCount }: Frame, opcode: number): boolean {
   if (opcode !== MLOAD && opcode !== MSTORE) return false;
   return Number(stack.peek()[0]) + WORD_BYTES <= Number(memoryWordCount) * WORD_BYTES;
 }
 
-/** The library converts words by way of text. */
+/** A scratch buffer for converting memory words directly. The library converts them by way of strings. */
 const word = new Uint8Array(WORD_BYTES);
 const parts = new DataView(word.buffer);
 

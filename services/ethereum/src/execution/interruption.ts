@@ -1,16 +1,22 @@
 /**
- * A time limit inside precompiled contracts. They compute without a pause, for pairings some 10 ms for each 192 bytes of
- * input, so only the JavaScript engine can end them.
+ * Enforces the time limit inside precompiled contracts. They compute without yielding (a pairing takes about 10 ms per
+ * 192 bytes of input), so only the JavaScript engine's script timeout can stop them.
  */
 
 import { createContext, Script } from "node:vm";
 
 import type { VM } from "@ethereumjs/vm";
 
-/** A shorter input takes little time, and a limit costs the start of a thread. */
+/**
+ * Only inputs of at least this size run under the time limit. Shorter ones finish quickly, and enforcing the limit
+ * costs the start of a thread.
+ */
 const LONG_BYTES = 1024;
 
-/** BLAKE2F (EIP-152) has a short input, which begins with the number of rounds. Each takes some 0.3 µs. */
+/**
+ * The address of BLAKE2F (EIP-152), which can be slow despite its short input. The input begins with the number of
+ * rounds, and each round takes about 0.3 µs.
+ */
 const BLAKE2F = "9".padStart(40, "0");
 const MANY_ROUNDS = 10_000;
 
@@ -18,8 +24,9 @@ const CALL = new Script("run()");
 let context: { run?: () => unknown } | undefined;
 
 /**
- * @param leftMs - Returns the time that the current execution may still take.
- * @param timeout - Creates the error that ends it.
+ * Wraps a VM's precompiled contracts so that they are stopped when time runs out.
+ * @param leftMs - Returns how much time the current execution has left.
+ * @param timeout - Creates the error to throw on a timeout.
  */
 export function interruptPrecompiles(
   { evm }: VM,

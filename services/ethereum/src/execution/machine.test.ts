@@ -55,7 +55,7 @@ test("a call is aborted at the time limit inside a precompiled contract", async 
 test("other events run between calls of slow precompiled contracts", async () => {
   let pauses = 0;
   const machine = create({ pause: () => Promise.resolve(pauses++) });
-  // Calls MODEXP twenty times, with the input of this call.
+  // This code calls the MODEXP precompile twenty times, passing on its own input.
   const code = `0x365f5f37${"5f5f365f60055afa50".repeat(20)}` as const;
   const [length, number] = ["100".padStart(64, "0"), "f7".repeat(256)];
   const data = hexToBytes(`0x${length.repeat(3)}${number.repeat(3)}`);
@@ -69,7 +69,7 @@ test("other events run between calls of slow precompiled contracts", async () =>
 
 test("BLAKE2F computes the twelve rounds of BLAKE2b, and as many as its gas and the time limit allow", async () => {
   const address = createAddressFromString(`0x${"9".padStart(40, "0")}`);
-  /** The last block of a message: vector 5 of EIP-152. */
+  /** Builds the BLAKE2F input of EIP-152's test vector 5, a message's final block, with the given number of rounds. */
   const input = (rounds: string): Uint8Array => {
     const state =
       "48c9bdf267e6096a3ba7ca8485ae67bb2bf894fe72f36e3cf1361d5f3af54fa5d182e6ad7f520e511f6c3e2b8c68059b6bbd41fbabd9831f79217e1319cde05b";

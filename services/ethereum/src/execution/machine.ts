@@ -1,10 +1,10 @@
 /**
- * An Ethereum virtual machine on the state after any block.
+ * An Ethereum virtual machine that can run on the state after any block.
  *
- * - Work runs one at a time, inside a checkpoint that is kept or reverted as a whole.
- * - Long executions let other events of the process run, and can be given a time limit: a jump
- *   destination and a call, of which every loop contains one, count the work done.
- * - After an error the library's caches may be in an undefined state, so the machine is replaced.
+ * - It runs one piece of work at a time, inside a checkpoint that is committed or reverted as a whole.
+ * - A long execution yields to the event loop, and can be given a time limit. Progress is counted at jump destinations
+ *   and calls, because every loop passes through one of them.
+ * - After an error the library's caches may be inconsistent, so the underlying VM is replaced.
  */
 
 import { setImmediate as otherEvents } from "node:timers/promises";
@@ -26,36 +26,43 @@ import type { Hex } from "./transactions.ts";
 export interface MachineOptions {
   readonly rules: Common;
   readonly nodes: TrieNodes;
-  /** The hash of the ancestor at a height, `descendant` included. */
+  /** Returns the hash of a block's ancestor at the given height. A block counts as its own ancestor. */
   readonly ancestorOf: (descendant: Hex, number: number) => Promise<Hex | undefined>;
-  /** Maximum duration of one piece of work, without its pauses. It also ends precompiled contracts. Default: unlimited. */
+  /**
+   * The time limit for one piece of work, not counting its pauses. It also interrupts precompiled contracts. Default:
+   * unlimited.
+   */
   readonly limitMs?: number;
-  /** Resolves when a long execution may continue. Default: after other events. */
+  /**
+   * Resolves when a paused execution may continue. By default, that is after the event loop has handled other events.
+   */
   readonly pause?: () => Promise<unknown>;
   /** Called before each transaction and each call of a contract. */
   readonly onMessage?: ((message: Message) => void) | undefined;
 }
 
-/** Where work begins: a state, and the latest block that BLOCKHASH returns. */
+/** The starting point for a piece of work: a state root, and the hash of the latest block that BLOCKHASH can return. */
 export interface Base {
   readonly hash: Hex;
   readonly stateRoot: Uint8Array;
 }
 
-/** The execution of a call has taken too long. */
+/** Thrown when an execution exceeds its time limit. */
 export class ExecutionTimeout extends Error {
   override readonly name = "ExecutionTimeout";
 }
 
-/** Between two pauses, a machine executes about this many loop passes, some 5 ms. */
+/** How many units of work run between two pauses. A unit is one pass through a loop, and this many take about 5 ms. */
 const UNITS = 20_000;
-/** A call after this time is followed by a pause. */
+/**
+ * If this much time has passed since the last pause, the next EVM call causes a pause regardless of the units counted.
+ */
 const SLICE_MS = 10;
-/** A call costs about as much as this many passes of an empty loop. */
+/** The units of work that one EVM call counts for. It costs about as much as this many passes through an empty loop. */
 const CALL_UNITS = 50;
 /**
- * Writes to the caches after which they are cleared, between two blocks. They have no limit of their
- * own: those that have one lose changes if a block exceeds it.
+ * The caches are cleared between blocks once they have had this many writes. We use unbounded caches, because the
+ * library's bounded ones lose changes when a block exceeds their size.
  */
 const CACHE_WRITES = 100_000;
 
@@ -83,11 +90,10 @@ export class Machine {
 
   /**
    * Runs `work` on the state of `base`.
-   *
-   * @param keep - Whether the changes are written to the trie. `work` has computed its new root then.
-   * Otherwise they are reverted. If such work computes a root, the machine must not be used again: the caches of
-   * EthereumJS 10.1.3 keep the reverted values (findings/ethereumjs-reverted-write-still-read.sh).
-   * @param signal - Ends the work with its reason, at the next loop pass or call.
+   * @param keep - If true, the changes are committed to the trie, and `work` must have computed the new root. If false,
+   *   they are reverted. If reverted work has computed a root, the machine must not be used again, because the caches
+   *   of EthereumJS 10.1.3 keep the reverted values (findings/ethereumjs-reverted-write-still-read.sh).
+   * @param signal - Aborts the work with its reason, at the next loop pass or call.
    */
   run<T>(
     base: Base,
@@ -154,7 +160,7 @@ export class Machine {
       evmOpts: { customOpcodes },
     });
     vm.evm.events?.on("beforeMessage", (_message, resolve) => {
-      // Precompiled contracts may take long, and do not count units.
+      // Also check the elapsed time, because precompiled contracts can take long without counting any units.
       const units = this.work.sliceMs > SLICE_MS ? UNITS : CALL_UNITS;
       void Promise.resolve(this.count(units)).then(resolve);
     });
@@ -166,7 +172,7 @@ export class Machine {
     return { vm, state, caches, precompiles: new Precompiles(vm), root: undefined };
   }
 
-  /** For BLOCKHASH. */
+  /** Returns the minimal blockchain object that the EVM needs for BLOCKHASH. */
   private blockchain() {
     const getBlock = async (number: number): Promise<{ hash: () => Uint8Array }> => {
       const hash = await this.options.ancestorOf(this.head, number);
@@ -181,8 +187,9 @@ export class Machine {
   }
 
   /**
-   * Pauses after enough work.
-   * @throws ExecutionTimeout or the reason of the signal, and never rejects: the events of the library do not handle that
+   * Counts units of work, and pauses when enough have been done. It throws synchronously instead of rejecting, because
+   * the library's event handling does not deal with rejections.
+   * @throws ExecutionTimeout, or the abort signal's reason.
    */
   private count(units: number): Promise<void> | undefined {
     if (this.isLate) throw new ExecutionTimeout("execution aborted");
@@ -203,15 +210,15 @@ export class Machine {
 }
 
 /**
- * Measures the processor time of work, so that a busy machine aborts no call. That of the process includes other threads, such
- * as a miner; the duration does not.
+ * Measures the CPU time that work has used, so that calls do not time out just because the host is busy. The process's
+ * CPU time includes other threads, such as a miner, so each slice counts for no more than its wall-clock duration.
  */
 class Stopwatch {
   spentMs = 0;
   private sinceMs = performance.now();
   private usage = process.cpuUsage();
 
-  /** Since the last pause. */
+  /** The wall-clock time since the last pause. */
   get sliceMs(): number {
     return performance.now() - this.sinceMs;
   }
@@ -227,7 +234,7 @@ class Stopwatch {
   }
 }
 
-/** Number of writes to the caches since the last call with `reset`. */
+/** Returns the number of cache writes since the last call with `reset` set. */
 function writesTo({ account, storage }: Caches, reset: boolean): number {
   return (account?.stats(reset).writes ?? 0) + (storage?.stats(reset).writes ?? 0);
 }

@@ -1,4 +1,7 @@
-/** Messages that clients execute without a transaction: eth_call, gas estimates, traces. */
+/**
+ * Executes messages: calls that a client runs without sending a transaction, as in `eth_call`, gas estimates and
+ * traces.
+ */
 
 import {
   Block,
@@ -14,7 +17,7 @@ import { runTx, type RunTxResult, type VM } from "@ethereumjs/vm";
 import type { Rules } from "./rules.ts";
 import { type Hex, maximumCost } from "./transactions.ts";
 
-/** The fields of a transaction, all but the sender optional. */
+/** A message has the fields of a transaction, but all of them except the sender are optional. */
 export interface Message {
   readonly from: Address;
   readonly to?: Address | undefined;
@@ -27,10 +30,13 @@ export interface Message {
   readonly maxPriorityFeePerGas?: bigint | undefined;
   readonly accessList?: AccessList | undefined;
   readonly authorizationList?: EOACode7702AuthorizationListItem[] | undefined;
-  /** Of the transaction, if the node completes it. */
+  /**
+   * The transaction type that the client asks for. It matters only when the node turns the message into a real
+   * transaction.
+   */
   readonly type?: bigint | undefined;
   readonly chainId?: bigint | undefined;
-  /** For BLOBHASH. A call does not pay for blobs. */
+  /** The versioned hashes that BLOBHASH returns. A call does not pay for blobs. */
   readonly blobHashes?: Hex[] | undefined;
   readonly hasBlobs?: boolean;
 }
@@ -38,8 +44,8 @@ export interface Message {
 const DELEGATION = Uint8Array.of(0xef, 0x01, 0x00);
 
 /**
- * An unsigned transaction with the fields of a message. Its type is the first that has them all.
- * @throws MessageRefused for fields that no transaction can have.
+ * Builds an unsigned transaction from a message, using the simplest transaction type that has all of its fields.
+ * @throws MessageRefused if no transaction can have these fields.
  */
 export function transactionOf(message: Message, gasLimit: bigint, common: Rules): TypedTransaction {
   try {
@@ -78,13 +84,16 @@ function created(message: Message, gasLimit: bigint, common: Rules): TypedTransa
   return createTx({ ...typed, type, authorizationList }, options);
 }
 
-/** The block in which a message seems to be: with the base fee only if the message pays it. */
+/**
+ * Returns the block in which a message appears to run. If the message offers no gas price, the block's base fee is set
+ * to 0.
+ */
 export function blockFor(message: Message, block: Block, common: Rules): Block {
   const paid = message.gasPrice ?? message.maxFeePerGas ?? 0n;
   return paid === 0n ? emptyBlock(block, { baseFeePerGas: 0n }, common) : block;
 }
 
-/** A block without transactions. Its header is that of another block, with `changes`. */
+/** Returns a block without transactions, whose header is the given block's with `changes` applied. */
 export function emptyBlock({ header }: Block, changes: HeaderData, common: Rules): Block {
   const data = { ...valuesArrayToHeaderData(header.raw()), ...changes };
   const options = { common };
@@ -94,19 +103,25 @@ export function emptyBlock({ header }: Block, changes: HeaderData, common: Rules
 export interface MessageRun {
   readonly block: Block;
   readonly gas: bigint;
-  /** Without a limit for the gas of a transaction, unless a real one would be the same. */
+  /**
+   * The rules to run under. They normally omit the gas cap per transaction, unless the message must behave exactly like
+   * a real transaction.
+   */
   readonly rules: Rules;
   readonly reportAccessList?: boolean;
   /** Called for the message and for each call that it makes. */
   readonly onMessage?: ((call: Call) => void) | undefined;
 }
 
-/** A message cannot be executed, in the words of go-ethereum. */
+/** Thrown when a message cannot be executed. The error texts match go-ethereum's. */
 export class MessageRefused extends Error {
   override readonly name = "MessageRefused";
 }
 
-/** Executes a message in a block. @throws MessageRefused */
+/**
+ * Executes a message in a block.
+ * @throws MessageRefused if it is invalid, has too little gas, or its sender cannot pay.
+ */
 export async function runMessage(vm: VM, message: Message, run: MessageRun): Promise<RunTxResult> {
   const { block, gas, rules, reportAccessList = false } = run;
   const { from } = message;
@@ -135,8 +150,9 @@ export async function runMessage(vm: VM, message: Message, run: MessageRun): Pro
 }
 
 /**
- * Lets a contract send a transaction, which the library refuses without an option (EIP-3607). It
- * checks the sender's code once, before anything is executed, and accepts that of a delegation.
+ * Runs a transaction even if its sender is a contract. EthereumJS refuses that (EIP-3607) and has no option to allow
+ * it. But it checks the sender's code only once, before execution, and accepts an EIP-7702 delegation, so this fakes
+ * one for that single read.
  */
 export async function asAnySender<T>(
   { stateManager }: VM,

@@ -1,4 +1,4 @@
-/** The contract by which viem, wagmi and Foundry make several calls in one. */
+/** The Multicall contract, which viem, wagmi and Foundry use to batch several calls into one. */
 
 import type { Hex } from "./transactions.ts";
 

@@ -1,4 +1,7 @@
-/** Changes of the state that a call assumes, such as the code of a contract before it is deployed. */
+/**
+ * State overrides: temporary changes to accounts that apply to one call, such as the code of a contract that is not
+ * deployed yet.
+ */
 
 import { Account, type Address } from "@ethereumjs/util";
 import type { VM } from "@ethereumjs/vm";
@@ -10,11 +13,11 @@ export interface AccountOverride {
   readonly balance?: bigint | undefined;
   readonly nonce?: bigint | undefined;
   readonly code?: Uint8Array | undefined;
-  /** Replaces the whole storage. */
+  /** Replaces the account's whole storage. */
   readonly state?: readonly Slot[] | undefined;
-  /** Replaces single slots. */
+  /** Replaces only the given storage slots. */
   readonly stateDiff?: readonly Slot[] | undefined;
-  /** Moves the precompiled contract of this account to another one. */
+  /** Moves the precompiled contract at this account's address to another address. */
   readonly movePrecompileTo?: Address | undefined;
 }
 
@@ -23,7 +26,7 @@ export interface Slot {
   readonly value: Uint8Array;
 }
 
-/** The precompiled contracts of a virtual machine, before any of them was replaced. */
+/** Remembers a VM's original precompiled contracts, so that they can be restored after overrides have replaced some. */
 export class Precompiles {
   private readonly current: VM["evm"]["precompiles"];
   private readonly original: ReadonlyMap<string, unknown>;
@@ -35,17 +38,20 @@ export class Precompiles {
 
   restore(): void {
     this.current.clear();
-    // The values are those of the same map.
+    // The cast is safe because the values were copied from this same map.
     for (const [address, contract] of this.original) this.current.set(address, contract as never);
   }
 }
 
-/** @throws MessageRefused for a precompiled contract that does not exist. */
+/**
+ * Applies state overrides to a VM.
+ * @throws MessageRefused if an override moves a precompiled contract that does not exist.
+ */
 export async function applyOverrides(vm: VM, overrides: readonly AccountOverride[]): Promise<void> {
   const { stateManager } = vm;
   replacePrecompiles(vm, overrides);
   for (const { address, balance, nonce, code, state, stateDiff } of overrides) {
-    // An account without any change must not come into being.
+    // Skip an override that changes nothing, because writing the account would create it.
     if ([balance, nonce, code, state, stateDiff].every((each) => each === undefined)) continue;
     const account = (await stateManager.getAccount(address)) ?? new Account();
     if (balance !== undefined) account.balance = balance;
@@ -59,7 +65,10 @@ export async function applyOverrides(vm: VM, overrides: readonly AccountOverride
   }
 }
 
-/** An account that is overridden has its own code, also at the address of a precompiled contract. */
+/**
+ * Moves precompiled contracts as the overrides ask. An overridden address stops being a precompile, so that the
+ * account's own code runs there.
+ */
 function replacePrecompiles({ evm }: VM, overrides: readonly AccountOverride[]): void {
   const { precompiles } = evm;
   const moved = overrides.flatMap(({ address, movePrecompileTo }) => {
@@ -69,7 +78,7 @@ function replacePrecompiles({ evm }: VM, overrides: readonly AccountOverride[]):
     throw new MessageRefused(`account ${address.toString()} is not a precompile`);
   });
   for (const { address } of overrides) {
-    // The key stays, since the use of these addresses costs less gas.
+    // Keep the key in the map, because addresses in it cost less gas to access.
     if (precompiles.has(keyOf(address))) precompiles.set(keyOf(address), undefined as never);
   }
   for (const { to, contract } of moved) precompiles.set(to, contract);

@@ -1,11 +1,11 @@
-/** The text of a revert, as Solidity encodes it: `Error(string)` or `Panic(uint256)`. */
+/** Decodes the reason for a revert, which Solidity encodes as `Error(string)` or `Panic(uint256)`. */
 
 import { bytesToBigInt, bytesToHex } from "@ethereumjs/util";
 
 const ERROR = "0x08c379a0";
 const PANIC = "0x4e487b71";
 const WORD = 32;
-/** The codes of Solidity. */
+/** The meanings of Solidity's panic codes. */
 const PANICS: Readonly<Record<string, string>> = {
   0x00: "generic panic",
   0x01: "assert(false)",
@@ -19,7 +19,10 @@ const PANICS: Readonly<Record<string, string>> = {
   0x51: "uninitialized function",
 };
 
-/** The reason of a revert. Undefined for custom errors, which only the ABI of the contract can decode. */
+/**
+ * Returns the reason for a revert. It is undefined for a custom error, which can only be decoded with the contract's
+ * ABI.
+ */
 export function revertReason(output: Uint8Array): string | undefined {
   const selector = bytesToHex(output.subarray(0, 4));
   const words = output.subarray(4);

@@ -1,9 +1,9 @@
 /**
- * The rules of a chain: its id, and one hardfork that is valid from the first block.
+ * A chain's rules: its id, and a single hardfork that applies from the genesis block on.
  *
- * The library copies the rules and merges the parameters of all hardforks again for each
- * transaction, which takes longer than decoding it, and searches lists at each instruction. The
- * rules here never change, so that all blocks and transactions share one object with sets.
+ * EthereumJS copies the rules and merges all hardforks' parameters again for each transaction, which takes longer than
+ * decoding the transaction. It also searches lists at each instruction. Our rules never change, so all blocks and
+ * transactions share one object that answers from precomputed sets.
  */
 
 import { paramsBlock } from "@ethereumjs/block";
@@ -25,15 +25,15 @@ import { keccak256 } from "./hashing.ts";
 import { fastestRecovery } from "./signatures.ts";
 
 /**
- * Later ones are still being specified: libraries and nodes disagree about the gas of a transfer.
- * All have the writes at the start of a block (EIP-2935, EIP-4788).
+ * The supported hardforks. Later ones are still being specified, and libraries and nodes disagree about what a transfer
+ * costs under them. Both of these make the system writes at the start of a block (EIP-2935, EIP-4788).
  */
 export type HardforkName = "prague" | "osaka";
 
 export interface RulesOptions {
   readonly chainId: number;
   readonly hardfork: HardforkName;
-  /** Without the maximum gas limit of a transaction (EIP-7825): for calls, which no block contains. */
+  /** Removes the gas cap per transaction (EIP-7825). This is for calls, which never go into a block. */
   readonly anyGasLimit?: boolean;
 }
 
@@ -45,11 +45,12 @@ const customCrypto: CustomCrypto = {
 
 export class Rules extends Common {
   private readonly isComplete: boolean = false;
-  // Undefined until the constructor of the library has ended.
+  // These caches are still undefined while the base class's constructor runs, so the methods below fall back to
+  // `super`.
   private readonly parameters: ReadonlyMap<string, bigint> | undefined;
   /** The active EIPs. */
   private readonly proposals: ReadonlySet<number> | undefined;
-  /** The hardforks up to that of this chain. */
+  /** The names of all hardforks up to and including this chain's. */
   private readonly passed: ReadonlySet<string> | undefined;
 
   constructor({ chainId, hardfork, anyGasLimit = false }: RulesOptions) {

@@ -1,6 +1,6 @@
 /**
- * Recovers public keys from signatures, which decides the speed of transfers: by the native code of
- * the optional package `secp256k1`, or the slower JavaScript of `@noble/curves`.
+ * Recovers public keys from signatures, which is the bottleneck for simple transfers. It uses the native code in the
+ * optional `secp256k1` package, or else the slower JavaScript of `@noble/curves`.
  */
 
 import { createRequire } from "node:module";
@@ -18,7 +18,7 @@ interface Native {
   ): Uint8Array;
 }
 
-/** The native implementation, or that of the library if there is none for this platform. */
+/** Returns the native implementation, or EthereumJS's own if there is no native build for this platform. */
 export function fastestRecovery(): Recover {
   const native = loadNative();
   return native === undefined ? ecrecover : nativeRecovery(native);
@@ -26,14 +26,18 @@ export function fastestRecovery(): Recover {
 
 function loadNative(): Native | undefined {
   try {
-    // The main module of the package would fall back to a slow implementation in JavaScript.
+    // Load the bindings directly, because the package's main module would fall back to a slow JavaScript
+    // implementation.
     return createRequire(import.meta.url)("secp256k1/bindings.js") as Native;
   } catch {
     return undefined;
   }
 }
 
-/** Accepts and rejects the same signatures as the library: nodes must agree on each of them. */
+/**
+ * Wraps the native code so that it accepts and rejects exactly the same signatures as EthereumJS, because all nodes
+ * must agree on every signature.
+ */
 function nativeRecovery(native: Native): Recover {
   return (hash, v, r, s, chainId) => {
     const recovery = calculateSigRecovery(v, chainId);

@@ -24,7 +24,7 @@ export class StateView {
     this.state = new MerkleStateManager({ common, trie });
   }
 
-  /** An account that does not exist has a nonce and a balance of 0. */
+  /** Reads an account. One that does not exist is returned with a nonce and a balance of 0. */
   async account(address: Address): Promise<Account> {
     return (await this.state.getAccount(address)) ?? new Account();
   }
@@ -33,12 +33,12 @@ export class StateView {
     return this.state.getCode(address);
   }
 
-  /** The 32 bytes at a key of 32 bytes. */
+  /** Reads a storage slot. Both the key and the result have 32 bytes. */
   async storage(address: Address, key: Uint8Array): Promise<Uint8Array> {
     return setLengthLeft(await this.state.getStorage(address, key), 32);
   }
 
-  /** EIP-1186. */
+  /** Builds a Merkle proof of an account and some of its storage slots (EIP-1186). */
   proof(address: Address, keys: Uint8Array[]): Promise<AccountProof> {
     return getMerkleStateProof(this.state, address, keys);
   }

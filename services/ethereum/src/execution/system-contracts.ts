@@ -1,8 +1,10 @@
 /**
- * What a block does besides its transactions: it stores the hash of its parent (EIP-2935) and the
- * parent's root of the beacon chain (EIP-4788) before them, and collects requests to the validators
- * after them (EIP-7002, EIP-7251). Under proof of stake, it burns the stakes of validators that have
- * voted twice. Each has its contract, and nothing happens without its code.
+ * The system operations that a block performs besides its transactions. Each works through its own contract, and is
+ * skipped if that contract is not deployed.
+ *
+ * - Before the transactions, the block stores its parent's hash (EIP-2935) and the parent's beacon chain root
+ *   (EIP-4788). Under proof of stake, it also burns the stakes of validators that have voted twice.
+ * - After the transactions, it collects the requests to the consensus layer (EIP-7002, EIP-7251).
  */
 
 import { createHash } from "node:crypto";
@@ -27,7 +29,7 @@ const BEACON_ROOTS = createAddressFromString(BEACON_ROOTS_CONTRACT);
 const SYSTEM = createAddressFromString("0xfffffffffffffffffffffffffffffffffffffffe");
 const HISTORY_LENGTH = 8191n;
 const SYSTEM_CALL_GAS = 30_000_000n;
-/** Contracts with requests, in the order of their types. */
+/** The contracts that queue requests to the consensus layer, ordered by request type. */
 const REQUESTS = [
   {
     type: CLRequestType.Withdrawal,
@@ -45,11 +47,14 @@ export interface StartWrite {
   readonly value: Uint8Array;
 }
 
-/** What a block stores before its first transaction, in those of the contracts that exist. */
+/**
+ * Lists the storage writes that a block makes before its first transaction. The caller skips those whose contract does
+ * not exist.
+ */
 export function startWrites(header: BlockHeader): readonly StartWrite[] {
   const { timestamp, number, parentHash, parentBeaconBlockRoot: root, common } = header;
   const writes: StartWrite[] = [];
-  // Earlier hardforks have none of them.
+  // Blocks of earlier hardforks make neither of these writes.
   if (root !== undefined) {
     const slot = timestamp % HISTORY_LENGTH;
     writes.push({ address: BEACON_ROOTS, slot, value: bigIntToBytes(timestamp) });
@@ -62,8 +67,8 @@ export function startWrites(header: BlockHeader): readonly StartWrite[] {
 }
 
 /**
- * Makes the writes before the first transaction.
- * @param offenders - Validators that lose their stakes, since the block proves that they have voted twice.
+ * Makes the system writes that precede a block's first transaction.
+ * @param offenders - The validators to slash, because the block proves that they voted twice.
  */
 export async function beginBlock(
   vm: VM,
@@ -76,11 +81,12 @@ export async function beginBlock(
     await stateManager.putStorage(address, slotKey(slot), value);
   }
   for (const offender of offenders) await callAsSystem(vm, slashing(offender));
-  // The first transaction pays for each address that it uses.
+  // Forget which addresses the slashing calls have accessed, so that the first transaction pays the full (cold) price
+  // for each.
   if (offenders.length > 0) await vm.evm.journal.cleanup();
 }
 
-/** Collects the requests after the last transaction. Returns their hash for the header. */
+/** Collects the consensus layer requests after the last transaction, and returns their hash for the header. */
 export async function endBlock(vm: VM): Promise<Uint8Array> {
   const requests: CLRequest<CLRequestType>[] = [];
   for (const { type, address } of REQUESTS) {
@@ -90,7 +96,9 @@ export async function endBlock(vm: VM): Promise<Uint8Array> {
   return genRequestsRoot(requests, sha256);
 }
 
-/** Calls a contract from the system address and returns the output. The account of that address does not change. */
+/**
+ * Calls a contract from the system address, and returns its output. The system address's own account is left unchanged.
+ */
 async function callAsSystem(
   { evm, stateManager }: VM,
   call: { readonly to: Address; readonly data?: Uint8Array },

@@ -1,4 +1,4 @@
-/** Signed transactions: decoding, and what is computed only once for each. */
+/** Decodes signed transactions, caches their derived values, and computes their fees. */
 
 import { RLP } from "@ethereumjs/rlp";
 import {
@@ -13,22 +13,25 @@ import { decodable } from "./decoding.ts";
 import { keccak256 } from "./hashing.ts";
 import type { Rules } from "./rules.ts";
 
-/** A hash, an address or other bytes, as clients write them. */
+/** A hash, an address or other bytes as a `0x`-prefixed hex string. */
 export type Hex = PrefixedHexString;
 
 /**
  * Decodes a transaction and recovers its sender.
- * @throws an error of the library for anything that is not a signed transaction of this chain.
+ * @throws an EthereumJS error if the bytes are not a signed transaction for this chain.
  */
 export function decodeTransaction(bytes: Uint8Array, rules: Rules): TypedTransaction {
   const tx = createTxFromRLP(decodable(bytes), { common: rules, freeze: false });
   return withSender(tx, tx.getSenderAddress());
 }
 
-/** A transaction in a block: its bytes, or the fields of a legacy one. */
+/** A transaction as a block encodes it: a typed transaction's bytes, or a legacy transaction's list of fields. */
 export type BlockItem = Uint8Array | Uint8Array[];
 
-/** Decodes a transaction in a block. @param sender - Recovered from the signature if it is not known. */
+/**
+ * Decodes a transaction from a block.
+ * @param sender - The sender, if already known. Otherwise it is recovered from the signature.
+ */
 export function decodeInBlock(item: BlockItem, rules: Rules, sender?: Address): TypedTransaction {
   const tx = createTxFromBlockBodyData(item, { common: rules, freeze: false });
   return withSender(tx, sender ?? tx.getSenderAddress());
@@ -40,12 +43,12 @@ export function hashInBlock(item: BlockItem): Hex {
 }
 
 /**
- * Fixes the sender, hash and encoding of a transaction, which the library would compute at each use.
- * The sender need not be that of the signature: development chains can impersonate accounts.
+ * Caches a transaction's sender, hash and encoding, which EthereumJS would recompute on every use. The sender need not
+ * match the signature, because development chains can impersonate accounts.
  */
 export function withSender(tx: TypedTransaction, sender: Address): TypedTransaction {
   const bytes = tx.serialize();
-  // Before the hash, which needs it.
+  // Cache the encoding first, because computing the hash uses it.
   tx.serialize = () => bytes;
   const hash = tx.hash();
   tx.hash = () => hash;
@@ -58,12 +61,12 @@ export function hashOf(tx: TypedTransaction): Hex {
   return bytesToHex(tx.hash());
 }
 
-/** The most that a transaction can take from its sender. */
+/** The most wei that a transaction can cost its sender, including the value that it transfers. */
 export function maximumCost(tx: TypedTransaction): bigint {
   return tx.value + tx.gasLimit * feeCapOf(tx) + blobGasOf(tx) * blobFeeCapOf(tx);
 }
 
-/** Gas for the blobs of a transaction, which has a price of its own. */
+/** Returns the blob gas that a transaction uses. Blob gas is priced separately from ordinary gas. */
 export function blobGasOf(tx: TypedTransaction): bigint {
   return isBlob4844Tx(tx) ? BigInt(tx.numBlobs()) * tx.common.param("blobGasPerBlob") : 0n;
 }
@@ -80,7 +83,9 @@ export function tipCapOf(tx: TypedTransaction): bigint {
   return "maxPriorityFeePerGas" in tx ? tx.maxPriorityFeePerGas : tx.gasPrice;
 }
 
-/** What the proposer gets for each unit of gas; negative if the transaction cannot pay the base fee. */
+/**
+ * Returns the tip that the proposer gets per unit of gas. It is negative if the transaction cannot pay the base fee.
+ */
 export function tipOf(tx: TypedTransaction, baseFee: bigint): bigint {
   const left = feeCapOf(tx) - baseFee;
   const tip = tipCapOf(tx);

@@ -11,7 +11,8 @@ import { keccak256 } from "./hashing.ts";
 import { listRoot, withEntries } from "./tries.ts";
 
 test("the root of a list is that of the library's trie", async () => {
-  // With and without nodes shorter than their hashes, and indexes of one, two and three bytes.
+  // The two item sizes give tries with and without inlined nodes (those shorter than a hash). The 300 indexes have
+  // encodings of one, two and three bytes.
   for (const bytes of [1, 40]) {
     const trie = new MerklePatriciaTrie();
     const items: Uint8Array[] = [];
@@ -28,7 +29,7 @@ test("the root of a list is that of the library's trie", async () => {
 test("a trie that receives entries in batches is that of the library", async () => {
   const nodes = new TrieNodes(new MemoryStore());
   const options = { useKeyHashing: true };
-  // Keys with the same beginning of their hashes lead to extensions, which later ones split.
+  // Insert keys whose hashes share a prefix. They create extension nodes, which later keys then split.
   const all = Array.from({ length: 4000 }, (_, i) => RLP.encode(i));
   const sorted = all.toSorted((a, b) => Buffer.compare(keccak256(a), keccak256(b)));
   for (let from = 0; from < 400; from += 40) {

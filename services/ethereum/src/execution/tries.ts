@@ -1,6 +1,6 @@
 /**
- * Merkle Patricia tries that receive many entries at once. The library's trie hashes each node again for each entry below it. Here all
- * entries are known, and each node is hashed once.
+ * Builds Merkle Patricia tries from many entries at once. The EthereumJS trie hashes a node again for every entry
+ * inserted below it. Here all entries are known in advance, so each node is hashed only once.
  */
 
 import { RLP } from "@ethereumjs/rlp";
@@ -11,19 +11,22 @@ import { keccak256 } from "./hashing.ts";
 import type { TrieNodes } from "../storage/trie-nodes.ts";
 
 interface Entry {
-  /** Half bytes. */
+  /** The key as nibbles (half bytes). */
   readonly key: readonly number[];
   readonly value: Uint8Array;
 }
 
-/** A node, or its hash if that is shorter. */
+/** How a trie node refers to a child: by its hash, or by embedding the child if that is shorter than a hash. */
 type Reference = Uint8Array | Node;
 type Node = readonly Reference[];
 
 const HASH_BYTES = 32;
 const NOTHING = new Uint8Array(0);
 
-/** The root of the trie of a list, which headers have for transactions and receipts: the keys are the indexes in RLP. */
+/**
+ * Returns the trie root of a list, as a header has for its transactions and its receipts. The keys are the RLP-encoded
+ * indexes.
+ */
 export function listRoot(items: readonly Uint8Array[]): Uint8Array {
   if (items.length === 0) return KECCAK256_RLP;
   const entries = items.map((value, index) => ({ key: halvesOf(RLP.encode(index)), value }));
@@ -31,8 +34,8 @@ export function listRoot(items: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * Adds or replaces entries of a trie of accounts or storage, and returns its new root.
- * @param pairs - With different keys, which are hashed here. No value is empty.
+ * Adds or replaces entries in an account trie or a storage trie, and returns its new root.
+ * @param pairs - The entries. Their keys must be distinct, and are hashed here. No value may be empty.
  */
 export async function withEntries(
   nodes: TrieNodes,
@@ -46,7 +49,10 @@ export async function withEntries(
   return builder.stored(encoded(await builder.updated(old, entries, 0)));
 }
 
-/** In each method, the keys of the entries have `depth` half bytes in common, which lead to the node. No key begins with another one. */
+/**
+ * Builds trie nodes recursively. In each method, all entries' keys share their first `depth` nibbles, which are the
+ * path to the node being built. No key may be a prefix of another.
+ */
 class Builder {
   private readonly nodes: TrieNodes | undefined;
 
@@ -76,7 +82,7 @@ class Builder {
       }
       return children;
     }
-    // A leaf has a path and a value, an extension a path and a branch.
+    // A node with two items is a leaf (a path and a value) or an extension (a path and a branch).
     const [packed, rest] = node as [Uint8Array, Uint8Array];
     const [flag, ...halves] = halvesOf(packed);
     const own = flag! % 2 === 1 ? halves : halves.slice(1);
@@ -90,21 +96,21 @@ class Builder {
     return this.below(path, await this.updated(branch, entries, depth + path.length));
   }
 
-  /** Returns the hash of a node. */
+  /** Stores an encoded node, and returns its hash. */
   stored(bytes: Uint8Array): Uint8Array {
     const hash = keccak256(bytes);
-    // It only fills a map, which is written with the next block.
+    // There is nothing to await: `put` only fills a map, which is written to disk with the next block.
     void this.nodes?.put(bytesToUnprefixedHex(hash), bytes);
     return hash;
   }
 
-  /** An extension as a branch with one child. */
+  /** Turns an extension node into an equivalent branch node with a single child. */
   private split([first, ...path]: readonly number[], branch: Reference): Node {
     const child = path.length === 0 ? branch : this.reference([compact(path, false), branch]);
     return Array.from({ length: 17 }, (_, half) => (half === first ? child : NOTHING));
   }
 
-  /** A branch, below an extension if a path leads to it. */
+  /** Returns the branch node, wrapped in an extension node unless `path` is empty. */
   private below(path: readonly number[], branch: Node): Node {
     return path.length === 0 ? branch : [compact(path, false), this.reference(branch)];
   }
@@ -121,7 +127,7 @@ class Builder {
   }
 }
 
-/** The beginning of `path` that all keys have from `depth` on. */
+/** Returns the longest prefix of `path` that all entries' keys continue with from `depth` on. */
 function sharedPath(
   path: readonly number[],
   entries: readonly Entry[],
@@ -138,11 +144,14 @@ function byHalf(entries: readonly Entry[], depth: number): readonly (readonly En
 }
 
 function encoded(node: Node): Uint8Array {
-  // The library does not change its input.
+  // The cast only drops `readonly`, which is safe because the encoder does not modify its input.
   return RLP.encode(node as Uint8Array[]);
 }
 
-/** Half bytes as bytes, with a flag for the kind of node and for an odd number. */
+/**
+ * Packs nibbles into bytes (hex-prefix encoding). A leading flag says whether the node is a leaf, and whether the
+ * number of nibbles is odd.
+ */
 function compact(halves: readonly number[], isLeaf: boolean): Uint8Array {
   const isOdd = halves.length % 2 === 1;
   const flag = (isLeaf ? 2 : 0) + (isOdd ? 1 : 0);

@@ -1,4 +1,4 @@
-/** Everything between the clients and a node: methods, filters, the port, and their metrics. */
+/** A node's JSON-RPC endpoint. It ties together the methods, the filters, the server and their metrics. */
 
 import type { AllowedOrigins } from "@quorate/http";
 import type { Address, PeerWarnings, PortTls } from "@quorate/net";
@@ -14,16 +14,16 @@ import { RpcServer, type RpcServerOptions } from "./rpc-server.ts";
 
 export interface EndpointOptions extends Pick<RpcServerOptions, "upgradeOf"> {
   readonly node: RpcNode;
-  /** Methods besides those of every node. */
+  /** Extra methods, in addition to those that every node has. */
   readonly methods?: Methods;
-  /** Web pages that may use the port. */
+  /** The origins of the web pages that may use the port. */
   readonly origins: AllowedOrigins;
   readonly tls?: PortTls | undefined;
   readonly warnings?: PeerWarnings | undefined;
-  /** Default 5 MiB. */
+  /** The maximum size of a request. Default: 5 MiB. */
   readonly requestBytes?: number;
   readonly registry?: Registry | undefined;
-  /** An error of this program in a method. */
+  /** Called when a method fails with an unexpected error, which indicates a bug in the node. */
   readonly onBug: (method: string, error: unknown) => void;
 }
 
@@ -54,12 +54,15 @@ export class Endpoint {
     return this.server.connections;
   }
 
-  /** @throws ListenError */
+  /**
+   * Starts serving, and returns the bound address.
+   * @throws ListenError if the address cannot be bound.
+   */
   listen(address: Address): Promise<Address> {
     return this.server.listen(address);
   }
 
-  /** See {@link RpcServer.setFault}. */
+  /** Turns clients away with this reason until it is called with "". See {@link RpcServer.setFault}. */
   setFault(fault: string): void {
     this.server.setFault(fault);
   }

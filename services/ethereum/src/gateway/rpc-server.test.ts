@@ -6,11 +6,11 @@ import { WebSocket } from "ws";
 
 import { RpcServer, type RpcServerOptions } from "./rpc-server.ts";
 
-/** A server with calls that end when the test releases them. */
+/** Starts a server whose calls finish only when the test releases them. */
 async function serve(t: TestContext) {
   const running: (() => void)[] = [];
   const answer = (text: string) => new Promise((resolve) => running.push(() => resolve(text)));
-  // Calls without subscriptions use nothing else.
+  // These stubs suffice, because calls other than subscriptions use nothing else.
   const options = {
     dispatcher: { answer },
     client: {},

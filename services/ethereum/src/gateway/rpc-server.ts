@@ -1,4 +1,4 @@
-/** JSON-RPC over HTTP and WebSocket, at one port. */
+/** Serves JSON-RPC over both HTTP and WebSocket on one port. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 
@@ -23,27 +23,30 @@ import { Subscriptions } from "../rpc/subscriptions.ts";
 export interface RpcServerOptions {
   readonly client: ExecutionClient;
   readonly dispatcher: Dispatcher;
-  /** Web pages that may use the port. */
+  /** The origins of the web pages that may use the port. */
   readonly origins: AllowedOrigins;
   readonly tls?: PortTls | undefined;
   readonly warnings?: PeerWarnings | undefined;
-  /** Default 5 MiB. */
+  /** The maximum size of a request. Default: 5 MiB. */
   readonly requestBytes?: number | undefined;
-  /** Returns what takes over a request for a WebSocket, if it is not that of a client. */
+  /**
+   * Returns another handler for a WebSocket upgrade that does not come from a JSON-RPC client, or undefined for one
+   * that does.
+   */
   readonly upgradeOf?: ((request: IncomingMessage) => AcceptUpgrade | undefined) | undefined;
 }
 
 const REQUEST_BYTES = 5 << 20;
-/** Unsent bytes beyond which a WebSocket client is too slow for its subscriptions. */
+/** A WebSocket client with more unsent bytes than this counts as too slow for its subscriptions. */
 const UNSENT_BYTES = 32 << 20;
-/** Calls of one WebSocket connection that run at the same time. */
+/** The most calls from one WebSocket connection that may run at the same time. */
 const IN_FLIGHT = 100;
 /**
- * Longer than the connections of clients stay idle: one that this end closes while a request arrives
- * makes the request fail.
+ * How long an idle HTTP connection stays open. It is longer than clients keep theirs, because a request fails if the
+ * server closes the connection just as it arrives.
  */
 const KEEP_ALIVE_MS = 75_000;
-/** The status code of WebSocket for a server that cannot serve now. */
+/** The WebSocket close code "Try Again Later". */
 const TRY_LATER = 1013;
 
 export class RpcServer {
@@ -53,9 +56,12 @@ export class RpcServer {
   private readonly pages: AllowedPages;
   private readonly unread = new UnreadResponses();
   private readonly sockets: WebSocketPort;
-  /** Each closes a WebSocket connection after the responses to its running calls. */
+  /**
+   * One function for each WebSocket client. It closes the connection once the client's running calls have been
+   * answered.
+   */
   private readonly clients = new Set<(reason: string) => void>();
-  /** Why no call is served; "" if they are. */
+  /** Why the server currently refuses all calls, or "" if it is serving. */
   private fault = "";
 
   constructor(options: RpcServerOptions) {
@@ -84,18 +90,24 @@ export class RpcServer {
     return this.sockets.connections;
   }
 
-  /** @throws ListenError */
+  /**
+   * Starts serving, and returns the bound address.
+   * @throws ListenError if the address cannot be bound.
+   */
   listen(address: Address): Promise<Address> {
     return this.port.listen(address);
   }
 
-  /** Sends the clients to other nodes until it is called with "". */
+  /**
+   * Turns clients away with the given reason, so that they switch to other nodes. HTTP requests get a 503, and
+   * WebSockets are closed. Call it with "" to serve again.
+   */
   setFault(fault: string): void {
     this.fault = fault;
     if (fault !== "") for (const leave of this.clients) leave(fault);
   }
 
-  /** Stops listening, and answers running calls within `graceMs`. */
+  /** Stops listening, and gives running calls up to `graceMs` to finish. */
   async close(graceMs: number = 0): Promise<void> {
     const closed = this.port.close(graceMs);
     for (const leave of this.clients) leave("this node is stopping");
@@ -167,7 +179,7 @@ export class RpcServer {
       onAnswered();
       if (isLeaving()) leave(farewell);
     };
-    // ws passes text as a Buffer by default.
+    // The type annotation is safe because ws delivers text messages as a `Buffer` by default.
     connection.on("message", (data: Buffer) => void answer(data.toString("utf8")));
     connection.on("close", () => {
       this.clients.delete(leave);

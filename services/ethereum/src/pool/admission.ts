@@ -1,4 +1,4 @@
-/** The checks of a transaction before it enters the pool. */
+/** The checks that a transaction must pass before it enters the pool. */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
 import type { Account } from "@ethereumjs/util";
@@ -7,12 +7,16 @@ import type { Rules } from "../execution/rules.ts";
 import { decodeTransaction, feeCapOf, maximumCost, tipCapOf } from "../execution/transactions.ts";
 import { Rejection } from "./rejection.ts";
 
-/** Maximum length of a transaction. */
+/** The maximum size of an encoded transaction. */
 const TRANSACTION_BYTES = 128 << 10;
-/** Maximum difference between the nonces of a transaction and of its sender's account. */
+/** How far a transaction's nonce may be ahead of its sender's account nonce. */
 const NONCES_AHEAD = 1024n;
 
-/** @param bytes - Without blobs. @throws Rejection */
+/**
+ * Decodes a signed transaction.
+ * @param bytes - The encoded transaction, with any blobs already removed.
+ * @throws Rejection if it is too large or malformed.
+ */
 export function readTransaction(bytes: Uint8Array, rules: Rules): TypedTransaction {
   if (bytes.length > TRANSACTION_BYTES) {
     const limit = `limit ${TRANSACTION_BYTES}`;
@@ -26,7 +30,7 @@ export function readTransaction(bytes: Uint8Array, rules: Rules): TypedTransacti
   }
 }
 
-/** The words of go-ethereum for an error of the library. */
+/** Translates an EthereumJS error into the message that go-ethereum gives for the same problem. */
 function reasonOf(message: string, rules: Rules): string {
   if (/chain id|chainId/i.test(message)) {
     return `invalid chain id for signer: want ${rules.chainId()}`;
@@ -45,7 +49,10 @@ function gasCap(rules: Rules): bigint {
   return rules.param("maxTransactionGasLimit");
 }
 
-/** Checks that do not depend on the sender's account. @throws Rejection */
+/**
+ * Runs the checks that do not depend on the sender's account.
+ * @throws Rejection if one fails.
+ */
 export function checkTransaction(tx: TypedTransaction, blockGasLimit: bigint): void {
   if (tipCapOf(tx) > feeCapOf(tx)) {
     throw new Rejection("max priority fee per gas higher than max fee per gas");
@@ -58,9 +65,9 @@ export function checkTransaction(tx: TypedTransaction, blockGasLimit: bigint): v
 }
 
 /**
- * Checks whether the sender can pay a transaction, and whether its nonce can still be used.
- * @param reserved - The cost of the sender's other transactions in the pool.
- * @throws Rejection
+ * Checks that the sender can pay for a transaction, and that its nonce is neither used nor too far ahead.
+ * @param reserved - The total cost of the sender's other transactions in the pool.
+ * @throws Rejection if a check fails.
  */
 export function checkAccount(tx: TypedTransaction, account: Account, reserved: bigint): void {
   const { nonce, balance } = account;

@@ -1,4 +1,7 @@
-/** Authorizations of EIP-7702. Like a transaction, each raises the nonce of the account that has signed it. */
+/**
+ * Reads a transaction's EIP-7702 authorizations. The pool needs them because, like a transaction, each one increments
+ * the nonce of the account that signed it.
+ */
 
 import { isEOACode7702Tx, type TypedTransaction } from "@ethereumjs/tx";
 import {
@@ -18,7 +21,10 @@ export interface Authorization {
 
 const recover = fastestRecovery();
 
-/** Those for the chain of a transaction, in their order. They have an effect if the account has this nonce. */
+/**
+ * Returns a transaction's authorizations that are validly signed for this chain, in order. Each takes effect only if
+ * its account's nonce matches.
+ */
 export function authorizationsOf(tx: TypedTransaction): readonly Authorization[] {
   if (!isEOACode7702Tx(tx)) return [];
   const chains = new Set([0n, tx.common.chainId()]);
@@ -30,7 +36,7 @@ export function authorizationsOf(tx: TypedTransaction): readonly Authorization[]
     });
 }
 
-/** Undefined for an invalid signature. */
+/** Recovers the account that signed an authorization. Returns undefined if the signature is invalid. */
 function authorityOf(item: EOACode7702AuthorizationListBytesItem): Address | undefined {
   const [chainId, address, nonce, yParity, r, s] = item;
   try {

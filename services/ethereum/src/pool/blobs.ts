@@ -1,6 +1,7 @@
 /**
- * Blob transactions (EIP-4844) as clients send them: with their blobs. Blocks contain only the hashes of their commitments. On
- * Ethereum, a network keeps the blobs for some weeks; here they are dropped, so nothing depends on their content.
+ * Handles blob transactions (EIP-4844), which clients send together with their blobs. A block contains only the hashes
+ * of the blobs' commitments. Ethereum keeps the blobs themselves for some weeks, but this node discards them, so
+ * nothing here depends on their content.
  */
 
 import { createHash } from "node:crypto";
@@ -11,16 +12,16 @@ import { TransactionType } from "@ethereumjs/tx";
 import { decodable } from "../execution/decoding.ts";
 import { Rejection } from "./rejection.ts";
 
-/** Index of the versioned hashes in a transaction. */
+/** The index of the versioned hashes among a blob transaction's RLP fields. */
 const HASHES = 10;
 const BLOB_BYTES = 131_072;
-/** The first byte of a versioned hash, for commitments of this kind. */
+/** The first byte of a versioned hash. The value 1 stands for a KZG commitment. */
 const VERSION = 1;
 
 /**
- * The form of a transaction that is in blocks. Clients build the wrapper of before Osaka, or that of EIP-7594, which has a version
- * after the transaction.
- * @throws Rejection
+ * Strips the blobs from a transaction, leaving the form that goes into a block. It accepts both the wrapper from before
+ * Osaka and that of EIP-7594, which has a version number after the transaction.
+ * @throws Rejection if the blobs are missing or do not match the transaction's hashes.
  */
 export function withoutBlobs(bytes: Uint8Array): Uint8Array {
   if (bytes[0] !== TransactionType.BlobEIP4844) return bytes;
@@ -45,7 +46,7 @@ function itemsOf(bytes: Uint8Array): readonly unknown[] {
     const items = RLP.decode(decodable(bytes));
     if (Array.isArray(items)) return items;
   } catch {
-    // The same error.
+    // Malformed RLP gets the same rejection as a value that is not a list.
   }
   throw new Rejection("rlp: invalid blob transaction");
 }

@@ -1,12 +1,12 @@
-/** Why a transaction has left the pool without a block. */
+/** The reasons why a transaction can leave the pool without being included in a block. */
 
 import type { Hex } from "../execution/transactions.ts";
 
 export interface Drop {
   readonly reason: "replaced" | "unpayable" | "evicted" | "invalid" | "removed";
-  /** For people. */
+  /** A human-readable explanation. */
   readonly message: string;
-  /** The transaction that has its nonce, if the reason is `replaced`. */
+  /** If the reason is `replaced`, the hash of the transaction that took this one's nonce. */
   readonly replacedBy?: Hex;
 }
 

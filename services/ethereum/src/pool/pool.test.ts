@@ -88,7 +88,7 @@ test("transactions that their sender can no longer pay are dropped", async () =>
   await chain.adopt(hash);
   assert.deepEqual(client.candidates(), [small, other]);
   assert.equal(pool.dropped(hashOf(large))?.reason, "unpayable");
-  // Without a transaction of the account.
+  // The pool must also notice when a balance drops without any transaction from that account.
   await client.edit((vm) => vm.stateManager.putAccount(addresses[1]!, new Account()));
   assert.deepEqual(client.candidates(), [small]);
 });

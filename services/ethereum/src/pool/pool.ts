@@ -1,8 +1,9 @@
 /**
- * Transactions that are not in a block yet.
+ * The transaction pool (mempool) holds the transactions that are not in a block yet.
  *
- * Those of one sender wait for the ones with lower nonces. A transaction replaces another one with
- * the same nonce if it offers a tenth more. At the limit, the least profitable ones are dropped.
+ * A sender's transactions are executed in nonce order, so each waits for those with lower nonces. A transaction
+ * replaces one with the same nonce if its fees are at least 10 % higher. When the pool is full, the least profitable
+ * transactions are evicted.
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
@@ -26,49 +27,55 @@ import { type Drop, EVICTED, REMOVED, replaced, UNPAYABLE } from "./drop.ts";
 import { Rejection } from "./rejection.ts";
 
 export interface PoolOptions {
-  /** The account of a sender after the current head. */
+  /** Reads an account from the state after the current head. */
   readonly accountOf: (address: Address) => Promise<Account>;
   readonly head: () => ExecutedBlock;
-  /** That of the next block. */
+  /** Returns the next block's gas limit. */
   readonly gasLimit: () => bigint;
-  /** Slots of {@link SLOT_BYTES} that all transactions together may take. */
+  /** The pool's capacity, in slots of {@link SLOT_BYTES} each. */
   readonly limit?: number;
 }
 
 /** The transactions of one sender, by nonce. */
 interface Queue {
-  /** The nonce of the next transaction in a block. */
+  /** The sender's account nonce, which is the nonce that its next transaction in a block must have. */
   next: bigint;
-  /** What all transactions together can cost. */
+  /** The most wei that these transactions can cost the sender in total. */
   cost: bigint;
   readonly byNonce: Map<bigint, TypedTransaction>;
 }
 
-/** A transfer takes one slot, and the largest transaction 32. */
+/** The unit of the pool's capacity. A simple transfer takes one slot, and the largest transaction takes 32. */
 const SLOT_BYTES = 4096;
 const LIMIT = 20_000;
 /** Percentage by which a replacement must raise its fees. */
 const RAISE = 10n;
-/** A full pool drops this fraction of its limit at once. */
+/** A full pool evicts up to 1/20 of its capacity at a time. This is the divisor. */
 const DROPPED_AT_ONCE = 20;
-/** Accounts that are checked after a block beside its senders. */
+/** How many other senders have their balances checked after each block, besides the senders in that block. */
 const CHECKED_AT_ONCE = 100;
-/** Dropped transactions that can be looked up. */
+/** How many dropped transactions are remembered, so that clients can look up why they were dropped. */
 const DROPS = 2 * LIMIT;
 
 export class TransactionPool {
-  /** Increases whenever the content changes. */
+  /** A counter that increases whenever the pool's content changes. */
   changes = 0;
   private readonly options: PoolOptions;
   private readonly limit: number;
   private readonly queues = new Map<string, Queue>();
-  /** The senders that are checked next. Iterators of maps follow later changes. */
+  /**
+   * The round-robin position among the senders whose balances are checked. A `Map` iterator stays valid while the map
+   * changes.
+   */
   private unchecked = this.queues.keys();
   private readonly byHash = new Map<Hex, TypedTransaction>();
   private readonly drops = new BoundedMap<Hex, Drop | undefined>(DROPS);
   private slots = 0;
   private readonly listeners = new Set<(tx: TypedTransaction) => void>();
-  /** The lowest tip when the pool was last full: a flood of cheap transactions is refused at once. */
+  /**
+   * The lowest tip in the pool when it was last full. It lets a flood of cheaper transactions be refused without
+   * ranking the pool again.
+   */
   private lowestTip = -1n;
 
   constructor(options: PoolOptions) {
@@ -86,7 +93,7 @@ export class TransactionPool {
     return () => this.listeners.delete(listener);
   }
 
-  /** Calls these listeners with the transactions of replaced blocks that are in the pool again. */
+  /** Notifies the `onAdded` listeners of the transactions that a reorganisation has returned to the pool. */
   reportReturned({ removed }: HeadChange): void {
     for (const tx of removed.flatMap(({ block }) => block.transactions)) {
       if (this.byHash.has(hashOf(tx))) for (const listener of this.listeners) listener(tx);
@@ -97,19 +104,25 @@ export class TransactionPool {
     return this.byHash.get(hash);
   }
 
-  /** Why a transaction has left the pool. Undefined for one that has returned, or is in a block. */
+  /**
+   * Returns why a transaction was dropped. It is undefined if the transaction has since come back or been included in a
+   * block.
+   */
   dropped(hash: Hex): Drop | undefined {
     return this.drops.get(hash);
   }
 
-  /** @throws Rejection */
+  /**
+   * Validates a transaction and adds it to the pool. Returns its hash.
+   * @throws Rejection if the transaction is invalid, or the pool has no room for it.
+   */
   async add(tx: TypedTransaction): Promise<Hex> {
     const hash = hashOf(tx);
     if (this.byHash.has(hash)) throw new Rejection("already known");
     checkTransaction(tx, this.options.gasLimit());
     const sender = tx.getSenderAddress();
     const account = await this.currentAccount(sender);
-    // Another call may have added it meanwhile.
+    // Check again, because another call may have added the same transaction during the await.
     if (this.byHash.has(hash)) throw new Rejection("already known");
     const queue = this.queues.get(sender.toString());
     const old = queue?.byNonce.get(tx.nonce);
@@ -127,21 +140,27 @@ export class TransactionPool {
   }
 
   /**
-   * Transactions with all their predecessors in the pool or in blocks, the most profitable first and
-   * those of one sender in the order of their nonces.
+   * Returns the transactions that could go into the next block: those that can pay the base fee and have no nonce gap
+   * before them. The most profitable come first, but each sender's stay in nonce order.
    */
   executable(baseFee: bigint): readonly TypedTransaction[] {
     return this.ranked(baseFee, consecutive).flatMap(({ tx, tip }) => (tip < 0n ? [] : [tx]));
   }
 
-  /** The transactions of a sender that must be executed before one with this nonce; by default, before its next one. */
+  /**
+   * Returns the sender's pending transactions that must run before one with the given nonce. Without a nonce, it
+   * returns all of them up to the first gap.
+   */
   before(sender: Address, nonce?: bigint): readonly TypedTransaction[] {
     const queue = this.queues.get(sender.toString());
     const waiting = queue === undefined ? [] : [...consecutive(queue)];
     return waiting.filter((tx) => nonce === undefined || tx.nonce < nonce);
   }
 
-  /** The next unused nonce of an account, given that in the state. */
+  /**
+   * Returns an account's next unused nonce, counting its transactions in the pool. `nonce` is the account's nonce in
+   * the state.
+   */
   nextNonce(address: Address, nonce: bigint): bigint {
     const queue = this.queues.get(address.toString());
     let next = nonce;
@@ -149,7 +168,7 @@ export class TransactionPool {
     return next;
   }
 
-  /** All transactions by sender; the ones in `queued` wait for a missing nonce. */
+  /** Returns all transactions by sender. Those in `queued` cannot run yet, because a lower nonce is missing. */
   content(): ReadonlyMap<
     string,
     { readonly pending: readonly TypedTransaction[]; readonly queued: readonly TypedTransaction[] }
@@ -164,12 +183,13 @@ export class TransactionPool {
   }
 
   /**
-   * Drops what is in the new blocks, and takes back what was only in replaced ones. Then drops transactions that their senders can no
-   * longer pay.
+   * Updates the pool for a new head. It removes the transactions in the new blocks, and takes back those that were only
+   * in replaced blocks. Then it drops transactions that their senders can no longer pay for.
    */
   async onHead(change: HeadChange): Promise<void> {
     this.follow(change);
-    // After a reorganisation, payments to a sender may wait for the next block again.
+    // Skip the balance check after a reorganisation. A payment to a sender may just have returned to the pool, and will
+    // fund it again in the next block.
     if (change.removed.length === 0) await this.dropUnpayable(change.added);
   }
 
@@ -194,7 +214,10 @@ export class TransactionPool {
     }
   }
 
-  /** Checks the senders in new blocks. The balances of others change by contracts, so each of them has its turn. */
+  /**
+   * Drops the transactions that their senders can no longer afford. It checks the senders in the new blocks, and a few
+   * others in rotation, because a contract can change any account's balance.
+   */
   private async dropUnpayable(added: readonly ExecutedBlock[]): Promise<void> {
     const senders = new Set(
       added.flatMap(({ receipts }) => receipts.map(({ sender }) => sender.toString() as string)),
@@ -216,14 +239,14 @@ export class TransactionPool {
     }
   }
 
-  /** Drops one transaction. */
+  /** Drops one transaction, and returns whether it was in the pool. */
   drop(hash: Hex, why: Drop = REMOVED): boolean {
     const tx = this.byHash.get(hash);
     if (tx !== undefined) this.remove(tx, why);
     return tx !== undefined;
   }
 
-  /** Follows a nonce that has changed without a block. Only for development chains. */
+  /** Tells the pool that an account's nonce has changed without a block. Only development chains do this. */
   setNonce(sender: Address, next: bigint): void {
     const queue = this.queues.get(sender.toString());
     if (queue === undefined) return;
@@ -240,7 +263,10 @@ export class TransactionPool {
     this.byHash.clear();
   }
 
-  /** After the current head: a block that arrives meanwhile may have transactions of the account. */
+  /**
+   * Reads an account at the current head. It retries if the head changes during the read, because the new block may
+   * contain transactions from that account.
+   */
   private async currentAccount(address: Address): Promise<Account> {
     const { head, accountOf } = this.options;
     for (;;) {
@@ -250,12 +276,19 @@ export class TransactionPool {
     }
   }
 
-  /** Their recovery takes time: an empty pool does not need them. */
+  /**
+   * Returns a transaction's EIP-7702 authorizations. Recovering their signers is slow, so it is skipped when the pool
+   * is empty and they cannot matter.
+   */
   private authorizations(tx: TypedTransaction): readonly Authorization[] {
     return this.queues.size === 0 ? [] : authorizationsOf(tx);
   }
 
-  /** The transaction `by` changes the nonce of an account to `next`. @param from - Only if it was this one. */
+  /**
+   * Records that the transaction `by` has moved an account's nonce to `next`, and removes the account's transactions
+   * with lower nonces.
+   * @param from - If given, nothing happens unless the account's nonce was this value.
+   */
   private advance(
     by: TypedTransaction,
     sender: Address,
@@ -296,7 +329,10 @@ export class TransactionPool {
     this.forgetDrop(hashOf(tx));
   }
 
-  /** @param why - Undefined if a block has the transaction. */
+  /**
+   * Removes a transaction from the pool.
+   * @param why - The reason for dropping it, or undefined if it was included in a block.
+   */
   private remove(tx: TypedTransaction, why: Drop | undefined): void {
     if (why !== undefined) this.drops.set(hashOf(tx), why);
     const key = tx.getSenderAddress().toString();
@@ -310,8 +346,9 @@ export class TransactionPool {
   }
 
   /**
-   * Drops the least profitable transactions if a new one does not fit, many at once since it has to look at all.
-   * @throws Rejection if the new one, with this tip, is no better.
+   * Evicts the least profitable transactions if a new one does not fit. It evicts many at a time, because finding them
+   * means ranking the whole pool.
+   * @throws Rejection if the new transaction's `tip` is not high enough to make room.
    */
   private makeRoom(slots: number, tip: bigint): void {
     const isFull = (): boolean => this.slots + slots > this.limit;
@@ -322,7 +359,8 @@ export class TransactionPool {
       });
       this.lowestTip = ranked.at(-1)!.tip;
       const left = this.limit - Math.max(slots, Math.ceil(this.limit / DROPPED_AT_ONCE));
-      // Those of one sender are ranked by nonce, so that no gaps arise.
+      // Evict from the end of the ranking. Each sender's transactions are ranked in nonce order, so this leaves no
+      // nonce gaps.
       for (const each of ranked.toReversed()) {
         if (this.slots <= left || each.tip >= tip) break;
         this.remove(each.tx, EVICTED);
@@ -337,17 +375,18 @@ export class TransactionPool {
   ): readonly { readonly tx: TypedTransaction; readonly tip: bigint }[] {
     const all: { readonly tx: TypedTransaction; readonly tip: bigint }[] = [];
     for (const queue of this.queues.values()) {
-      // A profitable transaction behind a cheap one can only be had with it.
+      // Rank each transaction by the lowest tip among it and its predecessors, because it can only be included together
+      // with them.
       let lowest: bigint | undefined;
       let next = queue.next;
       for (const tx of transactionsOf(queue)) {
-        // One behind a missing nonce may never be in a block.
+        // A transaction behind a nonce gap may never be included, so it ranks lowest.
         const tip = tx.nonce === next++ ? tipOf(tx, baseFee) : -1n;
         if (lowest === undefined || tip < lowest) lowest = tip;
         all.push({ tx, tip: lowest });
       }
     }
-    // The sort is stable.
+    // The sort is stable, which keeps each sender's transactions in nonce order when their tips are equal.
     return all.toSorted((a, b) => (a.tip === b.tip ? 0 : a.tip < b.tip ? 1 : -1));
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The pool rejects a transaction. The message is that of go-ethereum, by which clients identify the error:
- * they report any other message as an unknown error.
+ * Thrown when the pool rejects a transaction. The message must match go-ethereum's, because clients identify errors by
+ * their text and report any other text as an unknown error.
  */
 export class Rejection extends Error {
   override readonly name = "Rejection";

@@ -1,4 +1,4 @@
-/** Reads which block a client means: a tag, a number, or a hash (EIP-1898). */
+/** Resolves the block parameter of an RPC call, which is a tag, a number or a hash (EIP-1898). */
 
 import { type ExecutedBlock, numberOf } from "../chain/executed-block.ts";
 import type { ExecutionClient } from "../execution-client.ts";
@@ -7,7 +7,7 @@ import { fields, hash, quantity } from "./parameters.ts";
 
 const HASH_LENGTH = 66;
 
-/** Undefined for a block that does not exist. */
+/** Returns the block that a parameter names, or undefined if there is no such block. */
 export async function findBlock(
   client: ExecutionClient,
   value: unknown,
@@ -40,7 +40,10 @@ export async function findBlock(
   return block;
 }
 
-/** The block that a call reads the state of; the head if none is given. @throws RpcError */
+/**
+ * Returns the block whose state a call reads, which is the head by default.
+ * @throws RpcError if the block does not exist, or its state has been pruned.
+ */
 export async function stateBlock(client: ExecutionClient, value: unknown): Promise<ExecutedBlock> {
   const block = await findBlock(client, value ?? "latest");
   if (block === undefined) throw refused("header not found");
@@ -48,7 +51,10 @@ export async function stateBlock(client: ExecutionClient, value: unknown): Promi
   return block;
 }
 
-/** @throws RpcError if the state after a block has been deleted. */
+/**
+ * Checks that the state after the block at `height` is still available.
+ * @throws RpcError if it has been pruned.
+ */
 export function checkState({ chain }: ExecutionClient, height: number): void {
   if (height >= chain.oldestState) return;
   const reason = `the states before block ${chain.oldestState} were deleted`;

@@ -1,4 +1,7 @@
-/** Calls without a transaction, gas estimates, and the missing fields of a transaction. */
+/**
+ * The RPC methods that execute a transaction without sending it: calls, gas estimates, access lists, and filling in
+ * missing fields.
+ */
 
 import { bytesToHex } from "@ethereumjs/util";
 
@@ -26,7 +29,8 @@ export function callMethods({ client }: RpcNode): Methods {
       const { accessList = [], execResult } = await runCall(client, given, context, {
         reportAccessList: true,
       });
-      // The addresses that every transaction may use are free without a list.
+      // Leave out the sender and the recipient unless they have storage keys, because every transaction can access
+      // these two addresses cheaply anyway.
       const free = new Set([given.from.toString(), given.to?.toString()]);
       const useful = accessList.filter(({ address, storageKeys }) => {
         return storageKeys.length > 0 || !free.has(address);

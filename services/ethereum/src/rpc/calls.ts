@@ -1,4 +1,4 @@
-/** Runs calls as clients describe them. */
+/** Runs a client's call on the block, and with the overrides, that its parameters name. */
 
 import type { Block, HeaderData } from "@ethereumjs/block";
 import type { RunTxResult, VM } from "@ethereumjs/vm";
@@ -19,23 +19,32 @@ import { stateBlock } from "./block-parameter.ts";
 import { refused, reverted } from "./errors.ts";
 import { readBlockOverrides, readOverrides } from "./override-parameters.ts";
 
-/** Gas of a call at most. A higher limit is lowered: clients send that of a block. */
+/**
+ * The most gas that a call gets. A higher limit is capped instead of refused, because clients often send the block's
+ * gas limit.
+ */
 export const CALL_GAS = 50_000_000n;
 
 export function gasOf({ gas = CALL_GAS }: Message): bigint {
   return lowest(gas, CALL_GAS);
 }
 
-/** The parameters after the message: the block, changes of the state, and changes of the block. */
+/** The RPC parameters that follow a call's message: the block, the state overrides, and the block overrides. */
 export type Context = readonly unknown[];
 
-/** Where a call runs: on the state after a block, and with its header but for these fields. */
+/**
+ * Where a call runs: on the state after the `executed` block, and with that block's header except for the fields in
+ * `header`.
+ */
 export interface CallContext {
   readonly executed: ExecutedBlock;
   readonly header?: HeaderData;
 }
 
-/** Runs a call after the block, and with the changes, that the client names. @throws RpcError */
+/**
+ * Runs `work` on the state after the block that the client names, with the client's overrides applied.
+ * @throws RpcError if the block or the call is refused.
+ */
 export async function onBlock<T>(
   client: ExecutionClient,
   message: Message,
@@ -46,7 +55,7 @@ export async function onBlock<T>(
   return inContext(client, message, { executed }, context, work);
 }
 
-/** The same, at another place than the block in `context`. */
+/** Like {@link onBlock}, but runs in the given `CallContext` and ignores the block that the client names. */
 export async function inContext<T>(
   client: ExecutionClient,
   message: Message,
@@ -67,7 +76,10 @@ export async function inContext<T>(
   }
 }
 
-/** The error for the client, or that of this program. */
+/**
+ * Converts an expected execution error into an RPC error for the client. Any other error is a bug, and is returned
+ * unchanged.
+ */
 export function asRpcError(error: unknown): unknown {
   if (error instanceof MessageRefused) return refused(error.message);
   if (error instanceof ExecutionTimeout) return refused("execution aborted (timeout = 5s)");
@@ -87,7 +99,10 @@ export function runCall(
   });
 }
 
-/** @throws RpcError if the call has failed. */
+/**
+ * Returns a call's output.
+ * @throws RpcError if the call reverted or failed.
+ */
 export function outputOf({ execResult }: RunTxResult): Uint8Array {
   const { exceptionError, returnValue } = execResult;
   if (exceptionError === undefined) return returnValue;

@@ -1,4 +1,4 @@
-/** Blocks, transactions and receipts. */
+/** The RPC methods that read blocks, transactions and receipts. */
 
 import { bytesToHex } from "@ethereumjs/util";
 import { keccak_256 } from "@noble/hashes/sha3.js";
@@ -83,7 +83,10 @@ function at(executed: ExecutedBlock | undefined, index: number): unknown {
     : formatTransaction(tx, { executed, index });
 }
 
-/** Only states are ever deleted. */
+/**
+ * Reports how far back each kind of data is available. Only states are ever pruned, so everything else goes back to
+ * block 0.
+ */
 function capabilities({ head, oldestState }: Chain): unknown {
   const all = { disabled: false, oldestBlock: "0x0" };
   const states = { disabled: false, oldestBlock: hex(oldestState) };

@@ -1,4 +1,4 @@
-/** eth_config (EIP-7910): the rules of the chain, by which operators compare nodes. */
+/** Implements `eth_config` (EIP-7910), which reports the chain's rules so that operators can compare their nodes. */
 
 import { hexToBytes } from "@ethereumjs/util";
 
@@ -6,7 +6,7 @@ import { BEACON_ROOTS_CONTRACT, HISTORY_CONTRACT } from "../execution/system-con
 import { hex } from "./format.ts";
 import type { Methods, RpcNode } from "./method.ts";
 
-/** The addresses of precompiled contracts, from 1 on. */
+/** The names of the precompiled contracts, in the order of their addresses starting at 1. */
 const PRECOMPILES = [
   "ECREC",
   "SHA256",
@@ -26,7 +26,7 @@ const PRECOMPILES = [
   "BLS12_MAP_FP_TO_G1",
   "BLS12_MAP_FP2_TO_G2",
 ];
-/** EIP-7951, from the hardfork Osaka on. */
+/** The address of the P256VERIFY precompile (EIP-7951), which exists from the Osaka hardfork on. */
 const P256VERIFY = 0x100;
 const BLOB_GAS = 131_072n;
 
@@ -38,7 +38,7 @@ export function configMethod({ client }: RpcNode): Methods {
       const numbered = PRECOMPILES.map((name, i): [string, number] => [name, i + 1]);
       if (rules.isActivatedEIP(7951)) numbered.push(["P256VERIFY", P256VERIFY]);
       const current = {
-        // One hardfork is valid from the first block on.
+        // The chain has a single hardfork, which is active from the genesis block.
         activationTime: 0,
         blobSchedule: {
           target: Number(schedule.targetBlobGasPerBlock / BLOB_GAS),

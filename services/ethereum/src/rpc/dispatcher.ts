@@ -1,4 +1,4 @@
-/** JSON-RPC 2.0: requests, notifications and batches. */
+/** Parses JSON-RPC 2.0 requests, notifications and batches, and dispatches them to their methods. */
 
 import { setImmediate as otherEvents } from "node:timers/promises";
 
@@ -11,28 +11,31 @@ import { Rejection } from "../pool/rejection.ts";
 
 export interface DispatcherOptions {
   readonly methods: Methods;
-  /** Called for a bug in this program. The client receives "internal error" without details. */
+  /** Called when a method fails with an unexpected error. The client receives "internal error" without details. */
   readonly onBug: (method: string, error: unknown) => void;
-  /** Called after each call. */
+  /** Called after each call with its error code, or with 0 if it succeeded. */
   readonly onCall?: (method: string, code: number) => void;
 }
 
 type Id = string | number | null;
 
 interface Call {
-  /** Undefined for a notification, which gets no response. */
+  /** The request's id. It is undefined for a notification, which gets no response. */
   readonly id: Id | undefined;
   readonly method: string;
   readonly params: unknown;
 }
 
-/** Calls of a batch that are answered without letting other events run, and the time for them. */
+/** A batch yields to the event loop after this many calls, or after `AT_ONCE_MS`, whichever comes first. */
 const AT_ONCE = 50;
 const AT_ONCE_MS = 10;
 const BATCH = 1000;
-/** JSON values of a request. They are parsed in one step. */
+/**
+ * The most JSON values that a request may contain. Parsing cannot be interrupted, so this bounds how long it blocks the
+ * node.
+ */
 const VALUES = 200_000;
-/** Length of the answers to a batch after which its further calls are refused. */
+/** Once a batch's responses exceed this size, its remaining calls are refused. */
 const RESPONSE_BYTES = 25 << 20;
 const NO_CALLS: Methods = {};
 
@@ -44,9 +47,9 @@ export class Dispatcher {
   }
 
   /**
-   * Answers a request. Undefined if it needs no response.
-   * @param client - The address of the client.
-   * @param own - Further methods, for this connection only.
+   * Answers a request or a batch. Returns undefined if no response is needed.
+   * @param client - The client's IP address.
+   * @param own - Extra methods that exist only on this connection.
    */
   async answer(text: string, client: string, own: Methods = NO_CALLS): Promise<string | undefined> {
     if (hasMoreValues(text, VALUES)) {
@@ -60,7 +63,8 @@ export class Dispatcher {
       return failure(null, new RpcError(CODES.parse, "parse error"));
     }
     const response = await this.answerAll(request, client, own);
-    // Messages to other nodes are written at the end of the turn. If a hash left first, a crash could lose its transaction.
+    // Before acknowledging a transaction, wait for the end of this event loop turn, when messages to other nodes are
+    // written. If the client got its hash first, a crash could lose the transaction.
     const calls: readonly unknown[] = Array.isArray(request) ? request : [request];
     if (calls.some((call) => readCall(call)?.method === "eth_sendRawTransaction"))
       await otherEvents();
@@ -129,7 +133,7 @@ export class Dispatcher {
   }
 }
 
-/** Only methods, not what every object inherits. */
+/** Looks up a method by name, ignoring inherited properties such as `constructor`. */
 function lookUp(methods: Methods, name: string): Method | undefined {
   return Object.hasOwn(methods, name) ? methods[name] : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Errors of JSON-RPC. Codes and words are those of go-ethereum: clients recognise a reverted call, an
- * unknown method or missing funds by them.
+ * JSON-RPC errors. Their codes and messages match go-ethereum's, because that is how clients recognise a reverted call,
+ * an unknown method or insufficient funds.
  */
 
 import { bytesToHex } from "@ethereumjs/util";
@@ -29,7 +29,10 @@ export class RpcError extends Error {
   }
 }
 
-/** @param remedy - What to use instead. */
+/**
+ * Creates the error for a method that this node does not have.
+ * @param remedy - Advice on what to use instead.
+ */
 export function unknownMethod(method: string, remedy?: string): RpcError {
   const text = `the method ${method} does not exist/is not available`;
   return new RpcError(CODES.method, remedy === undefined ? text : `${text}: ${remedy}`);
@@ -43,7 +46,7 @@ export function refused(message: string): RpcError {
   return new RpcError(CODES.server, message);
 }
 
-/** A contract has reverted a call. */
+/** Creates the error for a call that a contract has reverted. It carries the reason and the raw output. */
 export function reverted(output: Uint8Array): RpcError {
   const reason = revertReason(output);
   const text = reason === undefined ? "execution reverted" : `execution reverted: ${reason}`;

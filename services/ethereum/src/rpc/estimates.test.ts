@@ -6,9 +6,9 @@ import { alice, bob, call, startNode } from "../clients/node.fixture.ts";
 
 const CONTRACT = `0x${"11".repeat(20)}`;
 const message = { from: alice.address, to: CONTRACT };
-/** `perBlock[block.number]++` */
+/** Bytecode for `perBlock[block.number]++`. */
 const PER_BLOCK = "0x43546001014355";
-/** Stores 1 in the slot with the number of the hash of the last block, unless that is 0. */
+/** Bytecode that uses the parent block's hash as a storage slot, and stores 1 there unless the hash is 0. */
 const PER_PARENT = "0x60014303408015159055";
 
 async function start(t: TestContext, code: string) {
@@ -52,7 +52,7 @@ test("an estimate is enough whether or not the sender's waiting transactions are
 });
 
 test("an estimate follows the sender's waiting transactions, which are executed once", async (t) => {
-  // Stores its argument, which must be the stored value plus one.
+  // This contract stores its argument, and reverts unless that is the stored value plus one.
   const { url, ask, statusOf } = await start(t, "0x5f546001015f358114600f575f5ffd5b5f55");
   const step = (count: number) => {
     return { ...message, data: `0x${count.toString(16).padStart(64, "0")}` };

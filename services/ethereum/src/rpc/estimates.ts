@@ -1,6 +1,7 @@
 /**
- * Estimates gas for the block that the transaction will be in. Contracts keep values by block number or time, so a write that is cheap
- * in the last block may fill a new slot in the next one.
+ * Estimates gas in the block that the transaction will land in, rather than in the latest block. Contracts store values
+ * by block number or time, so a write that is cheap in the latest block may fill a new, more expensive slot in the next
+ * one.
  */
 
 import type { Block } from "@ethereumjs/block";
@@ -21,7 +22,10 @@ import { stateBlock } from "./block-parameter.ts";
 import { inContext, CALL_GAS, type Context, lowest, outputOf, type CallContext } from "./calls.ts";
 import { refused } from "./errors.ts";
 
-/** @throws RpcError if the transaction fails with any gas limit. */
+/**
+ * Returns the gas limit that a transaction needs.
+ * @throws RpcError if it fails with any gas limit.
+ */
 export async function estimate(
   client: ExecutionClient,
   message: Message,
@@ -46,7 +50,10 @@ export async function estimate(
   return maximum;
 }
 
-/** The next block, unless the client names an earlier one. A transaction that follows waiting ones may also be in the block after theirs. */
+/**
+ * Returns the blocks in which to estimate. That is normally the next block, unless the client names an earlier one. A
+ * transaction behind pending ones may land a block later, so it is estimated in both.
+ */
 async function placesOf(
   client: ExecutionClient,
   { from, nonce }: Message,
@@ -60,7 +67,7 @@ async function placesOf(
   const { head } = chain;
   const proposal = client.proposal();
   const start = startOf(head, proposal, rules);
-  // Clients derive their fees from the last block.
+  // Use the head's base fee if that is lower, because clients derive their fees from the head.
   const baseFeePerGas = lowest(start.baseFeePerGas, head.block.header.baseFeePerGas!);
   const header = { ...start, baseFeePerGas };
   let executed;
@@ -83,7 +90,7 @@ async function search(
   block: Block,
 ): Promise<{ readonly found: Estimate; readonly maximum: bigint }> {
   const { balance = 0n } = (await vm.stateManager.getAccount(message.from)) ?? {};
-  // EIP-7825, from the hardfork Osaka on.
+  // From the Osaka hardfork on, a transaction's gas is capped (EIP-7825).
   const most = rules.isActivatedEIP(7825) ? rules.param("maxTransactionGasLimit") : CALL_GAS;
   const cap = lowest(block.header.gasLimit, most);
   const wanted = lowest(message.gas ?? cap, cap);
@@ -102,7 +109,8 @@ async function search(
     return result;
   };
   const found = await estimateGas(attempt, minimum, maximum);
-  // No transaction will follow that prints its `console.log`.
+  // Run a failing call once more to print its `console.log` output, because the client will not send a transaction that
+  // would print it.
   if (found.type !== "gas" && onMessage !== undefined) {
     await runMessage(vm, message, { block, gas: maximum, rules, onMessage });
   }

@@ -1,4 +1,4 @@
-/** Gas prices, now and in the past. */
+/** The RPC methods for current and historical gas prices. */
 
 import type { BlockHeader } from "@ethereumjs/block";
 
@@ -31,7 +31,7 @@ export function feeMethods({ client }: RpcNode): Methods {
       const first = Math.max(0, last + 1 - Math.min(count, BLOCKS));
       if (count === 0) return { oldestBlock: "0x0", gasUsedRatio: null };
       const numbers = Array.from({ length: last + 1 - first }, (_, i) => first + i);
-      // Not the blocks: many full ones would fill the memory.
+      // Keep only the headers, because a long range of full blocks could exhaust memory.
       const headers: BlockHeader[] = [];
       const reward: string[][] = [];
       for (const number of numbers) {
@@ -68,7 +68,7 @@ function readPercentiles(value: unknown): readonly number[] {
   return numbers;
 }
 
-/** The tips at percentiles of the gas of a block. */
+/** Returns the tip at each percentile of a block's transactions, weighted by the gas that they used. */
 function rewards({ block, receipts }: ExecutedBlock, percentiles: readonly number[]): bigint[] {
   const baseFee = block.header.baseFeePerGas!;
   const sorted = block.transactions

@@ -1,4 +1,4 @@
-/** Completes transactions for signing: nonce, gas and fees. */
+/** Fills in a transaction's missing nonce, gas limit and fees, so that it can be signed. */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
 
@@ -9,7 +9,9 @@ import { invalidParams, refused } from "./errors.ts";
 import { estimate } from "./estimates.ts";
 import { suggestedTip } from "./suggested-tip.ts";
 
-/** An unsigned transaction. Its fee has no margin: clients add one of their own. */
+/**
+ * Turns a message into a complete, unsigned transaction. The fee has no safety margin, because clients add their own.
+ */
 export async function complete(
   client: ExecutionClient,
   message: Message,

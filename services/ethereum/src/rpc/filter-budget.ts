@@ -1,23 +1,24 @@
-/** Limits the memory of filters or subscriptions, and the work that they add to each block. */
+/** Limits the memory that filters or subscriptions use, and the work that they add to each new block. */
 
 import { SharedBudget } from "@quorate/net";
 
 import { refused } from "./errors.ts";
 import type { LogFilter } from "./log-filter.ts";
 
-/** In addresses and topics, which take about 100 bytes each. */
+/** The budget for all filters together, counted in addresses and topics. Each takes about 100 bytes. */
 const TOTAL = 1_000_000;
-/** The cost of a filter besides its addresses and topics. */
+/** The fixed cost of one filter, in addition to its addresses and topics. */
 const FILTER = 50;
 
 export class FilterBudget {
   private readonly budget = new SharedBudget(TOTAL);
-  /** By the address of the client. */
+  /** How much of the budget each client holds, by IP address. */
   private readonly held = new Map<string, number>();
 
   /**
-   * @returns A function that releases the filter's part. It must be called once.
-   * @throws RpcError if the client would have more than is left for others.
+   * Reserves budget for a new filter.
+   * @returns A function that releases the reservation. Call it exactly once.
+   * @throws RpcError if the client would then hold more than remains for everyone else.
    */
   take(client: string, filter?: LogFilter): () => void {
     const sets = filter === undefined ? [] : [filter.addresses, ...filter.topics];

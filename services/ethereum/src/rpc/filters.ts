@@ -1,6 +1,6 @@
 /**
- * Filters collect changes until their client polls. After a reorganisation they return the logs of the
- * replaced blocks as removed, and then the new ones.
+ * A filter collects changes until its client polls for them. After a reorganisation, a log filter first returns the
+ * replaced blocks' logs marked as removed, and then the new ones.
  */
 
 import { randomBytes } from "node:crypto";
@@ -26,15 +26,15 @@ interface Open {
   polledMs: number;
 }
 
-/** A filter that is not polled for so long is removed. */
+/** A filter that is not polled for this long is removed. */
 const IDLE_MS = 300_000;
-/** Changes that a filter keeps at most. */
+/** The most changes that one filter may hold between polls. */
 const CHANGES = 100_000;
-/** Changes that all filters keep together. */
+/** The most changes that all filters together may hold. */
 const ALL_CHANGES = 1_000_000;
 
 export class Filters {
-  /** By id, the one that was polled last at the end. */
+  /** The open filters by id, ordered from least to most recently polled. */
   private readonly open = new Map<string, Open>();
   private readonly budget = new FilterBudget();
   private readonly release: readonly (() => void)[];
@@ -55,8 +55,9 @@ export class Filters {
   }
 
   /**
-   * @param client - The address of the client.
-   * @returns the id of the filter.
+   * Creates a filter.
+   * @param client - The client's IP address, whose budget is charged.
+   * @returns the filter's id.
    */
   add(kind: FilterKind, client: string = ""): string {
     this.removeIdle();
@@ -66,7 +67,10 @@ export class Filters {
     return id;
   }
 
-  /** The changes since the last call. @throws RpcError for an unknown filter. */
+  /**
+   * Returns the changes since the filter was last polled.
+   * @throws RpcError for an unknown filter.
+   */
   take(id: unknown): readonly unknown[] {
     const filter = this.get(id);
     const { changes } = filter;
@@ -108,13 +112,14 @@ export class Filters {
     changesFor: (kind: FilterKind) => readonly unknown[],
   ): void {
     let total = 0;
-    // The filters that were polled last come first, and are kept.
+    // Start with the most recently polled filters, so that they are the ones kept if the total limit is reached.
     for (const [id, filter] of [...this.open].toReversed()) {
       if (filter.kind.type === type && total <= ALL_CHANGES) {
         for (const each of changesFor(filter.kind)) filter.changes.push(each);
       }
       total += filter.changes.length;
-      // A filter that dropped changes would return an incomplete list, so it is removed.
+      // Remove a filter that overflows. Dropping only some changes would give its client an incomplete list without
+      // warning.
       if (total > ALL_CHANGES || filter.changes.length > CHANGES) this.remove(id);
     }
   }
@@ -125,7 +130,10 @@ export class Filters {
   }
 }
 
-/** Removed logs, the last one first, then added ones. `latest` moves with the chain, so it is no bound. */
+/**
+ * Returns the matching logs for a change of head: first the removed logs, newest first, and then the added ones. Only
+ * numeric bounds restrict the range, because a tag such as `latest` moves with the chain.
+ */
 export function changedLogs(
   change: HeadChange,
   { filter, from, to }: LogRange,

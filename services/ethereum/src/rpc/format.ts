@@ -1,4 +1,4 @@
-/** Blocks, transactions, receipts and logs as JSON-RPC shows them. */
+/** Formats blocks, transactions, receipts and logs for JSON-RPC responses. */
 
 import type { BlockHeader } from "@ethereumjs/block";
 import type { Log } from "@ethereumjs/evm";
@@ -22,12 +22,15 @@ export function hex(value: bigint | number): Hex {
   return `0x${value.toString(16)}`;
 }
 
-/** A number as 32 bytes. */
+/** Formats a number as a 32-byte hex word. */
 export function word(value: bigint): Hex {
   return `0x${value.toString(16).padStart(64, "0")}`;
 }
 
-/** @param pending - The block has not been proposed: it has no hash, but a number. */
+/**
+ * Formats a block, with whole transactions if `full` is set.
+ * @param pending - Whether this is the pending block, which has a number but no hash yet.
+ */
 export function formatBlock(
   executed: ExecutedBlock,
   { full, pending = false }: { readonly full: boolean; readonly pending?: boolean },
@@ -45,7 +48,7 @@ export function formatBlock(
   };
 }
 
-/** The fields that a subscription to new heads has. */
+/** Formats a block's header, as sent to a `newHeads` subscription. */
 export function formatHeader({ hash, block }: ExecutedBlock): Readonly<Record<string, unknown>> {
   const { header } = block;
   return {
@@ -89,7 +92,10 @@ export interface TransactionPosition {
   readonly pending?: boolean;
 }
 
-/** @param place - Undefined for a transaction in the pool. */
+/**
+ * Formats a transaction.
+ * @param place - Its block and index. Leave it out for a transaction that is still in the pool.
+ */
 export function formatTransaction(
   tx: TypedTransaction,
   place?: TransactionPosition,
@@ -120,7 +126,7 @@ function signatureOf(tx: TypedTransaction): Readonly<Record<string, unknown>> {
   const { v = 0n, r = 0n, s = 0n } = tx;
   const signature = { v: hex(v), r: hex(r), s: hex(s) };
   if (!isLegacyTx(tx)) return { ...signature, yParity: hex(v) };
-  // Without protection against replays (EIP-155), it is valid on every chain.
+  // A legacy transaction without replay protection (EIP-155) is valid on every chain, so it has no `chainId`.
   return v < PRE_EIP_155_V ? signature : { ...signature, chainId: hex(tx.common.chainId()) };
 }
 
@@ -150,7 +156,7 @@ function typedFields(tx: TypedTransaction): Readonly<Record<string, unknown>> {
   };
 }
 
-/** A number, from its bytes. */
+/** Formats big-endian bytes as a hex number without leading zeros. */
 function trimmed(bytes: Uint8Array): Hex {
   return hex(bytes.length === 0 ? 0 : BigInt(bytesToHex(bytes)));
 }
@@ -187,7 +193,7 @@ export function formatReceipt(
   };
 }
 
-/** What was paid for each unit of gas. */
+/** Returns the price that a transaction actually paid per unit of gas. */
 function effectivePrice(tx: TypedTransaction, { baseFeePerGas = 0n }: BlockHeader): bigint {
   return baseFeePerGas + tipOf(tx, baseFeePerGas);
 }
@@ -205,7 +211,10 @@ export interface RpcLog {
   readonly [field: string]: unknown;
 }
 
-/** @param logIndex - Among all logs of the block. */
+/**
+ * Formats a log of the transaction at `index`.
+ * @param logIndex - The log's position among all logs in the block.
+ */
 export function formatLog(
   [address, topics, data]: Log,
   { hash, block }: ExecutedBlock,

@@ -7,13 +7,13 @@ import { invalidParams } from "./errors.ts";
 import { formatLog, type RpcLog } from "./format.ts";
 import { bytes, fields, type Fields, quantity } from "./parameters.ts";
 
-/** An address or a topic, with a character for each byte. */
+/** An address or a topic as a Latin-1 string, one character per byte, so that it can be looked up in a `Set`. */
 type Key = string;
 
 export interface LogFilter {
-  /** Addresses of contracts. If empty, all match. */
+  /** The contract addresses to match. An empty set matches any address. */
   readonly addresses: ReadonlySet<Key>;
-  /** Allowed topics by position. If there are none for a position, all match. */
+  /** The topics to match at each position. An empty set matches any topic at its position. */
   readonly topics: readonly ReadonlySet<Key>[];
 }
 
@@ -32,7 +32,7 @@ type LogKeys = readonly Key[];
 const ALTERNATIVES = 1000;
 const POSITIONS = 4;
 
-/** Thousands of filters examine the logs of each new block. */
+/** Caches the keys of each block's logs, because thousands of filters may examine the same new block. */
 const keysOfBlocks = new WeakMap<ExecutedBlock, readonly LogKeys[]>();
 
 export function readLogRange(given: Fields): LogRange {
@@ -40,7 +40,10 @@ export function readLogRange(given: Fields): LogRange {
   return { filter: readLogFilter(given), from, to };
 }
 
-/** For a filter or subscription, which gets the logs of each new block at once. */
+/**
+ * Parses the range for a filter or a subscription. These receive each new block's logs immediately, so they cannot end
+ * at the safe or finalized block, or name a single block.
+ */
 export function readLiveRange(value: unknown): LogRange {
   const given = fields(value, "filter");
   const range = readLogRange(given);
@@ -82,16 +85,19 @@ export function readLogFilter(given: Fields): LogFilter {
   };
 }
 
-/** One value, several, or null for any. */
+/** Parses one value, a list of values, or null. Null matches anything, and gives an empty set. */
 function alternatives(value: unknown, name: string, length: number): ReadonlySet<Key> {
   if (value === null) return new Set();
   const all: readonly unknown[] = Array.isArray(value) ? value : [value];
   if (all.length > ALTERNATIVES) throw invalidParams(`exceeds max ${name}es: ${ALTERNATIVES}`);
-  // Null among the alternatives admits any value.
+  // A null inside the list also matches anything.
   return new Set(all.includes(null) ? [] : all.map((each) => keyOf(bytes(each, name, length))));
 }
 
-/** The logs of a block that a filter admits. @param removed - The block is canonical no more. */
+/**
+ * Returns the block's logs that match a filter.
+ * @param removed - Marks the logs as removed, for a block that is no longer canonical.
+ */
 export function logsOf(
   executed: ExecutedBlock,
   filter: LogFilter,

@@ -15,7 +15,7 @@ const EMITTER = `0x${"ee".repeat(20)}`;
 
 test("a search for logs reads only the blocks that have some", async (t) => {
   const store = new MemoryStore();
-  // LOG0 without data.
+  // This contract emits one empty log (LOG0).
   const emitter = { balance: 0n, code: "0x5f5fa000" } as const;
   const accounts = new Map([...genesis.accounts, [EMITTER, emitter]]);
   const client = await ExecutionClient.open(store, {
@@ -37,7 +37,7 @@ test("a search for logs reads only the blocks that have some", async (t) => {
   await add(chain.head, 0);
   const fork = await add(chain.head);
   await add(chain.head, 1);
-  // Replaces the block with the second log.
+  // This fork replaces the block that has the second log.
   await add(fork);
   for (let i = 0; i < 20; i++) await add(chain.head);
   await add(chain.head, 1);

@@ -1,4 +1,4 @@
-/** Logs, and filters that collect them. */
+/** The RPC methods that search logs and manage filters. */
 
 import { setImmediate as otherEvents } from "node:timers/promises";
 
@@ -13,9 +13,9 @@ import { type Height, type LogRange, logsOf, readLiveRange, readLogRange } from 
 import type { Methods, RpcNode } from "./method.ts";
 import { fields, flag, optional, required } from "./parameters.ts";
 
-/** Logs of one answer: more would fill the memory. */
+/** The most logs in one response. More could exhaust memory. */
 const LOGS = 50_000;
-/** Blocks that are searched without letting other events run. */
+/** How many blocks are searched before yielding to the event loop. */
 const BLOCKS_AT_ONCE = 100;
 
 export function logMethods({ client }: RpcNode, filters: Filters): Methods {
@@ -58,7 +58,8 @@ async function search(
   const first = heightOf(chain, from);
   const last = heightOf(chain, to);
   if (first > last) throw invalidParams("invalid block range params");
-  // This node may lag behind the one from which the client has the block number: an answer would lack logs.
+  // Refuse a range beyond the head. The client may have its block number from a node that is further ahead, and our
+  // answer would silently miss logs.
   if (last > numberOf(chain.head)) {
     throw invalidParams("block range extends beyond current head block");
   }

@@ -71,7 +71,7 @@ function accessList(value: unknown, name: string): AccessList {
 function authorizations(value: unknown, name: string): EOACode7702AuthorizationListItem[] {
   return list(value, name, ENTRIES).map((entry) => {
     const item = fields(entry, name);
-    // The library requires numbers without leading zeros, and 0 without digits.
+    // EthereumJS requires numbers without leading zero bytes, so 0 is written as "0x".
     const number = (field: string) => {
       const text = quantity(item[field] ?? "0x0", `${name}.${field}`).toString(16);
       return text === "0"

@@ -1,4 +1,4 @@
-/** What the methods of JSON-RPC have in common. */
+/** The types that all JSON-RPC methods share. */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
 
@@ -6,20 +6,23 @@ import type { ExecutionClient } from "../execution-client.ts";
 import type { Hex } from "../execution/transactions.ts";
 
 /**
- * Answers a call. Errors other than RpcError are reported as internal ones.
- * @param client - The address of the client. Without it, all calls count as those of one client.
+ * Answers a call. An unexpected error is reported to the client as an internal error.
+ * @param client - The client's IP address, for per-client limits. Calls without one all count as the same client.
  */
 export type Method = (params: readonly unknown[], client?: string) => unknown;
 export type Methods = Readonly<Record<string, Method>>;
 
 export interface RpcNode {
   readonly client: ExecutionClient;
-  /** Puts a transaction into the pool. @throws Rejection */
+  /**
+   * Submits a transaction to the pool, and returns its hash.
+   * @throws Rejection if the pool refuses it.
+   */
   readonly send: (tx: TypedTransaction) => Promise<Hex>;
-  /** `name/version/platform`. */
+  /** The node's version string, in the form `name/version/platform`. */
   readonly version: string;
   /** Number of connected peers. */
   readonly peers: () => number;
-  /** The heights between which the node catches up with a peer, or has last done so. */
+  /** Returns the range of heights that the node is fetching from a peer to catch up, or that it fetched last. */
   readonly catchUp?: () => { readonly from: number; readonly to: number } | undefined;
 }

@@ -1,4 +1,4 @@
-/** All methods of a node. */
+/** Assembles the JSON-RPC methods that every node has. */
 
 import { callMethods } from "./call-methods.ts";
 import { chainMethods } from "./chain-methods.ts";
@@ -24,7 +24,7 @@ export function rpcMethods(node: RpcNode, filters: Filters): Methods {
   };
   return {
     rpc_modules: () => modules,
-    // A node without keys, unless it is one for development.
+    // An ordinary node holds no client keys. A development node overrides this method.
     eth_accounts: () => [],
     ...chainMethods(node),
     ...stateMethods(node),

@@ -1,4 +1,4 @@
-/** Methods of other nodes that this one lacks, and what to do instead. */
+/** Methods that other Ethereum nodes have and this one lacks, with advice on what to use instead. */
 
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [

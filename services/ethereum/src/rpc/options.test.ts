@@ -1,4 +1,4 @@
-/** Options that a node could accept without an effect. */
+/** Tests the RPC options that a node could easily accept and then ignore. Each must either work or be refused. */
 
 import assert from "node:assert/strict";
 import { on, once } from "node:events";
@@ -12,7 +12,7 @@ import { word } from "./format.ts";
 type Found = Readonly<Record<string, unknown>>;
 
 const payment = { from: alice.address, to: bob.address };
-/** A creation with a log. */
+/** A contract creation that emits one log. */
 const logging = { from: alice.address, data: "0x5f5fa0" };
 
 test("filters and subscriptions keep to their range of blocks, and return whole transactions on request", async (t) => {
@@ -64,7 +64,7 @@ test("the type of a transaction and the blob hashes of a call have their effect"
     );
   }
   const blobHash = `0x01${"ab".repeat(31)}`;
-  // Returns BLOBHASH(0).
+  // This bytecode returns BLOBHASH(0).
   const message = { data: "0x5f495f5260205ff3", blobVersionedHashes: [blobHash] };
   assert.equal((await call(url, "eth_call", message)).result, blobHash);
 });

@@ -1,4 +1,4 @@
-/** Reads the third and fourth parameter of eth_call: changes of the state and of the block. */
+/** Parses the third and fourth parameters of `eth_call`: the state overrides and the block overrides. */
 
 import type { Address } from "@ethereumjs/util";
 
@@ -48,7 +48,7 @@ function entries(value: unknown, name: string): readonly (readonly [string, unkn
   return all;
 }
 
-/** The names in JSON-RPC, and those of the header fields. */
+/** Maps each numeric block override, by its name in JSON-RPC, to the header field that it sets. */
 const HEADER_FIELDS = {
   number: "number",
   time: "timestamp",

@@ -1,4 +1,6 @@
-/** Reads parameters of JSON-RPC calls. Each function throws an error that names the parameter. */
+/**
+ * Parses the parameters of JSON-RPC calls. On invalid input, each function throws an error that names the parameter.
+ */
 
 import { Address, hexToBytes } from "@ethereumjs/util";
 
@@ -9,7 +11,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 const MAX_WORD = 2n ** 256n;
 
-/** A number without leading zeros; decimal numbers of JSON are accepted, too. */
+/** Parses a JSON-RPC quantity, which is a hexadecimal number such as `0x10`. A plain JSON number is accepted too. */
 export function quantity(value: unknown, name: string): bigint {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return BigInt(value);
   if (typeof value !== "string" || !/^0x[0-9a-f]+$/i.test(value)) {
@@ -20,7 +22,10 @@ export function quantity(value: unknown, name: string): bigint {
   return number;
 }
 
-/** @param length - The number of bytes; any if undefined. */
+/**
+ * Parses hexadecimal bytes.
+ * @param length - The required number of bytes. If undefined, any length is accepted.
+ */
 export function bytes(value: unknown, name: string, length?: number): Uint8Array {
   if (typeof value !== "string" || value.length % 2 === 1 || !/^0x[0-9a-f]*$/i.test(value)) {
     throw invalidParams(`invalid ${name}: bytes must be hexadecimal, with two digits each`);
@@ -36,10 +41,10 @@ export function address(value: unknown, name: string): Address {
   return new Address(bytes(value, name, 20));
 }
 
-/** A hash in lower case. */
+/** Parses a 32-byte hash, and returns it in lower case. */
 export function hash(value: unknown, name: string): Hex {
   bytes(value, name, 32);
-  // `bytes` has checked it.
+  // The casts are safe because `bytes` has just validated the value.
   return (value as string).toLowerCase() as Hex;
 }
 
@@ -50,7 +55,10 @@ export function fields(value: unknown, name: string): Fields {
   return value as Fields;
 }
 
-/** An object that may be missing. An unknown option is an error, unless it is null: it would have no effect. */
+/**
+ * Parses an optional object of options. An unknown option is an error, so that it is not silently ignored, unless its
+ * value is null.
+ */
 export function options(value: unknown, name: string, known: readonly string[]): Fields {
   const given = optional(fields, value, name) ?? {};
   const unknown = Object.keys(given).find((key) => given[key] !== null && !known.includes(key));
@@ -79,7 +87,7 @@ export function optional<T>(
   return value === undefined || value === null ? undefined : read(value, name);
 }
 
-/** The parameter at an index, which must be there. */
+/** Returns the parameter at `index`, and throws if it is missing. */
 export function required(params: readonly unknown[], index: number): unknown {
   const value = params[index];
   if (value === undefined || value === null) {
@@ -88,7 +96,10 @@ export function required(params: readonly unknown[], index: number): unknown {
   return value;
 }
 
-/** The same as {@link quantity}, or decimal text, which some clients send to development chains. */
+/**
+ * Like {@link quantity}, but returns a `number` and also accepts a decimal string, which some clients send to
+ * development chains.
+ */
 export function wholeNumber(value: unknown, name: string): number {
   const isDecimal = typeof value === "string" && /^\d+$/.test(value);
   const number = isDecimal ? Number(value) : Number(quantity(value, name));
