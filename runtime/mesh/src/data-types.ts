@@ -1,4 +1,7 @@
-/** The replicated values as an application uses them. Reads and writes are local and synchronous. */
+/**
+ * The replicated data types that an application uses: counters, sets, registers and presence. Their reads and writes
+ * are local and synchronous.
+ */
 
 import { jsonCopy } from "@quorate/kernel";
 import {
@@ -24,7 +27,10 @@ export type Json =
 const KEY_BYTES = 1024;
 const VALUE_BYTES = 64 << 10;
 
-/** A name or a key. @throws TypeError, or MeshError `tooLarge`. */
+/**
+ * Validates a name or a key, and returns it.
+ * @throws TypeError, or MeshError `tooLarge`.
+ */
 export function checkKey(what: string, key: string): string {
   if (typeof key !== "string" || /\p{Surrogate}/u.test(key)) {
     throw new TypeError(`${what} must be a string without unpaired surrogates`);
@@ -38,7 +44,7 @@ function checkSize(what: string, text: string, limit: number): string {
   throw new MeshError("tooLarge", `${what} has ${bytes} bytes, and the limit is ${limit}`);
 }
 
-/** One named value at the local member. */
+/** A handle to one named value on the local member. All data types read and write through it. */
 export class NamedValue {
   readonly member: LocalMember;
   readonly collection: Collection;
@@ -52,7 +58,7 @@ export class NamedValue {
     return this.member.node.replica.store.keys(this.collection);
   }
 
-  /** The error if the name has data of another type. */
+  /** Returns an error if this name already holds data of another type. */
   conflict(): MeshError | undefined {
     const [type, name] = [typeOf(this.collection), nameOf(this.collection)];
     const { store } = this.member.node.replica;
@@ -64,7 +70,11 @@ export class NamedValue {
     );
   }
 
-  /** If members have created two types concurrently, both stay usable. @throws MeshError `wrongType` */
+  /**
+   * Checks that the name is not in use with another type. If members have created two types concurrently, both stay
+   * usable.
+   * @throws MeshError `wrongType`
+   */
   checkType(): void {
     const conflict = this.member.node.replica.store.has(this.collection)
       ? undefined
@@ -88,7 +98,7 @@ export class NamedValue {
   }
 }
 
-/** A sum to which all members add. */
+/** A replicated counter to which every member can add. */
 export class MeshCounter {
   private readonly place: NamedValue;
 
@@ -97,7 +107,7 @@ export class MeshCounter {
     this.place = place;
   }
 
-  /** The sum of the increments that have reached this member; 0 at first. */
+  /** The sum of the increments that have reached this member. It starts at 0. */
   get value(): number {
     return this.place.member.node.replica.store.count(this.place.collection);
   }
@@ -154,8 +164,7 @@ export class MeshSet {
   }
 
   /**
-   * Undoes the adds that have reached this member. Returns whether the element was there.
-   *
+   * Removes an element by undoing the adds that have reached this member. Returns whether the element was there.
    * @example
    * mesh.set("beta-users").delete("u7");
    */
@@ -175,14 +184,17 @@ export class MeshRegister<T = Json> {
     this.place = place;
   }
 
-  /** Copies of the siblings, in the same order at all members: none before the first write, several after a conflict. */
+  /**
+   * Copies of the register's current values (its siblings), in the same order on all members. The list is empty before
+   * the first write, and has several values after concurrent writes.
+   */
   get values(): T[] {
     return sorted(this.place.keys.get("") ?? []).map(({ value }) => JSON.parse(value) as T);
   }
 
   /**
-   * Replaces the siblings that this member has now. To resolve a conflict, read and write without an `await` between.
-   *
+   * Replaces all values that this member currently has. To resolve a conflict, read `values` and call `set` without an
+   * `await` in between.
    * @throws TypeError for a value that JSON would change; MeshError `tooLarge`.
    * @example
    * const cart = mesh.register("cart/7");
@@ -193,8 +205,7 @@ export class MeshRegister<T = Json> {
   }
 
   /**
-   * Removes the siblings that this member has now. Nothing of them stays in memory.
-   *
+   * Removes all values that this member currently has. They leave no tombstones in memory.
    * @example
    * mesh.register("cart/7").delete();
    */
@@ -203,15 +214,18 @@ export class MeshRegister<T = Json> {
   }
 }
 
-/** A key that a member tracks. */
+/** One entry in a presence list. */
 export interface Tracked<T = Json> {
   readonly key: string;
   readonly value: T;
-  /** The name of the member. */
+  /** The name of the member that tracks this key. */
   readonly member: string;
 }
 
-/** Keys that are listed while the process that tracks them is a member, such as the users in a room. */
+/**
+ * A presence list, such as the users in a room. A key is listed only while the process that tracks it is a member of
+ * the mesh.
+ */
 export class MeshPresence<T = Json> {
   private readonly place: NamedValue;
 
@@ -220,7 +234,7 @@ export class MeshPresence<T = Json> {
     this.place = place;
   }
 
-  /** Sorted by key. A key that several members track is listed once for each. */
+  /** All entries, sorted by key. A key that several members track appears once for each of them. */
   get list(): Tracked<T>[] {
     const { members } = this.place.member.node;
     return sorted([...this.place.keys.values()].flat()).flatMap(({ key, value, dot }) => {
@@ -241,8 +255,8 @@ export class MeshPresence<T = Json> {
   }
 
   /**
-   * Removes this member's entry for a key. Those of other members stay. Does nothing after `leave`, which removes all.
-   *
+   * Removes this member's entry for a key. Other members' entries stay. After `leave`, which removes all of this
+   * member's entries, it does nothing.
    * @example
    * socket.on("close", () => mesh.presence("room/1").untrack("u7"));
    */

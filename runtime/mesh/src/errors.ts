@@ -7,9 +7,12 @@ export type MeshErrorCode =
   | "tooLarge"
   /** No seed has answered, or a connection was rejected. Only reported as a warning. */
   | "unreachable"
-  /** Too few replicas have confirmed in time; the writes stay, and may still reach them. Or a join has ended without the data. */
+  /**
+   * Too few replicas confirmed the writes in time, or a join finished without receiving the data. The writes are kept,
+   * and may still reach the replicas.
+   */
   | "timeout"
-  /** This member was pruned, and its writes may be lost. */
+  /** The other members have dropped (pruned) this member, and its writes may be lost. */
   | "pruned"
   /** This member has left, or its disk has failed. */
   | "closed";

@@ -1,4 +1,7 @@
-/** The member in this process: a {@link MeshNode} on the production driver, with its connections and its disk. */
+/**
+ * Runs this process's member of the mesh: a {@link MeshNode} on the production driver, with its connections and its
+ * disk.
+ */
 
 import { Driver } from "@quorate/host/driver";
 import { decode } from "@quorate/kernel";
@@ -22,21 +25,21 @@ import { keyOf, Transport } from "./transport.ts";
 export interface MemberEvents {
   onOutput(output: MeshOutput): void;
   onWarning(warning: MeshError): void;
-  /** The member has stopped. */
+  /** Called when the member has stopped because of an error. */
   onFailure(error: MeshError): void;
 }
 
 const BUFFER_BYTES = 4 << 20;
-/** The names of the seeds are resolved again after this number of the failure detector's intervals. */
+/** The seeds' host names are resolved again after this many intervals of the failure detector. */
 const RESOLVE_INTERVALS = 5;
-/** The only process in the log. */
+/** The group id of the mesh's records. The mesh is the only process in its log. */
 const GROUP = 1;
 
 export class LocalMember {
   readonly node: MeshNode;
-  /** Why the member accepts no more writes. */
+  /** Set once the member accepts no more writes. Further writes throw this error. */
   closed: MeshError | undefined;
-  /** Why the names of seeds did not resolve at the last attempt, by seed. */
+  /** For each seed whose name did not resolve at the last attempt, the reason why. */
   seedFaults: ReadonlyMap<string, string> = new Map();
   private readonly intervalMs: number;
   private resolving: NodeJS.Timeout | undefined;
@@ -67,7 +70,9 @@ export class LocalMember {
     return this.transport!.address;
   }
 
-  /** Recovers, listens and starts. After an error, {@link stop} releases what was opened. */
+  /**
+   * Recovers from disk, listens and starts the protocol. If this throws, call {@link stop} to release what was opened.
+   */
   async start(): Promise<void> {
     const { settings, events } = this;
     const [key, turn] = [await keyOf(settings.secret), new Turn()];
@@ -85,7 +90,7 @@ export class LocalMember {
       process: this.node,
       messages: meshMessageCodec,
       records: meshRecordCodec,
-      // Without a directory the process persists nothing.
+      // Without a data directory the process persists nothing, so a dummy log is enough.
       log: log ?? { append: () => 0, flush: () => {}, checkpoint: () => {} },
       transport,
       turn,
@@ -99,7 +104,10 @@ export class LocalMember {
     await this.updateSeeds();
   }
 
-  /** Takes effect before it returns. @throws MeshError `closed` */
+  /**
+   * Applies a write locally before it returns.
+   * @throws MeshError `closed`
+   */
   write(request: MeshRequest): void {
     if (this.closed !== undefined) throw this.closed;
     this.driver!.request(request, ignore);
@@ -117,7 +125,7 @@ export class LocalMember {
     ));
   }
 
-  /** Gives the process the current addresses of its seeds, now and from time to time. */
+  /** Resolves the seeds' names and passes the addresses to the protocol, and then schedules itself again. */
   private async updateSeeds(): Promise<void> {
     const { addresses, faults } = await resolveSeeds(
       this.settings.seeds,
@@ -131,7 +139,7 @@ export class LocalMember {
   }
 
   private async recover(path: string): Promise<Wal> {
-    // Any name may use the data, since each run is a new actor.
+    // The directory is not tied to the member's name, because each start acts as a new CRDT actor anyway.
     this.directory = await DataDirectory.open({ path, clusterId: "mesh", nodeId: "member" });
     return this.directory.openWal(
       {
@@ -145,7 +153,7 @@ export class LocalMember {
   private fail(cause: unknown): void {
     const reason = cause instanceof Error ? cause.message : String(cause);
     this.closed = new MeshError("closed", `this member has stopped: ${reason}`, { cause });
-    // The first failure is the one that is reported.
+    // Ignore errors from stopping, because the original failure is the one to report.
     this.stop().catch(ignore);
     this.events.onFailure(this.closed);
   }

@@ -5,7 +5,7 @@ import { atEnd } from "@quorate/testkit/cleanup";
 import { Mesh } from "./mesh.ts";
 import type { MeshOptions } from "./options.ts";
 
-/** A member on a free port that leaves when the test ends. It detects failures within some seconds. */
+/** Starts a member on a free port, which leaves when the test ends. It detects failures within a few seconds. */
 export async function member(
   t: TestContext,
   name: string,

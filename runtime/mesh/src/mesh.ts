@@ -30,25 +30,25 @@ export interface MeshChange {
 }
 
 export interface MeshEvents {
-  /** A value was written, here or elsewhere. Writes in one turn of the event loop are one event. */
+  /** A value was written, on this member or another. Writes in the same turn of the event loop produce one event. */
   change: [change: MeshChange];
   /** Another member has joined, or is reachable again. */
   join: [member: Member];
   /** Another member has left, has failed, or is unreachable. */
   leave: [member: Member];
   /**
-   * This member was absent for too long, and continues as a new one with the data of the others. Its writes that they had
-   * not seen are lost; its presence is tracked again.
+   * This member was absent for too long, and continues as a new member with the others' data. Any of its writes that
+   * they had not seen are lost. Its presence entries are tracked again automatically.
    */
   pruned: [];
-  /** A problem with which the member continues. Without a listener it becomes a warning of the process. */
+  /** A problem that does not stop the member. If there is no listener, it is emitted as a Node process warning. */
   warning: [warning: MeshError];
-  /** The member has stopped, since its disk has failed. */
+  /** The member has stopped because its disk has failed. */
   error: [error: MeshError];
 }
 
 const REPLICATE_MS = 10_000;
-/** Time for which a leaving member tries to hand over its writes. */
+/** How long a leaving member tries to hand over its last writes. */
 const HANDOVER_MS = 5000;
 
 /**
@@ -63,9 +63,9 @@ const HANDOVER_MS = 5000;
  */
 export class Mesh extends EventEmitter<MeshEvents> {
   private readonly member: LocalMember;
-  /** Events wait here until the application has the mesh and can listen, so that it misses none. */
+  /** Events are queued here until `join` has returned and the application can add listeners, so that it misses none. */
   private backlog: (() => void)[] | undefined = [];
-  /** Names with two types, each reported once. */
+  /** The names that have data of two types. They are remembered so that each conflict is reported only once. */
   private readonly conflicts = new Set<string>();
   private wrongSecret: MeshError | undefined;
   private leaving: Promise<void> | undefined;
@@ -80,9 +80,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * Starts a member, and resolves when it has the data of another one, or with a warning after 30 seconds. If no
-   * seed answers, it begins alone with a warning, and keeps trying them.
-   *
+   * Starts a member, and resolves once it has received another member's data. If that takes more than 30 seconds, it
+   * resolves with a warning. If no seed answers, the member starts alone with a warning, and keeps trying the seeds.
    * @throws TypeError for invalid options, MeshError `wrongSecret` if a seed has another secret, or the system's error if the
    *   port or `dataDir` is in use.
    * @example
@@ -104,7 +103,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
     return mesh;
   }
 
-  /** Where other members reach this one, as `host:port`: a seed for them. */
+  /** The `host:port` at which other members reach this one. They can use it as a seed. */
   get address(): string {
     return this.member.address;
   }
@@ -115,8 +114,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * The counter of this name.
-   *
+   * Returns the counter with this name.
    * @throws MeshError `wrongType` if the name has data of another type, as do `set`, `register` and `presence`.
    * @example
    * mesh.counter("visits").increment();
@@ -126,8 +124,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * The set of this name.
-   *
+   * Returns the set with this name.
    * @example
    * mesh.set("beta-users").add("u7");
    */
@@ -136,8 +133,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * The register of this name.
-   *
+   * Returns the register with this name.
    * @example
    * mesh.register("cart/7").set({ pens: 3 });
    */
@@ -146,8 +142,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * The presence list of this name.
-   *
+   * Returns the presence list with this name.
    * @example
    * mesh.presence("room/1").track("u7", {});
    */
@@ -156,9 +151,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
-   * Resolves when `replicas` members, this one included, have all earlier writes of this one: on disk, for those with a
-   * `dataDir`.
-   *
+   * Resolves when `replicas` members, including this one, have all of this member's earlier writes. Members with a
+   * `dataDir` count once the writes are on their disk.
    * @param options.timeoutMs - Default 10 seconds.
    * @throws MeshError `timeout` if too few members have confirmed in time. The writes are not undone, and may still reach the
    *   others. `pruned` if this member was absent for too long, so that its writes may be lost. `closed` if it has left.
@@ -246,7 +240,10 @@ export class Mesh extends EventEmitter<MeshEvents> {
     this.later(() => this.emit("warning", warning) || process.emitWarning(warning));
   }
 
-  /** Listeners run between the steps of the process, so that they can write, and their errors do not end it. */
+  /**
+   * Emits an event outside the protocol's current step, so that listeners can write, and so that their errors do not
+   * stop the member.
+   */
   private later(emit: () => unknown): void {
     if (this.backlog === undefined) queueMicrotask(emit);
     else this.backlog.push(emit);

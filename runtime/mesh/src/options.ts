@@ -3,35 +3,41 @@ import { networkInterfaces } from "node:os";
 import { type Address, formatAddress, isLoopback, parseAddress } from "@quorate/net";
 
 export interface MeshOptions {
-  /** The name in the lists of members, such as the host name. */
+  /** This member's name in the member lists, such as its host name. */
   readonly name: string;
   /** The TCP port. Default 7946; 0 chooses a free one, which `address` shows. */
   readonly port?: number;
-  /** Some members, as `host:port`; the port defaults to 7946. The list may contain this one. All addresses of a host name are tried, and it is resolved again every few seconds. */
+  /**
+   * Addresses of some members, as `host:port`; the port defaults to 7946. The list may include this member. Every
+   * address of a host name is tried, and names are resolved again every few seconds.
+   */
   readonly seeds?: readonly string[];
-  /** The same for all members. Without it the mesh stays on this machine. */
+  /** A secret that all members share. Without it, the mesh is restricted to this machine. */
   readonly secret?: string | undefined;
-  /** The interface to listen on. Default: all of IPv4 with a secret, 127.0.0.1 without. */
+  /** The interface to listen on. Default: all IPv4 interfaces if there is a `secret`, and 127.0.0.1 otherwise. */
   readonly host?: string;
   /**
-   * Where others reach this member, as `host` or `host:port`. Default: `host`; if that stands for all interfaces, the
-   * first external address, or 127.0.0.1 if all seeds are on this machine.
+   * The address at which other members reach this one, as `host` or `host:port`. It defaults to the `host` option. If
+   * that is a wildcard, the default is the first external address, or 127.0.0.1 if all seeds are on this machine.
    */
   readonly advertise?: string;
-  /** A directory for this member alone, in which the data survives a restart. Default: only in memory. */
+  /**
+   * A directory in which this member's data survives a restart. Each member needs its own. By default, data is kept
+   * only in memory.
+   */
   readonly dataDir?: string;
   /**
-   * Time for which a member must be absent before it is pruned; the same for all members. Default 24 hours, at least
-   * 2 seconds. Below 20 seconds the intervals of the failure detector shrink with it.
+   * How long a member must be absent before the others drop (prune) it. All members need the same value. The default is
+   * 24 hours, and the minimum is 2 seconds. Below 20 seconds, the failure detector's intervals shrink in proportion.
    */
   readonly pruneAfterMs?: number;
 }
 
-/** The options with their defaults. */
+/** The mesh options after validation, with defaults filled in. */
 export interface MeshSettings {
   readonly name: string;
   readonly listen: Address;
-  /** Port 0 stands for the one that is listened on. */
+  /** The address to tell other members. Port 0 means the port on which this member actually listens. */
   readonly advertise: Address;
   readonly seeds: readonly string[];
   readonly secret: string | undefined;
@@ -42,7 +48,10 @@ export interface MeshSettings {
 const DEFAULT_PORT = 7946;
 const NAMES = ["name", "port", "seeds", "secret", "host", "advertise", "dataDir", "pruneAfterMs"];
 
-/** @throws TypeError that names an invalid option. */
+/**
+ * Validates the options and fills in the defaults.
+ * @throws TypeError that names the invalid option.
+ */
 export function meshSettings(options: MeshOptions): MeshSettings {
   const { name, port = DEFAULT_PORT, secret, dataDir, pruneAfterMs = 86_400_000 } = options;
   const unknown = Object.keys(options).find((key) => !NAMES.includes(key));

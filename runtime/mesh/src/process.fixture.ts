@@ -1,4 +1,6 @@
-/** A member as a process of its own. It takes its options as an argument, and commands from its parent. */
+/**
+ * Runs a mesh member in a child process. It takes its options as an argument, and receives commands from its parent.
+ */
 
 import { Socket } from "node:net";
 
@@ -7,14 +9,14 @@ import type { MeshOptions } from "./options.ts";
 
 export type Command =
   | { readonly type: "read" }
-  /** Adds the element and counts it. */
+  /** Adds an element to the set, and increments the counter. */
   | {
       readonly type: "write";
       readonly add: string;
       readonly delete: string;
       readonly replicas: number;
     }
-  /** Adds and counts elements until the next command. */
+  /** Keeps adding elements and incrementing the counter until the next command arrives. */
   | { readonly type: "stream" }
   /** Holds back everything that this process sends to these ports. */
   | { readonly type: "block"; readonly ports: readonly number[] };
@@ -30,7 +32,7 @@ export interface View {
   readonly wasPruned: boolean;
 }
 
-// The firewall: a blocked connection is not established, and an established one stalls.
+// Simulates a firewall: a new connection to a blocked port is never established, and an existing one stalls.
 let blocked: readonly number[] = [];
 const sockets = new Map<Socket, number>();
 const connect = Reflect.get(Socket.prototype, "connect") as (

@@ -14,7 +14,7 @@ import type { MeshOptions } from "./options.ts";
 import type { Command, View } from "./process.fixture.ts";
 
 const PROCESS = fileURLToPath(new URL("./process.fixture.js", import.meta.url));
-/** Twenty processes share the cores. */
+/** The deadline is long because twenty processes share the CPU cores. */
 const DEADLINE_MS = 90_000;
 
 class Member {
@@ -45,7 +45,10 @@ class Member {
     return this.answer();
   }
 
-  /** After a pause, since reading costs time that the processes need for converging. */
+  /**
+   * Reads the member's state after a short pause, because polling takes CPU time that the processes need in order to
+   * converge.
+   */
   async read(): Promise<View> {
     await pause(250);
     return this.ask({ type: "read" });
@@ -69,7 +72,10 @@ async function partition(...sides: (readonly Member[])[]): Promise<void> {
   }
 }
 
-/** Waits until each member has these fields in its view. Under load, SWIM need not be right at all of them at once. */
+/**
+ * Waits until each member's view has the expected fields. Under load, SWIM may never be right on all members at the
+ * same moment.
+ */
 async function converge(
   what: string,
   members: readonly Member[],
@@ -105,7 +111,8 @@ test("20 processes converge through kills, a partition, lost disks and a restart
   await Promise.all(names.map((_, at) => write(at, "a", "")));
   await converge("all have joined", members, { count: 20, members: 20, present: names });
 
-  // Each side deletes the first elements of the other one. Two processes of each are killed while they write.
+  // Each side of the partition deletes the other side's first elements. Two processes on each side are killed while
+  // they write.
   await partition(members.slice(0, 10), members.slice(10));
   const victims = [3, 4, 13, 14];
   await Promise.all(names.map((_, at) => write(at, "b", `a${names[(at + 10) % 20]}`)));
@@ -123,7 +130,7 @@ test("20 processes converge through kills, a partition, lost disks and a restart
     present,
   });
 
-  // One of each side returns without its data.
+  // One killed process from each side comes back without its data.
   await partition(survivors);
   const directoryOf = (name: string): string => (name.endsWith("3") ? `new ${name}` : name);
   for (const at of victims)

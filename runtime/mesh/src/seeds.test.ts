@@ -7,7 +7,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { Mesh } from "./mesh.ts";
 
-/** Gives one name the addresses that `answer` returns. */
+/** Mocks DNS so that `name` resolves to whatever `answer` returns. */
 function publish(t: TestContext, name: string, answer: () => readonly string[]): void {
   const system = dns.lookup;
   t.mock.method(

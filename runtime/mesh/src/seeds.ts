@@ -11,11 +11,15 @@ import { connectFault, formatAddress, isLoopback, parseAddress, resolver } from 
 export interface ResolvedSeeds {
   /** `host:port` of each address. A name that does not resolve is listed as it is, so that its failure gets reported. */
   readonly addresses: readonly string[];
-  /** Why each of those names does not resolve. */
+  /** For each seed whose name does not resolve, the reason why. */
   readonly faults: ReadonlyMap<string, string>;
 }
 
-/** @param listenHost - The host on which this member listens. Of a name with both IPv4 and IPv6, only its family is used. */
+/**
+ * Resolves each seed's host name to all of its addresses.
+ * @param listenHost - The host on which this member listens. If a name has both IPv4 and IPv6 addresses, only those of
+ *   this host's family are used.
+ */
 export async function resolveSeeds(
   seeds: readonly string[],
   listenHost: string,
@@ -23,14 +27,14 @@ export async function resolveSeeds(
   const faults = new Map<string, string>();
   const expand = async (seed: string): Promise<readonly string[]> => {
     const { host, port } = parseAddress(seed)!;
-    // The addresses of `localhost` all lead to the same member.
+    // Do not expand `localhost`, because all its addresses lead to the same member.
     if (isLoopback(host)) return [seed];
     try {
       const all = await resolver.addressesOf(host);
       const ofFamily = all.filter((ip) => isIPv6(ip) === isIPv6(listenHost));
       return (ofFamily.length > 0 ? ofFamily : all).map((ip) => formatAddress({ host: ip, port }));
     } catch (error) {
-      // The resolver rejects only with errors.
+      // The cast is safe because the resolver only rejects with errors.
       faults.set(seed, connectFault(error as Error));
       return [seed];
     }

@@ -1,7 +1,10 @@
 /**
- * Connections between members: TLS 1.3 with a key that is derived from the secret, and no certificates. A connection
- * carries messages in one direction, after a first one with the sender's address. It is opened for a message, and closed
- * when idle, so a member has connections to some dozens of others whatever the size of the mesh.
+ * The connections between mesh members. They use TLS 1.3 with a key derived from the shared secret, and no
+ * certificates.
+ *
+ * A connection carries messages in one direction, and its first message is the sender's address. It is opened when
+ * there is something to send and closed when idle, so a member has a few dozen connections at most, however large the
+ * mesh is.
  */
 
 import { scrypt } from "node:crypto";
@@ -36,9 +39,12 @@ import {
 import { MeshError } from "./errors.ts";
 
 export interface TransportEvents {
-  /** @throws MalformedInput */
+  /**
+   * Handles a message from another member.
+   * @throws MalformedInput
+   */
   onMessage(from: NodeId, message: MeshMessage): void;
-  /** A connection to the address has failed. */
+  /** Called when a connection to this address has failed. */
   onUnreachable(address: NodeId): void;
   onWarning(warning: MeshError): void;
 }
@@ -46,26 +52,35 @@ export interface TransportEvents {
 const VERSION = 1;
 const helloCodec = struct<{ version: number; address: string }>({ version: uint, address: text });
 
-/** With a pre-shared key, OpenSSL takes the suites with SHA-256. */
+/** With a pre-shared key, OpenSSL only accepts cipher suites that use SHA-256. */
 const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
-/** How a server fails to verify the client's key, and its alerts, which differ between versions of OpenSSL. */
+/**
+ * Matches the errors that mean a wrong key: the server's own error, and the alerts that it sends, which differ between
+ * OpenSSL versions.
+ */
 const WRONG_KEY = /binder does not verify|ALERT_(ILLEGAL_PARAMETER|DECRYPT_ERROR)$/;
 
 const CONNECT_MS = 10_000;
 const IDLE_MS = 30_000;
-/** The largest message, which is a whole state. */
+/** The size limit for a message. It is large because a message may contain the whole state. */
 const FRAME_BYTES = 256 << 20;
-/** Beyond this, messages to a slow member are dropped (K3). */
+/** Messages to a slow member are dropped while more than this many bytes are unsent. Protocols tolerate that (K3). */
 const UNSENT_BYTES = 32 << 20;
 
 interface Link {
   readonly socket: TLSSocket;
-  /** The messages of this turn, or all so far until the member has proved that it has the key. */
+  /**
+   * Messages waiting to be written: those from this turn of the event loop, or all of them until the TLS handshake has
+   * finished.
+   */
   readonly out: Writer;
   isOpen: boolean;
 }
 
-/** Slow by design: a recorded handshake allows guesses of the secret. */
+/**
+ * Derives the TLS key from the secret. This is slow on purpose, because an attacker who records a handshake can try to
+ * guess the secret offline.
+ */
 export function keyOf(secret: string | undefined): Promise<Buffer> {
   if (secret === undefined) return Promise.resolve(Buffer.alloc(32));
   return new Promise((resolve, reject) => {
@@ -80,7 +95,7 @@ export class Transport {
   private readonly turn: Turn;
   private readonly events: TransportEvents;
   private readonly port: Port;
-  /** No authority is trusted, so a server with a certificate instead of the key is rejected. */
+  /** Trusts no CA, so that a server which presents a certificate instead of the key is rejected. */
   private readonly secureContext = createSecureContext({ ...TLS, ca: [] });
   private readonly links = new Map<NodeId, Link>();
   private readonly warnings: PeerWarnings;
@@ -168,7 +183,7 @@ export class Transport {
       frameMs: 300_000,
       warnings: this.warnings,
       onFrame: (body, done) => {
-        // A copy, since the process keeps parts of it (K12).
+        // Copy the bytes, because the protocol keeps parts of the message and they must not change (K12).
         if (from !== undefined)
           this.events.onMessage(from, decode(meshMessageCodec, new Uint8Array(body)));
         else {
@@ -186,7 +201,7 @@ export class Transport {
   }
 
   private warn(address: string, reason: string, cause: unknown): void {
-    // Health checks and members that stop close their connections early.
+    // An early close deserves no warning, because health checks and stopping members do that all the time.
     if (reason.startsWith("it closed the connection")) return;
     this.events.onWarning(
       WRONG_KEY.test(reason)

@@ -1,12 +1,14 @@
-/** TLS checks a certificate only in the handshake. These functions apply the checks to connections that stay open. */
+/**
+ * TLS checks a certificate only during the handshake. These functions repeat the checks for connections that stay open.
+ */
 
 import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { type TlsOptions, TLSSocket } from "node:tls";
 
-/** Maximum time between two readings of the time of day, which may jump. */
+/** The time of day is read again at least this often, because the system clock may jump. */
 const CHECK_MS = 3_600_000;
-/** A certificate is valid during its last second. */
+/** A certificate is still valid during the second given by `validTo`, so one second is added. */
 const SECOND_MS = 1000;
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
@@ -26,8 +28,8 @@ export function watchExpiry(socket: Socket, onExpired: () => void): void {
 }
 
 /**
- * Returns a test for connections that may rely on an authority that was removed. The chain of a certificate is not kept,
- * so it is true for all certificates of intermediate authorities: their next handshake decides.
+ * Returns a predicate that finds the connections which may depend on a CA that was removed. A connection's certificate
+ * chain is not kept, so every certificate from an intermediate CA matches, and its next handshake decides.
  */
 export function lostAuthority(before: TlsOptions, after: TlsOptions): (socket: Socket) => boolean {
   const trusted = authoritiesOf(after);

@@ -1,4 +1,4 @@
-/** Addresses of ports, in the form `host:port`, with brackets around an IPv6 host, or `unix:path`. */
+/** Parses and formats network addresses: `host:port`, with brackets around an IPv6 host, or `unix:path`. */
 
 export interface Address {
   /** A name or an IP address, without brackets. */
@@ -9,7 +9,10 @@ export interface Address {
 
 const UNIX = "unix:";
 
-/** The address of a Unix socket. Its host is `unix:path`. Its port has no meaning, but 0 would stand for an unknown one. */
+/**
+ * Returns the address of a Unix socket, whose host is `unix:path`. The port is a meaningless 1, because 0 would mean
+ * "not known yet".
+ */
 export function socketAddress(path: string): Address {
   return { host: UNIX + path, port: 1 };
 }
@@ -20,11 +23,11 @@ export function socketPath({ host }: Pick<Address, "host">): string | undefined 
 }
 
 /**
- * Reads `host:port`, `[::1]:port` or `unix:path`. With `defaultPort` the port can be omitted, and then also the
- * brackets. Returns undefined for any other text.
+ * Parses `host:port`, `[::1]:port` or `unix:path`, and returns undefined for any other text. If `defaultPort` is given,
+ * the port may be omitted, and an IPv6 address then needs no brackets.
  */
 export function parseAddress(text: string, defaultPort?: number): Address | undefined {
-  // A host may have this name, too.
+  // `unix:` followed by only digits is a host called "unix" with a port, not a socket path.
   if (/^unix:(?!\d*$)/.test(text)) return socketAddress(text.slice(UNIX.length));
   const match = /^(?:\[([\w:.%-]+)\]|([^\s:[\]/]+))(?::(\d{1,5}))?$/.exec(text);
   if (match === null && defaultPort !== undefined && isIPv6(text))
@@ -35,7 +38,10 @@ export function parseAddress(text: string, defaultPort?: number): Address | unde
   return { host, port };
 }
 
-/** Uses the parser of URLs instead of `node:net`, because browsers load this file too. A zone, such as `%eth0`, may follow. */
+/**
+ * Whether the text is an IPv6 address, optionally with a zone such as `%eth0`. It uses the URL parser instead of
+ * `node:net`, because browsers load this file too.
+ */
 function isIPv6(text: string): boolean {
   const bare = /^([\da-f:.]+)(?:%[\w:.-]+)?$/i.exec(text)?.[1];
   return bare !== undefined && URL.canParse(`http://[${bare}]`);

@@ -1,11 +1,14 @@
-/** Paths into ASN.1, the encoding of certificate files. */
+/** Helpers for navigating ASN.1, the encoding of certificate files. */
 
 import { MalformedInput } from "@quorate/kernel";
 import { type AsnType, Constructed, fromBER } from "asn1js";
 
-/** @throws MalformedInput */
+/**
+ * Parses BER or DER bytes into a tree of elements.
+ * @throws MalformedInput
+ */
 export function decode(bytes: Uint8Array): AsnType {
-  // The default limit of the library is too low for a list of a few thousand certificates.
+  // Raise the library's default limits, which are too low for a list of a few thousand certificates.
   const limits = { maxNodes: bytes.length + 1, maxContentLength: bytes.length + 1 };
   const { offset, result } = fromBER(new Uint8Array(bytes), limits);
   if (offset < 0) throw new MalformedInput(`invalid ASN.1: ${result.error}`);
@@ -17,8 +20,8 @@ export function partsOf(element: AsnType): readonly AsnType[] {
 }
 
 /**
- * The nested element with this index at each level.
- * @throws MalformedInput if there is none.
+ * Follows a path of child indexes, one for each level, and returns the element at its end.
+ * @throws MalformedInput if there is no such element.
  */
 export function at(element: AsnType, ...indexes: readonly number[]): AsnType {
   return indexes.reduce((outer, index) => {
@@ -33,7 +36,7 @@ export function contentOf({ valueBeforeDecodeView, idBlock, lenBlock }: AsnType)
   return Buffer.from(valueBeforeDecodeView.subarray(idBlock.blockLength + lenBlock.blockLength));
 }
 
-/** The object identifier at the start of a sequence, as its value in DER. */
+/** Returns the object identifier at the start of a sequence, as its DER bytes in hexadecimal. */
 export function oidOf(sequence: AsnType): string {
   return contentOf(at(sequence, 0)).toString("hex");
 }

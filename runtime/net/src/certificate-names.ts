@@ -1,4 +1,4 @@
-/** The names in a certificate. */
+/** Checks to whom a certificate was issued, and whether it is trusted. */
 
 import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
@@ -13,7 +13,10 @@ export function isIssuedTo(certificate: X509Certificate | undefined, host: strin
   return certificate?.checkHost(host, { subject: "never" }) !== undefined;
 }
 
-/** For connections of node:tls to a name or an address. By default a common name is accepted, too. */
+/**
+ * A stricter replacement for the `checkServerIdentity` of `node:tls`, whose default also accepts a matching common
+ * name.
+ */
 export function checkServerIdentity(host: string, certificate: PeerCertificate): Error | undefined {
   if (isIssuedTo(new X509Certificate(certificate.raw), host)) return undefined;
   const code = "ERR_TLS_CERT_ALTNAME_INVALID";

@@ -1,10 +1,10 @@
-/** The names of cipher suites: Go and Java use those of IANA, Node those of OpenSSL. */
+/** Translates the names of cipher suites. Go and Java use IANA's names, whereas Node uses OpenSSL's. */
 
 import { getCiphers } from "node:tls";
 
 /**
- * OpenSSL's name of a suite such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`; undefined if Node does not support it. Suites
- * of TLS 1.3 keep their names, which begin with `TLS_`.
+ * Returns OpenSSL's name for a suite such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`, or undefined if Node does not
+ * support it. TLS 1.3 suites keep their names, which begin with `TLS_`.
  */
 export function openSslCipher(suite: string): string | undefined {
   const [, exchange, cipher = ""] = /^TLS_(\w+)_WITH_(\w+)$/.exec(suite) ?? [];

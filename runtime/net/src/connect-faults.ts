@@ -22,7 +22,7 @@ interface SocketError extends NodeJS.ErrnoException {
 /** Describes the error of a socket in one phrase. If several addresses were tried, it gives the cause for each. */
 export function connectFault(error: SocketError): string {
   if (error instanceof AggregateError) {
-    // Node collects the errors of the sockets that it has tried.
+    // Node puts the error for each address that it tried into one `AggregateError`.
     const errors = error.errors as readonly SocketError[];
     return errors.map((each) => `${connectFault(each)} at ${each.address ?? "?"}`).join(", ");
   }

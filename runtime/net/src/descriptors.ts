@@ -1,14 +1,14 @@
 /**
- * File descriptors for connections. A node without free descriptors cannot open the next file of
- * its log and must stop, so a reserve is kept for files. The limit applies to the process, so all
- * its ports share one budget.
+ * Limits how many file descriptors connections may use. A node without a free descriptor cannot open its next log file
+ * and must stop, so some are reserved for files. The system's limit applies to the whole process, so all ports share
+ * one budget.
  */
 
 import { readFileSync } from "node:fs";
 
 import { SharedBudget } from "./shared-budget.ts";
 
-/** For the log, checkpoints, outgoing connections and libraries. */
+/** Descriptors that are reserved for the log, checkpoints, outgoing connections and libraries. */
 const RESERVE = 128;
 /** A single busy port can use four fifths of the budget. */
 const SHARE = 4;
@@ -24,7 +24,10 @@ export function connectionDescriptors(): SharedBudget {
   return budget;
 }
 
-/** Sets aside a quarter of the free descriptors for the ports of another thread. Give them back when it has ended. */
+/**
+ * Sets aside a quarter of the free descriptors for another thread's ports, and returns their number. Give them back
+ * when that thread has exited.
+ */
 export function lendDescriptors(): number {
   const own = connectionDescriptors();
   const count = (own.total - own.used) >> 2;
@@ -32,7 +35,10 @@ export function lendDescriptors(): number {
   return count;
 }
 
-/** In that thread, before its ports open. */
+/**
+ * Sets a worker thread's budget to the descriptors from {@link lendDescriptors}. Call this before the thread opens its
+ * ports.
+ */
 export function useLentDescriptors(count: number): void {
   budget = new SharedBudget(count, SHARE);
 }
@@ -48,7 +54,7 @@ function readLimit(): number {
     const limits = readFileSync("/proc/self/limits", "utf8");
     return toLimit(/^Max open files\s+(\w+)/m.exec(limits)?.[1]);
   } catch {
-    // Other systems than Linux. The report takes about 50 ms.
+    // On systems other than Linux, use Node's diagnostic report, which takes about 50 ms.
     const report = process.report.getReport() as { userLimits?: { open_files?: { soft: string } } };
     return toLimit(report.userLimits?.open_files?.soft);
   }

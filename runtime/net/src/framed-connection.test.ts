@@ -28,7 +28,7 @@ function text(body: string): Uint8Array {
 
 type Connection = FramedConnection<Uint8Array>;
 
-/** A server of length-prefixed messages with one client. */
+/** Starts a server for length-prefixed messages, and connects one client to it. */
 async function serve(
   onFrame: (frame: Uint8Array, done: () => void, connection: Connection) => void,
   options: Partial<FramedOptions<Uint8Array>> = {},
@@ -190,7 +190,7 @@ test("incomplete messages use only the memory of their own port", async () => {
   const incomplete = new SharedBudget(200_000);
   const full = await serve((_frame, done) => done(), { incomplete });
   full.client.resume().write(long);
-  // With or without an error.
+  // Wait for the client's socket to close, whether or not it reports an error.
   await new Promise((resolve) => full.client.once("close", resolve));
   await full.port.close();
   assert.deepEqual(full.warned, ["incomplete messages take too much memory"]);

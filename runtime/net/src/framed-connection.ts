@@ -1,10 +1,9 @@
 /**
- * A connection for messages, with back-pressure in both directions.
- *
- * - Reading pauses while `inFlight` messages are being handled, and while the client does not
- *   read its responses. So a fast client waits, and nothing is queued for it.
- * - Everything sent in one turn of the event loop is one write.
- * - Malformed input, and any error while a message is handled, closes only the connection.
+ * Splits a connection's bytes into messages, and applies back-pressure in both directions.
+ * - Reading pauses while `inFlight` messages are being handled, and while the client is not reading its responses. So a
+ *   fast client has to wait, and nothing piles up for it.
+ * - Everything that is sent in one turn of the event loop goes out in one write.
+ * - Malformed input, or any error while a message is handled, closes only this connection.
  */
 
 import { TLSSocket } from "node:tls";
@@ -44,13 +43,16 @@ export interface FramedOptions<Frame> {
   readonly inFlight?: number;
   /** Unsent bytes beyond which the client counts as slow. Default 4 MiB. */
   readonly unsentBytes?: number;
-  /** Memory for offered messages beyond `unsentBytes`. Default: none. */
+  /** A shared memory budget from which `offer` may borrow when a client is beyond `unsentBytes`. Default: none. */
   readonly overflow?: SharedBudget;
   /** Time for a message to arrive completely after its first byte. Default 30 s. */
   readonly frameMs?: number;
-  /** Memory for incomplete messages longer than 64 KiB. Default: 256 MiB for all connections without this option. */
+  /**
+   * The memory budget for partly received messages that exceed 64 KiB. By default, all connections share one budget of
+   * 256 MiB.
+   */
   readonly incomplete?: SharedBudget;
-  /** Schedules the output. Default: at the end of each turn of the event loop. */
+  /** Schedules the writes to the socket. By default they happen at the end of each turn of the event loop. */
   readonly turn?: Pick<Turn, "atEnd">;
   readonly warnings?: PeerWarnings | undefined;
   /** Called once when the connection has ended for any reason. */
@@ -61,7 +63,7 @@ export interface FramedOptions<Frame> {
 const PREFIX_BYTES = 4;
 /** Maximum number of bytes in one read from a socket. */
 const CHUNK_BYTES = 64 << 10;
-/** Output up to this size is copied. */
+/** Output up to this size is copied into a pooled buffer. Larger output is handed to the socket without a copy. */
 const SMALL_BYTES = 2048;
 /** Time for the client to read the last responses after {@link FramedConnection.close}. */
 const LINGER_MS = 5000;
@@ -79,9 +81,9 @@ export class FramedConnection<Frame> {
   private readonly unsentLimit: number;
   private readonly received = new ReceiveBuffer();
   private readonly incomplete: SharedBudget;
-  /** Bytes taken from `incomplete`. */
+  /** Bytes that this connection has taken from the `incomplete` budget. */
   private held = 0;
-  /** Bytes taken from the budget `overflow`. */
+  /** Bytes that this connection has taken from the `overflow` budget. */
   private overflowed = 0;
   /** Arrival time of the first byte of the incomplete message. */
   private incompleteSince: number | undefined;
@@ -118,7 +120,9 @@ export class FramedConnection<Frame> {
     return this.connection.socket.bytesRead;
   }
 
-  /** Sends a message with its framing, such as a response. The bytes are copied. */
+  /**
+   * Sends a message that must not be dropped, such as a response. The bytes must include their framing, and are copied.
+   */
   send(bytes: Uint8Array): void {
     this.out.raw(bytes);
     if (this.flushDue) return;
@@ -126,7 +130,7 @@ export class FramedConnection<Frame> {
     (this.options.turn ?? defaultTurn).atEnd(this.flush);
   }
 
-  /** Sends a message, such as an event, unless the client is slow. Returns false if it was dropped. */
+  /** Sends a message that may be dropped if the client is slow, such as an event. Returns false if it was dropped. */
   offer(bytes: Uint8Array): boolean {
     if (this.unsentBytes > this.unsentLimit) {
       if (this.options.overflow?.take(bytes.length, this.overflowed) !== true) {
@@ -158,7 +162,8 @@ export class FramedConnection<Frame> {
   private onData(chunk: Uint8Array): void {
     if (this.isClosing) return;
     const { received } = this;
-    // Only the rest of an incomplete message is copied. The messages after it are decoded in place.
+    // Finish the incomplete message first, so that only its remainder is copied. The messages after it are then decoded
+    // in place.
     const missing = received.expected - received.length;
     const isSplit = missing > 0 && missing < chunk.length;
     if (isSplit) {
@@ -171,7 +176,7 @@ export class FramedConnection<Frame> {
   }
 
   private deliver(): void {
-    // `done` may be called synchronously.
+    // Guard against reentry, because a handler may call `done` synchronously.
     if (this.delivering) return;
     this.delivering = true;
     try {
@@ -216,7 +221,7 @@ export class FramedConnection<Frame> {
     else this.deliver();
   };
 
-  /** Limits the memory and time of an incomplete message. */
+  /** Enforces the limits on how much memory a partly received message may use, and how long it may take. */
   private limitIncomplete(): void {
     const excess = Math.max(0, this.received.length - CHUNK_BYTES);
     if (excess < this.held) this.incomplete.give(this.held - excess);
@@ -249,7 +254,8 @@ export class FramedConnection<Frame> {
       return;
     }
     const bytes = this.takeOutput();
-    // Only a connection that is paused, or may be soon, waits until its output is sent.
+    // Ask for a write callback only if the connection is paused or about to be, because only then does anything wait
+    // for the output to drain.
     const isSlow = this.isPaused || socket.writableLength + bytes.length > this.unsentLimit;
     socket.write(bytes, isSlow ? this.onWritten : undefined);
   };
@@ -257,7 +263,7 @@ export class FramedConnection<Frame> {
   private takeOutput(): Uint8Array {
     const { out } = this;
     if (out.length > SMALL_BYTES) return out.detach();
-    // Small ones share a block of memory, which costs less than a buffer for each.
+    // Copy small output into Node's buffer pool, which is cheaper than a separate buffer for each write.
     const bytes = Buffer.allocUnsafe(out.length);
     bytes.set(out.view());
     out.length = 0;
@@ -269,7 +275,7 @@ export class FramedConnection<Frame> {
     if (this.isPaused) this.deliver();
   };
 
-  /** Returns all but `bytes` to the budget `overflow`. */
+  /** Gives memory back to the `overflow` budget, and keeps at most `bytes`. */
   private limitOverflow(bytes: number): void {
     if (this.overflowed <= bytes) return;
     this.options.overflow?.give(this.overflowed - bytes);

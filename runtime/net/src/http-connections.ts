@@ -1,6 +1,6 @@
 /**
- * HTTP/1.1 on connections of a {@link Port}, with deadlines for request heads and requests, which
- * node:http enforces only for servers that listen themselves.
+ * Serves HTTP/1.1 on connections that a {@link Port} has accepted. It also turns on the deadlines for headers and whole
+ * requests, which `node:http` normally enforces only for servers that do their own listening.
  */
 
 import { createServer, IncomingMessage, type Server, type ServerResponse } from "node:http";
@@ -17,16 +17,16 @@ export type HttpHandler = (
 ) => void | Promise<void>;
 
 export interface HttpOptions {
-  /** If it throws or rejects, the error is logged and the connection closed. */
+  /** Handles a request. If it throws or rejects, the error is logged and the connection is closed. */
   readonly handler: HttpHandler;
   readonly warnings?: PeerWarnings | undefined;
-  /** Takes over a connection after a request for WebSocket. */
+  /** Takes over a connection that has requested an upgrade to WebSocket. */
   readonly onUpgrade?:
     | ((request: IncomingMessage, socket: Socket, head: Buffer) => void)
     | undefined;
-  /** Time for the head of a request. Default 5 s. */
+  /** Time limit for receiving a request's headers. Default 5 s. */
   readonly headMs?: number | undefined;
-  /** Time for a whole request with its body. Default twice `headMs`. */
+  /** Time limit for receiving a whole request, including its body. Default: twice `headMs`. */
   readonly requestMs?: number | undefined;
   /** Time for which an idle connection stays open; 0 for no limit. Default 10 s. */
   readonly keepAliveMs?: number | undefined;
@@ -34,11 +34,11 @@ export interface HttpOptions {
 
 const KEEP_ALIVE_MS = 10_000;
 const HEAD_BYTES = 16 << 10;
-/** Requests of one connection that wait for the responses before them. */
+/** Maximum number of pipelined requests that may wait on one connection. */
 const PIPELINED = 128;
 /**
- * The native reads of node:http in Node 20.20 can abort the process when a worker thread ends; those of Node 22 do not.
- * Reads in JavaScript are slower, and do not abort it.
+ * In Node 20.20, the native socket reads of `node:http` can abort the process when a worker thread ends. Node 22 does
+ * not have the bug. So worker threads on older versions read in JavaScript, which is slower but safe.
  */
 const AVOIDS_NATIVE_READS = !isMainThread && Number.parseInt(process.versions.node, 10) < 22;
 
@@ -53,8 +53,8 @@ const STATUSES: Readonly<Record<string, string>> = {
 };
 
 /**
- * A request that is an upgrade only if it is for WebSocket. Java's client and `curl --http2` offer `h2c` with ordinary
- * requests, which node:http would pass to the listener for upgrades.
+ * A request that counts as an upgrade only if it asks for WebSocket. Java's client and `curl --http2` offer `h2c` on
+ * ordinary requests, which `node:http` would otherwise pass to the upgrade listener.
  */
 class Request extends IncomingMessage {
   declare private offersUpgrade: boolean;
@@ -119,7 +119,7 @@ export class HttpConnections {
     this.server.on("clientError", (error: ClientError, socket: Socket) => {
       this.onClientError(error, socket);
     });
-    // Starts the check of the deadlines.
+    // This event makes `node:http` start checking its deadlines.
     this.server.emit("listening");
   }
 
@@ -131,7 +131,7 @@ export class HttpConnections {
     connection.onDrain = () => this.drain(socket);
     if (first !== undefined && first.length > 0) socket.unshift(first);
     this.server.emit("connection", socket);
-    // After the first listener for data, node:http reads the socket in JavaScript.
+    // Adding a `data` listener, even briefly, makes `node:http` switch to reading the socket in JavaScript.
     if (AVOIDS_NATIVE_READS) socket.on("data", ignore).off("data", ignore);
     socket.resume();
   }
@@ -150,7 +150,10 @@ export class HttpConnections {
     this.isDraining = true;
   }
 
-  /** Handles a pipelined request when the responses before it are sent. Otherwise a few bytes could order gigabytes. */
+  /**
+   * Delays a pipelined request until the responses before it have been sent. Otherwise a few bytes of requests could
+   * make the server buffer gigabytes of responses.
+   */
   private defer(socket: Socket, response: ServerResponse, handle: () => void): void {
     const waiting = this.pipelined.get(socket) ?? 0;
     if (waiting >= PIPELINED) {
@@ -160,7 +163,7 @@ export class HttpConnections {
     this.pipelined.set(socket, waiting + 1);
     response.once("socket", () => {
       this.pipelined.set(socket, this.pipelined.get(socket)! - 1);
-      // node:http is still assigning the socket.
+      // Wait one turn, because `node:http` is still in the middle of assigning the socket.
       setImmediate(() => {
         if (!socket.destroyed) handle();
       });
@@ -170,7 +173,7 @@ export class HttpConnections {
   private onClientError(error: ClientError, socket: Socket): void {
     const isTls = isTlsHello(error.rawPacket ?? Buffer.alloc(0));
     if (isTls) this.warnings?.warn(endpoint(socket), NOT_TLS_HERE);
-    // The default response of node:http without a handler for this event.
+    // Send the response that `node:http` would send if this event had no handler.
     const status = STATUSES[error.code] ?? "400 Bad Request";
     if (socket.writable) socket.write(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`);
     socket.destroy(error);

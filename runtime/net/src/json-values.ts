@@ -1,8 +1,11 @@
-/** A limit for JSON from clients. The time to parse it depends on its values far more than on its length. */
+/**
+ * Limits the complexity of JSON from clients. Parsing time depends far more on the number of values than on the text's
+ * length.
+ */
 
 /**
- * Whether the arrays and objects of a text have more than `limit` elements and members together. This also limits the
- * depth. The text is not parsed or validated.
+ * Whether the arrays and objects in a JSON text have more than `limit` elements and members in total. This also limits
+ * the nesting depth. The text is only scanned, not parsed or validated.
  */
 export function hasMoreValues(text: string, limit: number): boolean {
   if (text.length <= limit) return false;

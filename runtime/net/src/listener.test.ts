@@ -18,7 +18,7 @@ import { selfSigned } from "./self-signed.ts";
 
 const ANY = { host: "127.0.0.1", port: 0 };
 
-/** Answers with the first message and whether it was encrypted. */
+/** Creates a port that replies with the first message it receives, and says whether it was encrypted. */
 function echo(t: TestContext, certificates?: PortTls): Port {
   const port = new Port({
     tls: certificates,
@@ -77,7 +77,7 @@ test("a Unix socket may have a long path, and replaces only that of an ended pro
   const former = echo(t);
   await former.listen(socketAddress(first));
   await assert.rejects(echo(t).listen(socketAddress(first)), /is in use/);
-  // A port deletes its file when it closes, but not under another name.
+  // Rename the socket file to leave a stale one behind. A closing port only deletes the file under its original name.
   fs.renameSync(first, second);
   await former.close();
   const address = await echo(t).listen(socketAddress(second));

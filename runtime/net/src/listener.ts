@@ -14,11 +14,14 @@ import { type Address, formatAddress, type ServerUrl, socketPath } from "./addre
 const BACKLOG = 65_535;
 
 export interface Listener extends Address {
-  /** With `optional`, the first byte of each connection decides. Default: `required` if the port has certificates. */
+  /**
+   * Whether connections use TLS. With `optional`, each connection's first byte decides. Default: `required` if the port
+   * has certificates.
+   */
   readonly encryption?: "none" | "optional" | "required";
 }
 
-/** A port cannot be listened on. */
+/** The error for an address on which a port cannot listen. */
 export class ListenError extends Error {
   override readonly name = "ListenError";
   readonly address: Address;
@@ -36,10 +39,15 @@ export class ListenError extends Error {
 
 /** The longest path of a Unix socket that all systems accept. Node cuts longer ones without an error. */
 const PATH_BYTES = 103;
-/** Descriptors of the directories of sockets with longer paths, by device and inode. They stay open. */
+/**
+ * Open descriptors for the directories of sockets whose paths are too long, by device and inode. Such a socket is
+ * reached through `/proc/self/fd`, so the descriptors stay open.
+ */
 const directories = new Map<string, number>();
 
-/** One listener for each address. An address that is listed with and without TLS accepts both. */
+/**
+ * Converts URLs to listeners, one for each address. An address that is listed both with and without TLS accepts both.
+ */
 export function listenersAt(urls: readonly ServerUrl[]): readonly Listener[] {
   const listeners: Listener[] = [];
   for (const { host, port, isSecure } of urls) {
@@ -53,14 +61,15 @@ export function listenersAt(urls: readonly ServerUrl[]): readonly Listener[] {
   return listeners;
 }
 
-/** An address as `listen` and `connect` of node:net take it. */
+/** Converts an address to the options that `listen` and `connect` of `node:net` take. */
 export function netOptions({ host, port }: Address): Address | { readonly path: string } {
   const file = socketPath({ host });
   return file === undefined ? { host, port } : { path: shortened(file) };
 }
 
 /**
- * Resolves to the address with the port that was chosen for port 0. Replaces the socket of a process that was killed.
+ * Makes a server listen, and resolves to its address, with the actual port if port 0 was given. A stale Unix socket
+ * from a killed process is replaced.
  * @throws ListenError
  */
 export async function bind(server: net.Server, address: Address): Promise<Address> {
@@ -75,12 +84,15 @@ export async function bind(server: net.Server, address: Address): Promise<Addres
   return { host: address.host, port: typeof bound === "string" ? address.port : bound!.port };
 }
 
-/** @throws Error of the file system, or if the system has no shorter path. */
+/**
+ * Returns a path to the same Unix socket that is short enough for the system.
+ * @throws Error from the file system, or if this system offers no shorter path.
+ */
 function shortened(file: string): string {
   if (Buffer.byteLength(file) <= PATH_BYTES) return file;
   const directory = path.dirname(file);
   const found = fs.statSync(directory, { throwIfNoEntry: false });
-  // The attempt to use it reports the missing directory.
+  // Leave it to `listen` or `connect` to report the missing directory.
   if (found === undefined) return file;
   if (process.platform !== "linux") throw new Error(`${file} has more than ${PATH_BYTES} bytes`);
   const id = `${found.dev}:${found.ino}`;

@@ -6,10 +6,9 @@ export type { Logger };
 export type LogLevel = Level | "silent";
 
 /**
- * Writes synchronously, so that the lines before an exit are not lost.
- *
- * @param outputs - File descriptors, and paths of files to append to.
- * @throws Error of the file system
+ * Creates a logger. It writes synchronously, so that the last lines before an exit are not lost.
+ * @param outputs - File descriptors, or paths of files to append to.
+ * @throws Error from the file system.
  */
 export function createLogger(
   name: string,
@@ -27,7 +26,7 @@ export function forwardingLogger(
   target: Record<Levels, (facts: object, text: string) => void>,
 ): Logger {
   const write = (line: string): void => {
-    // pino has written this line, with the options below.
+    // The cast is safe because pino wrote this line with the options below.
     const { level, msg, ...facts } = JSON.parse(line) as { level: Levels | "fatal"; msg: string };
     target[level === "fatal" ? "error" : level](facts, msg);
   };

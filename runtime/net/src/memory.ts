@@ -1,9 +1,11 @@
-/** The memory of the process, and the sizes of caches and buffers that follow from it. */
+/** Finds out how much memory the process has, and scales caches and buffers to fit. */
 
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 
-/** The memory that this process may use: of its control group if that is limited, otherwise of the machine. */
+/**
+ * Returns the memory that this process may use: its cgroup's limit if there is one, and otherwise the machine's memory.
+ */
 export function memoryBytes(): number {
   const constrained = process.constrainedMemory();
   return constrained > 0 ? Math.min(constrained, totalmem()) : totalmem();
@@ -11,7 +13,10 @@ export function memoryBytes(): number {
 
 /** With this much memory, caches and buffers have their full sizes. */
 const AMPLE_BYTES = 4 * 2 ** 30;
-/** Below this part of their sizes, ordinary requests would not fit. */
+/**
+ * Caches and buffers never shrink below this fraction of their full size, because ordinary requests would no longer
+ * fit.
+ */
 const LEAST_PART = 1 / 8;
 
 /** The size of a cache or a shared buffer: `fullBytes`, or less in proportion if the process has little memory. */
@@ -31,7 +36,9 @@ export function stateMemoryBytes(memory: number = memoryBytes()): number {
   return Math.floor(bytes / 2 ** 20) * 2 ** 20;
 }
 
-/** A part of the bytes that the heap of this thread may have. NODE_OPTIONS=--max-old-space-size=MB changes them. */
+/**
+ * Returns a fraction of this thread's heap limit, in bytes. `NODE_OPTIONS=--max-old-space-size=MB` changes that limit.
+ */
 export function heapPart(part: number): number {
   return Math.floor(getHeapStatistics().heap_size_limit * part);
 }

@@ -1,4 +1,7 @@
-/** The two modules of node-forge that RC2 needs. Its strings have one character per byte. */
+/**
+ * Types for the two node-forge modules that RC2 decryption needs. The library passes bytes as strings, with one
+ * character per byte.
+ */
 
 declare module "node-forge/lib/util.js" {
   export function createBuffer(bytes: string): object;

@@ -1,8 +1,8 @@
 import type { Socket } from "node:net";
 
 /**
- * Returns why a client must not change the cluster; undefined if it may.
- * @param header - Returns a header of the client's request, by its lower-case name.
+ * Returns the reason why a client may not change the cluster, or undefined if it may.
+ * @param header - Looks up a header of the client's request by its lower-case name.
  */
 export type OperatorDenial = (
   client: Socket,

@@ -1,6 +1,6 @@
 /**
- * The ciphers of certificates in PKCS #12: PBES2 with AES (RFC 8018), and Triple DES and RC2 (RFC 7292, appendix C),
- * which Java 8 and OpenSSL 1 write.
+ * Decrypts the certificates in a PKCS #12 file. It supports PBES2 with AES (RFC 8018), and also Triple DES and RC2 (RFC
+ * 7292, appendix C), which Java 8 and OpenSSL 1 write.
  */
 
 import { createDecipheriv, createHash, pbkdf2Sync } from "node:crypto";
@@ -24,17 +24,20 @@ const DIGESTS: ReadonlyMap<string, string> = new Map([
   ["2a864886f70d020a", "sha384"],
   ["2a864886f70d020b", "sha512"],
 ]);
-/** Of AES in the mode CBC. */
+/** The key length of each AES-CBC variant, by object identifier. */
 const KEY_BITS: ReadonlyMap<string, number> = new Map([
   ["608648016503040102", 128],
   ["608648016503040116", 192],
   ["60864801650304012a", 256],
 ]);
 const UNSUPPORTED = "its cipher is not supported";
-/** The length of a block of SHA-1. */
+/** SHA-1's block size in bytes. */
 const BLOCK = 64;
 
-/** @throws for another cipher. A wrong password may go unnoticed. */
+/**
+ * Decrypts bytes with a password. A wrong password may go unnoticed.
+ * @throws if the cipher is not supported.
+ */
 export function decrypt(algorithm: AsnType, bytes: Buffer, password: string): Buffer {
   const oid = oidOf(algorithm);
   if (oid === PBES2) return decryptAes(algorithm, bytes, password);
@@ -43,7 +46,7 @@ export function decrypt(algorithm: AsnType, bytes: Buffer, password: string): Bu
   const key = derive(at(algorithm, 1), password, 1, bits / 8);
   const iv = derive(at(algorithm, 1), password, 2, 8);
   if (oid === TRIPLE_DES) return decipher("des-ede3-cbc", key, iv, bytes);
-  // Node has RC2 only with a flag at its start.
+  // Use node-forge, because Node only offers RC2 if it was started with a special flag.
   const cipher = rc2.createDecryptionCipher(key.toString("latin1"), bits);
   cipher.start(iv.toString("latin1"));
   cipher.update(util.createBuffer(bytes.toString("latin1")));
@@ -53,7 +56,7 @@ export function decrypt(algorithm: AsnType, bytes: Buffer, password: string): Bu
 
 function decryptAes(algorithm: AsnType, bytes: Buffer, password: string): Buffer {
   const [pbkdf2, cipher] = [at(algorithm, 1, 0, 1), at(algorithm, 1, 1)];
-  // The length of the key and the digest are optional. Only the digest is a sequence.
+  // The key length and the digest are both optional, so find the digest by its type: it is the only sequence.
   const hmac = partsOf(pbkdf2).find((part) => part instanceof Sequence);
   const digest = hmac === undefined ? "sha1" : DIGESTS.get(oidOf(hmac));
   const bits = KEY_BITS.get(oidOf(cipher));
@@ -62,7 +65,10 @@ function decryptAes(algorithm: AsnType, bytes: Buffer, password: string): Buffer
   return decipher(`aes-${bits}-cbc`, key, contentOf(at(cipher, 1)), bytes);
 }
 
-/** RFC 7292, appendix B.2. @param purpose - 1 for a key, 2 for an initialization vector. */
+/**
+ * Derives a key or an IV from a password, as in RFC 7292, appendix B.2.
+ * @param purpose - 1 for a key, 2 for an initialization vector.
+ */
 function derive(parameters: AsnType, password: string, purpose: number, length: number): Buffer {
   const [salt, count] = saltAndCount(parameters);
   const parts = [salt, Buffer.from(`${password}\0`, "utf16le").swap16()];
@@ -74,7 +80,7 @@ function derive(parameters: AsnType, password: string, purpose: number, length: 
     let hash: Buffer = Buffer.concat([Buffer.alloc(BLOCK, purpose), input]);
     for (let i = 0; i < count; i++) hash = createHash("sha1").update(hash).digest();
     output = Buffer.concat([output, hash]);
-    // Each block of the input, as a number, grows by the repeated hash and by one.
+    // Treat each block of the input as a big number, and add the repeated hash plus one to it.
     const addend = Buffer.alloc(BLOCK, hash);
     for (let i = input.length - 1, sum = 0; i >= 0; i--) {
       sum = input[i]! + addend[i % BLOCK]! + (i % BLOCK === BLOCK - 1 ? 1 : sum >> 8);

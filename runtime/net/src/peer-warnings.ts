@@ -1,12 +1,11 @@
 /**
- * Logs warnings about clients and peers. The same warning about the same host is logged once a
- * minute, since a client that cannot connect retries.
+ * Logs warnings about clients and peers at a limited rate. The same warning about the same host is logged only once a
+ * minute, because a client that cannot connect keeps retrying.
  */
 
 const INTERVAL_MS = 60_000;
 /**
- * Maximum number of different warnings that are logged in a minute, since peers must fill neither
- * the memory nor the disk.
+ * At most this many different warnings are logged in a minute, so that peers can fill neither the memory nor the disk.
  */
 const REMEMBERED = 1000;
 
@@ -20,16 +19,17 @@ export class PeerWarnings {
   private readonly log: LogWarning;
   private readonly now: () => number;
 
-  /** @param now - Milliseconds, monotonic. */
+  /** @param now - Returns a monotonic time in milliseconds. */
   constructor(log: LogWarning, now: () => number = monotonic) {
     this.log = log;
     this.now = now;
   }
 
   /**
-   * @param from - A node's name or `host:port`. The port is ignored, since each connection has
-   * another one.
-   * @param cause - The error, where it is a fault of this process.
+   * Logs a warning, unless the same one was logged recently.
+   * @param from - A node's name or `host:port`. The port is ignored when comparing warnings, because it differs for
+   *   each connection.
+   * @param cause - The error, if the problem is a fault in this process.
    */
   warn(from: string, text: string, cause?: unknown): void {
     this.count++;

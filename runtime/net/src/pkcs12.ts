@@ -1,6 +1,6 @@
 /**
- * Converts stores in PKCS #12 (RFC 7292) to PEM. node:tls reads this format, but then trusts the authorities in it,
- * and has no function that returns its content.
+ * Converts PKCS #12 key stores and trust stores (RFC 7292) to PEM. `node:tls` can read this format, but it then trusts
+ * every CA in the store, and has no function that returns the store's content.
  */
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
@@ -22,8 +22,9 @@ const Oid = {
 } as const;
 
 /**
- * Returns the first key, and its certificate followed by the other certificates.
- * @throws if the store is damaged, has another password, lacks a key with its certificate, or uses another cipher.
+ * Converts a key store. Returns its first key, and that key's certificate followed by the other certificates.
+ * @throws if the store is damaged, the password is wrong, the cipher is not supported, or there is no key with a
+ *   certificate.
  */
 export function keyStoreToPem(pfx: Buffer, passphrase: string): { key: string; cert: string } {
   const bags = readBags(pfx, passphrase);
@@ -39,8 +40,10 @@ export function keyStoreToPem(pfx: Buffer, passphrase: string): { key: string; c
 }
 
 /**
- * Returns the certificates. As in Java, those in the chain of a key are not trusted.
- * @throws if the store is damaged, has another password, has no trusted certificate, or uses another cipher.
+ * Converts a trust store, and returns its trusted certificates. As in Java, certificates in a key's chain are not
+ * trusted.
+ * @throws if the store is damaged, the password is wrong, the cipher is not supported, or there is no trusted
+ *   certificate.
  */
 export function trustStoreToPem(pfx: Buffer, passphrase: string): string {
   const bags = readBags(pfx, passphrase);
@@ -57,7 +60,8 @@ function readBags(pfx: Buffer, passphrase: string): readonly AsnType[] {
     // Checks the structure, the password and the message authentication code.
     createSecureContext({ pfx, passphrase });
   } catch (error) {
-    // Node then demands a key, which a trust store lacks, and a cipher other than RC2.
+    // Ignore the errors that come after those checks: Node also demands a key, which a trust store lacks, and does not
+    // support RC2.
     if (!/Unable to load|unsupported/i.test(String(error))) throw error;
   }
   return partsOf(decode(contentOf(at(decode(pfx), 1, 1, 0)))).flatMap((info) => {

@@ -177,7 +177,7 @@ test("close drains connections, and destroys them after the timeout", async () =
 });
 
 test("a flood of connections without messages leaves file descriptors for the log", async () => {
-  // In a separate process with a limit of 300 open files.
+  // Run the port in a separate process that is limited to 300 open files.
   const script = `
     import { openSync } from "node:fs";
     import net from "node:net";
@@ -186,7 +186,7 @@ test("a flood of connections without messages leaves file descriptors for the lo
     const address = await port.listen({ host: "127.0.0.1", port: 0 });
     console.log(address.port);
     const openFiles = () => {
-      // A busy machine accepts them later.
+      // On a busy machine, the connections may not all have been accepted yet.
       if (port.connections < 100) return setTimeout(openFiles, 10);
       for (let i = 0; i < 64; i++) openSync("/dev/null");
       console.log("ok", port.connections);

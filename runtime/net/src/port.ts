@@ -1,14 +1,13 @@
 /**
- * A port with or without TLS, at one or more addresses, with limits that protect the process.
- *
- * - The number of connections is limited, in total and per remote address, and file descriptors
- *   are reserved for the log.
- * - A connection has a deadline for its first complete message, the TLS handshake included. When
- *   it expires, the socket is destroyed.
- * - At a limit the oldest connection without a first message is closed in favour of a new one:
- *   idle connections cannot keep clients out.
- * - A listener that throws ends its connection, not the process.
- * - TCP keepalive ends the connections of machines that have vanished without closing them.
+ * A listening port, with or without TLS, at one or more addresses. Its limits protect the process from its clients:
+ * - The number of connections is limited, in total and for each remote address, and some file descriptors stay reserved
+ *   for the log.
+ * - A connection must deliver its first complete message before a deadline, which includes the TLS handshake. Otherwise
+ *   it is destroyed.
+ * - At a limit, the oldest connection that has not sent a message is closed to make room, so idle connections cannot
+ *   keep clients out.
+ * - If an event listener throws, only its connection ends, not the process.
+ * - TCP keepalive closes the connections of machines that have vanished.
  */
 
 import { createServer, type Server, type Socket } from "node:net";
@@ -37,15 +36,18 @@ export interface PortLimits {
    * half of `connections`.
    */
   readonly connectionsPerAddress: number;
-  /** Counts each IPv6 address for itself, which does not stop a client with a whole network. Default false. */
+  /**
+   * Whether to count each IPv6 address separately instead of its /64 network. A client with a whole network can then
+   * evade the limit. Default false.
+   */
   readonly exactAddresses: boolean;
   /** Time from accepting a connection to its first complete message. Default 10 s. */
   readonly handshakeMs: number;
 }
 
 /**
- * Certificates as node:tls takes them, `requestCert` and `ca` for client certificates included, or
- * such that can be renewed.
+ * A port's TLS settings: either plain `node:tls` options, including `requestCert` and `ca` for client certificates, or
+ * a `RenewableTls`.
  */
 export type PortTls = TlsOptions | RenewableTls;
 
@@ -67,13 +69,16 @@ const TLS_HANDSHAKE = 0x16;
 
 /** An accepted connection. */
 export interface Incoming {
-  /** The stream of the protocol: a TLSSocket at a port with TLS. Errors destroy it. */
+  /** The socket to read from and write to. It is a `TLSSocket` if the connection uses TLS. Any error destroys it. */
   readonly socket: Socket;
   /** `host:port` of the other end. */
   readonly from: string;
-  /** Cancels the deadline, since the first message is complete. May be called repeatedly. */
+  /** Call this when the first message is complete, to cancel the connection's deadline. It may be called repeatedly. */
   readonly handshakeDone: () => void;
-  /** Set by the protocol. When the port closes, it completes pending work and ends the connection. */
+  /**
+   * A callback that the protocol can set. The port calls it when closing, and it should finish pending work and then
+   * end the connection.
+   */
   onDrain?: () => void;
 }
 
@@ -81,7 +86,7 @@ export interface Incoming {
 interface Open {
   readonly tcp: Socket;
   readonly network: string;
-  /** Set until the first message is complete. */
+  /** The timer that closes the connection unless its first message arrives. Undefined after that message. */
   deadline: NodeJS.Timeout | undefined;
   /** Undefined until the TLS handshake is complete. */
   incoming: Incoming | undefined;
@@ -97,7 +102,7 @@ interface Open {
 export class Port {
   /** Number of connections that were refused or closed because of a limit. */
   refused = 0;
-  /** Number of connections without a complete message before the deadline. */
+  /** Number of connections that were closed because they sent no complete message in time. */
   expired = 0;
   private readonly options: PortOptions;
   private readonly limits: PortLimits;
@@ -108,7 +113,7 @@ export class Port {
   private readonly open = new Map<Socket, Open>();
   /** Connections without a complete message, oldest first. */
   private readonly silent = new Set<Open>();
-  /** Set while the port closes. */
+  /** Called when the last connection has closed. It is set while the port is closing. */
   private onEmpty: (() => void) | undefined;
   private readonly perNetwork = new Map<string, number>();
 
@@ -131,9 +136,8 @@ export class Port {
   }
 
   /**
-   * Resolves to the address with the port that was chosen for port 0. May be called for several addresses, which share
-   * the limits.
-   *
+   * Starts listening, and resolves to the address, with the actual port if port 0 was given. It may be called for
+   * several addresses, which then share the limits.
    * @throws ListenError
    */
   async listen(listener: Listener): Promise<Address> {
@@ -182,7 +186,8 @@ export class Port {
       else if (tls.refuses(socket)) this.refuse(connection, REVOKED);
       else {
         watchExpiry(socket, () => this.refuse(connection, "its certificate has expired"));
-        // TLS does not check the certificate of a resumed session, which may have expired already.
+        // `watchExpiry` may have refused the connection at once, because TLS does not check whether a resumed session's
+        // certificate has expired.
         if (!connection.tcp.destroyed) void this.admit(connection, socket, tls.options.checkClient);
       }
     });
@@ -207,7 +212,7 @@ export class Port {
   private accept(tcp: Socket, encryption: Listener["encryption"]): void {
     tcp.on("error", () => tcp.destroy());
     tcp.setKeepAlive(true, KEEPALIVE_MS);
-    // Stores the address, which is not available after the end of the connection.
+    // Read the remote address now, because it is no longer available once the connection has closed.
     const network = originOf(tcp.remoteAddress ?? "", this.limits.exactAddresses);
     if (!this.makeRoom(network)) {
       this.refused++;
@@ -272,7 +277,7 @@ export class Port {
   }
 
   private endHandshake(connection: Open): void {
-    // Called for each message.
+    // This is called for every message, so return quickly after the first.
     if (connection.deadline === undefined) return;
     clearTimeout(connection.deadline);
     connection.deadline = undefined;
@@ -297,7 +302,10 @@ export class Port {
     return this.evict() && descriptors.take(1, this.open.size);
   }
 
-  /** Closes the oldest connection without a complete message, from `network` or any. */
+  /**
+   * Closes the oldest connection that has not sent a complete message, from `network` if that is given. Returns whether
+   * there was one.
+   */
   private evict(network?: string): boolean {
     for (const connection of this.silent) {
       if (network !== undefined && connection.network !== network) continue;
@@ -328,7 +336,10 @@ export class Port {
   }
 }
 
-/** An IPv4 address, or the first 64 bits of an IPv6 address, since a client may have a whole /64 network. */
+/**
+ * Returns the key under which a client's connections are counted: its IPv4 address, or the first 64 bits of its IPv6
+ * address, because one client may own a whole /64 network.
+ */
 export function originOf(address: string, isExact: boolean): string {
   if (isExact || address.includes(".")) return address;
   const [head = "", tail = ""] = address.split("::");
@@ -338,13 +349,16 @@ export function originOf(address: string, isExact: boolean): string {
   return [...front, ...zeros, tail].slice(0, 4).join(":");
 }
 
-/** A server of node:tls ignores `allowPartialTrustChain`, and keeps its context in an undocumented field. */
+/**
+ * Applies `allowPartialTrustChain` by hand. A `node:tls` server ignores that option, so it is set on the context, which
+ * is in an undocumented field.
+ */
 function applyPartialTrust(server: TlsServer, { allowPartialTrustChain }: TlsOptions): void {
   if (allowPartialTrustChain !== true) return;
   const { context } = Reflect.get(server, "_sharedCreds") as {
     readonly context: { readonly setAllowPartialTrustChain?: () => void };
   };
-  // Node 22 has it from 22.9 on.
+  // This method exists only in Node 22.9 and later.
   context.setAllowPartialTrustChain?.();
 }
 

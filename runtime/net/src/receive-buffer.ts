@@ -1,9 +1,12 @@
 /**
- * Received bytes that are not decoded yet. A chunk with complete messages is not copied, and
- * returned bytes are never overwritten, so views of them stay valid.
+ * Holds received bytes until they are decoded. A chunk that contains only complete messages is not copied. Bytes that
+ * were handed out are never overwritten, so views of them stay valid.
  */
 
-/** A client that announces a long message and sends little of it does not take much memory. */
+/**
+ * The buffer grows by at most this factor at a time. So a client that announces a long message but sends little of it
+ * does not take up much memory.
+ */
 const MAX_GROWTH = 8;
 const EMPTY = new Uint8Array(0);
 
@@ -11,7 +14,7 @@ export class ReceiveBuffer {
   private bytes: Uint8Array = EMPTY;
   private start = 0;
   private end = 0;
-  /** Bytes of the message at the front, if they are known; 0 otherwise. */
+  /** The full length of the first, incomplete message if it is known, and otherwise 0. */
   expected = 0;
 
   get length(): number {
@@ -34,7 +37,7 @@ export class ReceiveBuffer {
       const needed = this.length + chunk.length;
       const expected = this.expected > 0 ? this.expected : 2 * this.length;
       const most = MAX_GROWTH * this.length;
-      // Not filled with zeros: large messages arrive in many chunks.
+      // Skip zero-filling, because a large message arrives in many chunks and the buffer grows repeatedly.
       const larger = Buffer.allocUnsafeSlow(Math.max(needed, Math.min(expected, most)));
       larger.set(this.view());
       this.end = this.length;

@@ -36,7 +36,7 @@ test("input that is not a revocation list is rejected", () => {
   assert.throws(() => new RevocationLists(cut), MalformedInput);
 });
 
-/** A port that sends a greeting to clients with a certificate of the authority. */
+/** Creates a port that greets the clients whose certificate is signed by the test CA. */
 async function greeter(t: TestContext) {
   const options = { cert, key, ca: AUTHORITY, requestCert: true, rejectUnauthorized: true };
   const renewable = new RenewableTls(options);
@@ -61,7 +61,7 @@ async function greeter(t: TestContext) {
   };
 }
 
-/** Resolves to the greeted connection, or undefined if it was closed before. */
+/** Connects, and resolves to the connection once it is greeted, or to undefined if it is closed first. */
 async function greeted(
   address: Address,
   client: { readonly cert: string; readonly key: string },

@@ -1,4 +1,4 @@
-/** Certificates, keys and revocation lists that are replaced while ports and connections use them. */
+/** Holds certificates, keys and revocation lists that can be replaced while ports and connections are using them. */
 
 import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
@@ -6,7 +6,9 @@ import { type TlsOptions, TLSSocket } from "node:tls";
 
 import type { RevocationLists } from "./revocation-lists.ts";
 
-/** Resolves to the reason for which a client with a trusted certificate is refused, if there is one. */
+/**
+ * An additional check for a client with a trusted certificate. Resolves to the reason for refusing it, or to undefined.
+ */
 export type CheckClient = (socket: TLSSocket) => Promise<string | undefined>;
 
 export interface RenewableOptions extends TlsOptions {
@@ -26,21 +28,21 @@ export class RenewableTls {
     this.current = options;
   }
 
-  /** Options of node:tls. */
+  /** The current options, in the form that `node:tls` takes. */
   get options(): RenewableOptions {
     return this.current;
   }
 
   /**
-   * Applies to new connections. Open ones are closed if their certificate is now revoked, or its authority
-   * removed. Options other than certificates keep their initial values.
+   * Replaces the certificates for new connections. An open connection is closed if its certificate is now revoked, or
+   * its CA was removed. Options other than certificates keep their initial values.
    */
   renew(options: RenewableOptions): void {
     this.current = options;
     for (const listener of this.listeners) listener();
   }
 
-  /** Calls back after each renewal. Returns how to stop. */
+  /** Calls `listener` after each renewal. Returns a function that removes the listener. */
   onRenewed(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);

@@ -9,7 +9,7 @@ import { until } from "@quorate/testkit/wait";
 import { connectFault } from "./connect-faults.ts";
 import { type Attempt, Resolver, SLOW_LOOKUP } from "./resolver.ts";
 
-/** A resolver whose look-ups end when the test says so. */
+/** Creates a resolver whose look-ups finish only when the test answers them. */
 function controlled() {
   const pending: ((answer: readonly string[] | Promise<never>) => void)[] = [];
   return { pending, resolver: new Resolver(() => new Promise((end) => pending.push(end))) };

@@ -50,7 +50,9 @@ class Name {
 interface Destination {
   /** The address at which the expected server last proved its identity. */
   confirmed: string | undefined;
-  /** Number of failed attempts since then. It selects the address with which the next attempt begins. */
+  /**
+   * Number of failed attempts since the last confirmation. It selects the address with which the next attempt begins.
+   */
   failures: number;
 }
 
@@ -147,9 +149,11 @@ export class Attempt {
   }
 
   /**
-   * Calls `onTimeout` unless the returned function is called in time. The look-up and the handshake get `ms` each, so a
-   * slow look-up takes nothing from the handshake. If the look-up is too slow, `onTimeout` receives an error with the code
-   * {@link SLOW_LOOKUP}, and a later attempt uses the answer when it has arrived.
+   * Sets a timeout for the attempt, and returns the function that cancels it. The look-up and the handshake get `ms`
+   * each, so a slow look-up does not shorten the handshake's time.
+   *
+   * If the look-up is too slow, `onTimeout` receives an error with the code {@link SLOW_LOOKUP}. A later attempt can
+   * then use the answer once it has arrived.
    */
   limit(ms: number, onTimeout: (slowLookup: Error | undefined) => void): () => void {
     const onSlowLookup = (): void => {

@@ -1,6 +1,6 @@
 /**
- * Parses the serial numbers in revocation lists of authorities (X.509 CRLs, RFC 5280 §5). Like etcd, neither their
- * signature nor their age is checked. They come from the operator, and an outdated list is better than none.
+ * Reads the serial numbers from certificate revocation lists (X.509 CRLs, RFC 5280 §5). As in etcd, neither a list's
+ * signature nor its age is checked. The lists come from the operator, and an outdated list is better than none.
  */
 
 import type { X509Certificate } from "node:crypto";
@@ -19,8 +19,8 @@ export class RevocationLists {
   private readonly serials: ReadonlySet<string>;
 
   /**
-   * @param pem - One or more lists.
-   * @throws MalformedInput if there is none, or one cannot be read.
+   * @param pem - One or more revocation lists in PEM.
+   * @throws MalformedInput if the text has no list, or a list cannot be read.
    */
   constructor(pem: string) {
     const blocks = [...pem.matchAll(BLOCK)];
@@ -39,16 +39,16 @@ export class RevocationLists {
 /** The serial numbers in a `CertificateList`. Its first part is `TBSCertList`. */
 function read(der: Buffer): readonly string[] {
   const parts = partsOf(at(decode(der), 0));
-  // GeneralizedTime is a subclass.
+  // The revoked certificates follow the last date. `UTCTime` also matches `GeneralizedTime`, which is its subclass.
   const lastTime = parts.findLastIndex((part) => part instanceof UTCTime);
   if (lastTime < 0) throw new MalformedInput("a revocation list without a date");
   const revoked = parts[lastTime + 1];
-  // Without revoked certificates this part is omitted.
+  // A list without revoked certificates omits this part.
   if (!(revoked instanceof Sequence)) return [];
   return partsOf(revoked).map((entry) => normal(contentOf(at(entry, 0)).toString("hex")));
 }
 
-/** Hexadecimal, without leading zeros. */
+/** Normalizes a hexadecimal serial number to lower case, without leading zeros. */
 function normal(serial: string): string {
   return serial.toLowerCase().replace(/^0+(?=.)/, "");
 }

@@ -1,4 +1,4 @@
-/** Prometheus metrics that are read when they are scraped. Hot paths only increment plain fields. */
+/** Prometheus metrics whose values are read only when they are scraped. Hot paths then just increment plain fields. */
 
 import { Counter, Gauge, Histogram, type Registry, Summary } from "prom-client";
 
@@ -8,25 +8,30 @@ export type Report = (value: number, labels?: Readonly<Record<string, string>>) 
 /** Reads a metric: returns its value, or reports one for each combination of labels. */
 export type Read = (report: Report) => number | void;
 
-/** Observations so far. */
+/** The data of a summary metric: the count, sum and quantiles of all observations so far. */
 export interface Observed {
   readonly count: number;
   readonly sum: number;
-  /** Quantiles, by share. */
+  /** The value at each quantile, keyed by a fraction such as 0.99. */
   readonly quantiles: ReadonlyMap<number, number>;
 }
 
-/** Observations so far with the same labels. */
+/** The histogram buckets for one combination of labels. */
 interface Distribution {
   readonly labels: Readonly<Record<string, string>>;
   readonly buckets: Buckets;
 }
 
-/** The counters of a histogram. prom-client's own convert bounds to strings for each observation. */
+/**
+ * The counters of a histogram. They replace prom-client's own, which convert bucket bounds to strings for every
+ * observation.
+ */
 export class Buckets {
   /** Upper bounds, in ascending order. */
   readonly bounds: readonly number[];
-  /** For each bound, the observations above the previous bound and up to this one; then those above all bounds. */
+  /**
+   * The number of observations in each bucket, not cumulative. The extra last element counts those above all bounds.
+   */
   readonly counts: number[];
   count = 0;
   sum = 0;
@@ -54,7 +59,7 @@ export class SampledMetrics {
     this.registry = registry;
   }
 
-  /** A gauge; omitted while nothing is reported. */
+  /** Registers a gauge. It is left out of a scrape if `read` reports no value. */
   gauge(name: string, help: string, read: Read, labelNames: readonly string[] = []): void {
     const gauge: Gauge = new Gauge({
       name,
@@ -63,7 +68,7 @@ export class SampledMetrics {
       registers: [],
       collect: () => {
         gauge.reset();
-        // Without labels its initial value would be 0, although nothing was reported.
+        // Remove the default series, or a gauge without labels would show 0 although nothing was reported.
         if (labelNames.length === 0) gauge.remove();
         sample(read, (value, labels = {}) => gauge.set(labels, value));
       },
@@ -98,7 +103,7 @@ export class SampledMetrics {
       const values = read().flatMap((each) => seriesOf(name, each));
       return { ...(await empty), values };
     };
-    // The text format is made from the second method.
+    // Override both methods, because prom-client builds the text format from `getForPromString`.
     this.register(name, Object.assign(histogram, { get, getForPromString: get }));
   }
 

@@ -1,4 +1,4 @@
-/** Makes a certificate that is signed by its own key (X.509, RFC 5280 §4.1): it encrypts, but proves no identity. */
+/** Creates a self-signed certificate (X.509, RFC 5280 §4.1). It allows encryption, but proves no identity. */
 
 import { generateKeyPairSync, randomBytes, sign, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
@@ -60,7 +60,7 @@ function tagged(tagNumber: number, content: asn1.AsnType): asn1.AsnType {
   return new asn1.Constructed({ idBlock, value: [content] });
 }
 
-/** In whole seconds. The shorter form ends with 2049 (§4.1.2.5). */
+/** Encodes a date in whole seconds. The shorter `UTCTime` form can only be used until 2049 (§4.1.2.5). */
 function time(date: Date): asn1.AsnType {
   const valueDate = new Date(date.getTime() - date.getMilliseconds());
   const isShort = date.getUTCFullYear() < 2050;
@@ -75,7 +75,7 @@ function generalName(host: string): asn1.AsnType {
 }
 
 function ipv6(host: string): Buffer {
-  // A URL has the address in hexadecimal groups only.
+  // Let the URL parser normalize the address, so that it has only hexadecimal groups.
   const halves = new URL(`http://[${host.replace(/%.*/, "")}]`).hostname.slice(1, -1).split("::");
   const [head = "", tail = ""] = halves.map((half) => {
     return half.replaceAll(/(\w+):?/g, (_, group: string) => group.padStart(4, "0"));

@@ -1,10 +1,9 @@
 /**
- * A limited resource that many connections share, such as file descriptors or memory for incomplete
- * messages.
+ * A limited resource that many connections share, such as file descriptors or memory for incomplete messages.
  *
- * One user may hold at most `share` times what is free. So a part always remains for others,
- * without a fixed quota for each user: dynamic thresholds (Choudhury and Hahne, IEEE/ACM
- * Transactions on Networking 6(2), 1998).
+ * One user may hold at most `share` times the amount that is still free. So some always remains for others, without a
+ * fixed quota for each user. This is the "dynamic thresholds" scheme (Choudhury and Hahne, IEEE/ACM Transactions on
+ * Networking 6(2), 1998).
  */
 
 export class SharedBudget {
@@ -34,7 +33,7 @@ export class SharedBudget {
     return held + amount <= this.share * (this.total - this.taken - amount);
   }
 
-  /** Takes `amount` beyond any limit, for a resource that is already in use. */
+  /** Takes `amount` without checking any limit. This is for a resource that is already in use. */
   charge(amount: number): void {
     this.taken += amount;
   }

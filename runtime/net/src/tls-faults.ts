@@ -7,13 +7,16 @@
 import { Socket } from "node:net";
 import { type Server, TLSSocket } from "node:tls";
 
-/** The other end closed the connection before it answered. */
+/** Explanations for a connection that the other end closed without answering. */
 export const CLOSED_WITHOUT_ANSWER = {
   plain: "it closed the connection without an answer, as a port that requires TLS does",
   tls: "it closed the connection after the TLS handshake: it has stopped, or it rejects this end's certificate and has logged why",
 } as const;
 
-/** The other end closed the connection before the handshake was complete, as any process does that is killed then. */
+/**
+ * The other end closed the connection before the handshake was complete. Any process that is killed at that moment does
+ * the same.
+ */
 export const LEFT_HANDSHAKE = "it closed the connection during the TLS handshake";
 
 /** The other end started a TLS handshake at a port without TLS. */
@@ -21,10 +24,12 @@ export const NOT_TLS_HERE = "it uses TLS, which is not configured here";
 
 export const REVOKED = "its certificate was revoked";
 
-/** The code of an error from `checkServerIdentity` with a message that explains itself. */
+/** The code for an error from `checkServerIdentity` whose message can be shown as it is. */
 export const NOT_ALLOWED = "ERR_TLS_CERT_NOT_ALLOWED";
 
-/** Results of the verification of the other end's certificate, by OpenSSL's names. */
+/**
+ * Explanations for the ways in which the other end's certificate can fail verification, keyed by OpenSSL's error names.
+ */
 const CHECKED: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "its certificate has expired",
   CERT_NOT_YET_VALID: "its certificate is not valid yet (or a clock is wrong)",
@@ -35,7 +40,7 @@ const UNTRUSTED = "its certificate is not signed by a CA that is trusted here";
 const UNSIGNED =
   /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_(GET_ISSUER_CERT(_LOCALLY)?|VERIFY_LEAF_SIGNATURE)|CERT_SIGNATURE_FAILURE|CERT_UNTRUSTED|INVALID_CA)$/;
 
-/** Reasons of failed handshakes, by the suffix of Node's error code. */
+/** Explanations for failed handshakes, matched against the end of Node's error code. */
 const FAILED: readonly (readonly [RegExp, string])[] = [
   [/_ALERT_CERTIFICATE_REQUIRED$/, "it requires a certificate, but got none"],
   [/_ALERT_CERTIFICATE_EXPIRED$/, "it reports that this end's certificate has expired"],
@@ -70,7 +75,7 @@ const FAILED: readonly (readonly [RegExp, string])[] = [
  * client's certificate was rejected.
  */
 export function tlsFault(error: unknown, socket?: unknown): string | undefined {
-  // The type is Error, but Node stores a code.
+  // Node's types say that `authorizationError` is an `Error`, but it really holds a code.
   const refused: unknown = socket instanceof TLSSocket ? socket.authorizationError : undefined;
   const code = codeOf(refused) || codeOf(error);
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") return wrongName(error);
@@ -79,18 +84,18 @@ export function tlsFault(error: unknown, socket?: unknown): string | undefined {
   return checked ?? FAILED.find(([pattern]) => pattern.test(code))?.[1];
 }
 
-/** Handshakes that end within this time of each other may all belong to one process that was killed. */
+/** Handshakes that a host abandons within this time of each other may all belong to one process that was killed. */
 const SAME_END_MS = 200;
-/** A host that leaves another handshake within this time is retrying, so it has a reason. */
+/** A host that abandons another handshake within this time is retrying, so something is really wrong. */
 const RETRY_MS = 60_000;
-/** Number of hosts that are remembered for this. */
+/** Maximum number of hosts whose last abandoned handshake is remembered. */
 const LEAVERS = 1000;
 
 /**
- * Calls `onFault` for each failed TLS handshake of `server`, with the client's `host:port`.
+ * Calls `onFault` with the client's `host:port` for each failed TLS handshake on `server`.
  *
- * A client of Node that rejects the server's certificate closes the connection without an alert, exactly like one that is
- * killed. So the certificate is suspected only when the same host does it again.
+ * A Node client that rejects the server's certificate closes the connection without an alert, exactly like a client
+ * that is killed. So the certificate is only suspected when the same host does it again.
  */
 export function watchHandshakes(
   server: Server,
@@ -118,7 +123,10 @@ export function hasLeftHandshake(error: unknown): boolean {
   return error instanceof Error && error.message.includes("before secure TLS connection");
 }
 
-/** `host:port` of the other end. After the end of a connection it is known only if it was read before. */
+/**
+ * Returns the other end's `host:port`. Once a connection has closed, Node only knows the address if it was read
+ * earlier.
+ */
 export function endpoint(socket: Socket): string {
   return `${socket.remoteAddress ?? "?"}:${socket.remotePort ?? 0}`;
 }

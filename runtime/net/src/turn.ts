@@ -1,6 +1,6 @@
 /**
- * Schedules work for the end of a turn of the event loop. When all input of the turn is handled,
- * processes send their batches, the log is written once, and each connection gets one write.
+ * Batches work at the end of a turn, which is one pass of the event loop. Once all of the turn's input has been
+ * handled, the processes send their batches, the log is written once, and each connection gets one write.
  */
 
 /** Tasks that wait for a message on {@link channel}, in a runtime without `setImmediate`. */
@@ -8,8 +8,9 @@ const tasks: (() => void)[] = [];
 let channel: InstanceType<typeof MessageChannel> | undefined;
 
 /**
- * Runs `task` after the input that is available now, like Node's `setImmediate`. A browser gets a message to itself
- * instead, because it delays nested timers by 4 ms, and those of a hidden tab by a second or more.
+ * Runs `task` after the input that is available now, like Node's `setImmediate`. In a browser it posts a message
+ * instead of using a timer, because browsers delay nested timers by 4 ms, and a hidden tab's timers by a second or
+ * more.
  */
 export function soon(task: () => void): void {
   if (typeof setImmediate === "function") return void setImmediate(task);
@@ -22,7 +23,10 @@ export function soon(task: () => void): void {
   channel.port2.postMessage(undefined);
 }
 
-/** Lets the program end although this timer is set. In a browser a timer is a number, and keeps nothing alive. */
+/**
+ * Lets the program exit even though this timer is pending. In a browser, a timer is just a number and keeps nothing
+ * alive.
+ */
 export function unref(timer: NodeJS.Timeout): NodeJS.Timeout {
   return typeof timer === "object" ? timer.unref() : timer;
 }

@@ -1,17 +1,23 @@
-/** The clock of gateways. Tests and the simulator supply their own. */
+/** The clock and timers that a service's gateway uses. Tests and the simulator supply their own implementation. */
 
 import { ValueLost } from "@quorate/consensus";
 
 export interface Clock {
-  /** Milliseconds, monotonic. */
+  /** Returns a monotonic time in milliseconds. */
   now(): number;
-  /** Milliseconds since 1970. */
+  /** Returns the time of day in milliseconds since 1970. */
   wallMs(): number;
-  /** Calls `tick` every `ms` milliseconds until the returned function is called. Keeps no process alive. */
+  /**
+   * Calls `tick` every `ms` milliseconds until the returned function is called. The timer does not keep the program
+   * running.
+   */
   every(ms: number, tick: () => void): () => void;
   /** Calls `task` after `ms` milliseconds, unless the returned function is called first. */
   after(ms: number, task: () => void): () => void;
-  /** Like {@link after}, when the input of this turn of the event loop is handled. */
+  /**
+   * Calls `task` once the input of this turn of the event loop has been handled, unless the returned function is called
+   * first.
+   */
   soon(task: () => void): () => void;
 }
 
@@ -33,13 +39,14 @@ export const systemClock: Clock = {
   },
 };
 
-/** The clock of the system, with timers that pass what they throw to `fail`. */
+/** Returns the system clock, but with timers that pass any error from their callback to `fail`. */
 export function guardedClock(fail: (error: unknown) => void): Clock {
   const guarded = (task: () => void) => (): void => {
     try {
       task();
     } catch (error) {
-      // The replica fetches the value from another member. After a restart of the service it would not know of the damage.
+      // A lost value must not fail the service. The replica is fetching it from another member, and would forget about
+      // the damage if the service restarted.
       if (!(error instanceof ValueLost)) fail(error);
     }
   };

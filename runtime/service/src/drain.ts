@@ -1,4 +1,4 @@
-/** Waiting for running calls at a planned stop. */
+/** Lets running calls finish during a graceful shutdown. */
 
 const POLL_MS = 5;
 

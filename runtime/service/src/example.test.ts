@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 const root = path.join(import.meta.dirname, "..");
 
-/** A node with a journal and the gateway of the README, and a client that sends one command. */
+/** Code that runs the README's gateway on a node with a journal, and sends it one command. */
 const USE = `
   import { mkdtempSync, rmSync } from "node:fs";
   import { tmpdir } from "node:os";

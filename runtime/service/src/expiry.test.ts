@@ -14,7 +14,10 @@ interface Session {
   readonly renewals: number;
 }
 
-/** A replicated set of sessions. A command lists them with the renewals that the leader has seen. */
+/**
+ * A replicated set of sessions. An expiry command lists sessions together with the last renewal that the leader has
+ * seen for each.
+ */
 class Sessions implements ExpiringSet<Session> {
   private readonly sessions = new Map<string, Session>();
 
@@ -82,7 +85,7 @@ async function setUp(t: TestContext) {
   const sessions = new Sessions();
   const group = await groupOf(t, sessions);
   const expiry = new Expiry(sessions, group.member.group, clock);
-  // Longer than the grace period of a new leader.
+  // Wait out the grace period in which a new leader expires nothing.
   clock.pass(3000);
   return { clock, group, expiry, sessions };
 }
@@ -143,7 +146,7 @@ test("a check of many items takes several steps", async (t) => {
   let tick = (): void => {};
   const clock: Clock = {
     ...systemClock,
-    // Each look at the clock takes a millisecond.
+    // Each reading of the clock advances it by a millisecond.
     now: () => time++,
     every: (_ms, run) => {
       tick = run;

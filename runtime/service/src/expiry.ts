@@ -12,14 +12,17 @@
 
 import type { Clock } from "./clock.ts";
 
-/** The state machine's items. A renewal replaces an item by another object and never modifies it. */
+/**
+ * The state machine's expiring items. A renewal must replace an item with a new object, because renewals are detected
+ * by object identity.
+ */
 export interface ExpiringSet<T extends { readonly id: string | number }> {
   /** All items. They are read over several turns of the event loop, in which the set may change. */
   all(): Iterable<T>;
   has(id: T["id"]): boolean;
   /** Time to live after a renewal, in milliseconds. */
   ttlMs(item: T): number;
-  /** A command that expires `items`, except those renewed meanwhile. */
+  /** Returns a command that expires `items`, except for those that are renewed before it is applied. */
   expireCommand(items: readonly T[]): Uint8Array;
 }
 
@@ -32,16 +35,16 @@ export interface ExpiringGroup {
 
 interface Reading<T> {
   item: T;
-  /** The value of `now` at which this renewal was applied. */
+  /** When this item's latest renewal was noticed, on the clock that {@link Expiry.now} reads. */
   at: number;
 }
 
-/** Interval of the checks. */
+/** How often all items are scanned for expiry. */
 const SCAN_MS = 500;
-/** A check of many items takes several steps, so that heartbeats between nodes are not delayed. */
+/** A scan of many items is split into short steps, so that it does not delay the heartbeats between nodes. */
 const STEP_EVERY_MS = 50;
 const STEP_MS = 5;
-/** Items between two looks at the clock. */
+/** How many items are scanned between two readings of the clock. */
 const STEP_ITEMS = 1024;
 /** Maximum number of items in one command. */
 const BATCH = 500;
@@ -54,11 +57,11 @@ export class Expiry<T extends { readonly id: string | number }> {
   private readonly clock: Clock;
   private readonly readings = new Map<T["id"], Reading<T>>();
   private readonly stopScanning: () => void;
-  /** Time without a leader. */
+  /** Total time during which the group had no leader. It does not count towards expiry. */
   private pausedMs = 0;
   private steppedAt: number;
   private scannedAt: number;
-  /** The rest of the current check. */
+  /** The scan that is in progress, if any. */
   private scanning: Iterator<void> | undefined;
   private leadingSince: number | undefined;
   private expiring = false;
@@ -72,7 +75,7 @@ export class Expiry<T extends { readonly id: string | number }> {
     this.stopScanning = clock.every(STEP_EVERY_MS, () => this.step());
   }
 
-  /** Milliseconds until `item` is due; at least 0. */
+  /** Returns the milliseconds until `item` expires, or 0 if it is overdue. */
   remainingMs(item: T): number {
     const reading = this.readings.get(item.id);
     const ttlMs = this.items.ttlMs(item);
@@ -84,7 +87,7 @@ export class Expiry<T extends { readonly id: string | number }> {
     this.stopScanning();
   }
 
-  /** Milliseconds with a leader. */
+  /** A clock in milliseconds that stands still while the group has no leader. */
   private get now(): number {
     return this.clock.now() - this.pausedMs;
   }
@@ -109,7 +112,10 @@ export class Expiry<T extends { readonly id: string | number }> {
     } while (this.clock.now() - steppedAt < STEP_MS);
   }
 
-  /** Yields after each item. */
+  /**
+   * Scans all items, and proposes to expire those that are due. It yields after each item, so that the caller can pause
+   * it.
+   */
   private *scan(): Generator<void> {
     const due: T[] = [];
     let count = 0;
@@ -128,7 +134,9 @@ export class Expiry<T extends { readonly id: string | number }> {
     if (settled && !this.expiring) this.propose(due, 0);
   }
 
-  /** Whether the time to live has passed since the last renewal, which is measured from the first check after it. */
+  /**
+   * Whether the item's time to live has passed. The time is counted from the first scan that saw its latest renewal.
+   */
   private isDue(item: T): boolean {
     const now = this.steppedAt - this.pausedMs;
     const reading = this.readings.get(item.id);

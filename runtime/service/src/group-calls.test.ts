@@ -8,7 +8,7 @@ import { type CallableGroup, GroupCalls, type GroupCallsOptions } from "./group-
 
 type Response = ReplicaResponse<string>;
 
-/** Calls into a group with responses controlled by the test. */
+/** Creates `GroupCalls` on a fake group whose responses the test controls. */
 function setUp(options: Partial<GroupCallsOptions> = {}) {
   const asked: ((response: Response) => void)[] = [];
   const withdrawn: number[] = [];

@@ -1,10 +1,9 @@
 /**
- * Commands and reads of clients, with a closed set of outcomes. Each wire
- * protocol maps them to its own codes in one table.
+ * Runs clients' commands and reads on a group, and reduces whatever happens to a fixed set of outcomes. Each wire
+ * protocol maps those outcomes to its own error codes in one table.
  *
- * Every call gets exactly one outcome, within the timeout, whatever happens to the cluster. A
- * command with an unknown effect is never reported as refused: a client that repeats it would
- * execute it twice.
+ * Every call gets exactly one outcome within the timeout, whatever happens to the cluster. A command whose effect is
+ * unknown is never reported as refused, because a client that retried it could execute it twice.
  */
 
 import { type ReplicaResponse, ValueLost } from "@quorate/consensus";
@@ -17,11 +16,14 @@ export type Outcome<Result> =
   | { readonly type: "done"; readonly result: Result }
   /** The call had no effect and will never have one. */
   | { readonly type: "refused"; readonly reason: Refusal }
-  /** The same, because the command needs a value of which no reachable member has a good copy. `text` names it. */
+  /**
+   * The command had no effect, because it needs a damaged value of which no reachable member has a good copy. `text`
+   * names the value.
+   */
   | { readonly type: "refused"; readonly reason: "valueLost"; readonly text: string }
-  /** There was no answer in time. The command may be executed if it has reached the log of any node. */
+  /** There was no answer in time. The command may still be executed if it has reached any node's log. */
   | { readonly type: "timeout" }
-  /** The command may be executed, now or later. */
+  /** The outcome is unknown: the command may have been executed, or may be later. */
   | {
       readonly type: "unknown";
       /** `failed`: the answer could not be encoded. */
@@ -37,7 +39,7 @@ export type Refusal =
   | "unavailable"
   /** This node is stopping; the client may retry on another. */
   | "stopped"
-  /** Not all members have a release with this command. */
+  /** Some member runs a release that does not support this command yet. */
   | "unsupported";
 
 export type Reply<Result> = (outcome: Outcome<Result>) => void;
@@ -46,13 +48,13 @@ export type Reply<Result> = (outcome: Outcome<Result>) => void;
 export type CallableGroup<Result> = Pick<Group<Result>, "submit" | "withdraw" | "whenReadable">;
 
 export interface GroupCallsOptions {
-  /** Timeout of a call; it may take up to a third longer. Default 7 s. */
+  /** The timeout for a call. A call may take up to a third longer before it times out. Default 7 s. */
   readonly timeoutMs?: number;
   /** Maximum size of a command in bytes. Default 1.5 MiB. */
   readonly commandBytes?: number;
   /** Maximum number of pending calls. Default 100,000. */
   readonly pendingCalls?: number;
-  /** Receives errors thrown by replies. The call ends with the outcome `unknown`. */
+  /** Receives the errors that reply callbacks throw. The call then ends with the outcome `unknown`. */
   readonly onError: (error: unknown) => void;
   readonly clock?: Pick<Clock, "every">;
 }
@@ -65,7 +67,7 @@ const ignore = (): void => {};
 
 /** A call without an outcome yet. */
 class Call<Result> implements PendingCall {
-  /** The request to the group, if this is a command. */
+  /** The id of the request to the group, if this call is a command. */
   command: number | undefined;
   isOrdered = false;
   private reply: Reply<Result>;
@@ -84,12 +86,13 @@ class Call<Result> implements PendingCall {
 
   end(outcome: Outcome<Result>): void {
     const { reply } = this;
-    // The group keeps an expired call until it has a response.
+    // Drop the callback, because the group holds on to an expired call until it has a response.
     this.reply = ignore;
     try {
       reply(outcome);
     } catch (error) {
-      // The value is being repaired, so the client's next attempt or another member can succeed.
+      // A lost value is not an error to report. It is being repaired, so the client's next attempt, or another member,
+      // can succeed.
       const isLost = error instanceof ValueLost && outcome.type === "done";
       if (!isLost) this.onError(error);
       if (outcome === FAILED) return;
@@ -99,7 +102,8 @@ class Call<Result> implements PendingCall {
   }
 
   expire(): void {
-    // Otherwise the command could be executed long after the client has given it up, such as after a partition.
+    // Withdraw the command. Otherwise it could be executed long after the client gave up, for example after a partition
+    // heals.
     if (this.command !== undefined) this.group.withdraw(this.command, this.isOrdered);
     this.end(TIMEOUT);
   }
@@ -121,14 +125,14 @@ export class GroupCalls<Result> {
     this.onError = options.onError;
   }
 
-  /** Calls without an outcome yet. */
+  /** The number of calls that have no outcome yet. */
   get size(): number {
     return this.pending.size;
   }
 
   /**
-   * Executes a command once. `reply` is called once, possibly before this returns.
-   * @param isOrdered - For `Group.withdraw` after a timeout.
+   * Executes a command exactly once. `reply` is called once, possibly before this returns.
+   * @param isOrdered - Passed to `Group.withdraw` if the call times out.
    */
   execute(command: Uint8Array, reply: Reply<Result>, isOrdered: boolean = false): void {
     const call = new Call(reply, this.group, this.onError);
@@ -143,9 +147,8 @@ export class GroupCalls<Result> {
   }
 
   /**
-   * Calls `reply` when the state machine of this node may be read at `level`: `linearizable`
-   * includes everything that was answered before the call, `local` is the current state of this
-   * node.
+   * Calls `reply` when this node's state machine is fresh enough for a read at `level`. A `linearizable` read sees
+   * everything that was answered before the call, and a `local` read sees this node's current state.
    */
   read(level: ReadLevel, reply: Reply<void>): void {
     const call = new Call(reply, this.group, this.onError);
@@ -157,8 +160,8 @@ export class GroupCalls<Result> {
   }
 
   /**
-   * Applies the deadline to a slow operation, such as a membership change. A rejection counts as an
-   * unknown outcome.
+   * Applies the call timeout to a slow operation, such as a membership change. If the promise rejects, the outcome
+   * counts as unknown.
    */
   follow<T>(work: Promise<T>, reply: Reply<T>): void {
     const call = new Call(reply, this.group, this.onError);
@@ -173,7 +176,7 @@ export class GroupCalls<Result> {
     );
   }
 
-  /** Ends all pending calls as if their time was over. */
+  /** Ends all pending calls as if they had timed out. */
   expireAll(): void {
     for (const call of this.pending.take()) call.expire();
   }
@@ -184,7 +187,7 @@ export class GroupCalls<Result> {
     for (const call of this.pending.close()) call.end(STOPPED);
   }
 
-  /** Ends a call if no more are accepted, and returns whether it did. */
+  /** Refuses a call if too many are pending or this object is closed, and returns whether it did. */
   private refuses<T>(call: Call<T>): boolean {
     const isFull = this.pending.size >= this.pendingLimit;
     if (!isFull && !this.closed) return false;
@@ -202,7 +205,7 @@ function commandOutcome<Result>(response: ReplicaResponse<Result>): Outcome<Resu
   return response.reason === "stopped" ? STOPPED : { type: "unknown", reason: "leaderLost" };
 }
 
-/** A rejected read has no effect, whatever the reason. */
+/** Maps the response to a read onto an outcome. Every failed read counts as refused, because a read has no effect. */
 function readOutcome(response: ReplicaResponse<unknown>): Outcome<void> {
   if (response.type === "readable") return { type: "done", result: undefined };
   const reason = response.type === "rejected" ? refusalOf(response.reason) : "unavailable";

@@ -1,6 +1,6 @@
 /**
- * Services without a thread of their own share the heap of the node, and the node ends if it is exhausted. So all of them
- * reject additions while their states together exceed a part of it, whatever their quotas.
+ * Protects the heap that the services without their own thread share, because the node crashes if it runs out. While
+ * their states together exceed the budget, all of them reject writes that add data, whatever their quotas allow.
  */
 
 import { heapPart } from "@quorate/net";
@@ -14,8 +14,9 @@ export class HeapBudget {
   }
 
   /**
-   * Counts a state until the returned function is called.
-   * @param heapBytes - Its estimated size in the heap. It is called for each write, so it must only read counters.
+   * Counts a service's state against the budget until the returned function is called.
+   * @param heapBytes - Returns the state's estimated size on the heap. It is called for each write, so it must only
+   *   read counters.
    */
   add(heapBytes: () => number): () => void {
     this.states.add(heapBytes);
@@ -29,5 +30,8 @@ export class HeapBudget {
   }
 }
 
-/** Half of this thread's heap; the rest is for requests and snapshots. NODE_OPTIONS=--max-old-space-size=MB changes it. */
+/**
+ * The budget for all states in this thread: half of its heap, which leaves the rest for requests and snapshots.
+ * `NODE_OPTIONS=--max-old-space-size=MB` changes the heap's size.
+ */
 export const heapBudget: HeapBudget = new HeapBudget(heapPart(1 / 2));

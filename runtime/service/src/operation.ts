@@ -1,4 +1,4 @@
-/** Requests of operators to a node: `POST PATH` with a JSON body, at its HTTP port. */
+/** An operation is an operator's request to a node: a `POST` with a JSON body to a path on its HTTP port. */
 
 import { HostError } from "@quorate/host";
 import * as v from "valibot";
@@ -8,7 +8,7 @@ export type OperationOutcome =
   | { readonly type: "stream"; readonly body: Uint8Array | AsyncIterable<Uint8Array> }
   | Refused;
 
-/** `code` is for programs, `reason` for people. */
+/** The outcome of an operation that was refused. `code` is meant for programs, and `reason` for people. */
 export interface Refused {
   readonly type: "refused";
   readonly status: 400 | 401 | 403 | 404 | 409 | 503 | 504;
@@ -19,17 +19,20 @@ export interface Refused {
 export interface Operation {
   readonly path: string;
   /**
-   * Name and host of the node that may request it as well as operators, since it concerns no other.
-   * Empty if the body names none.
+   * For an operation that concerns just one node, returns that node's name and host from the request body. That node
+   * may then call it, in addition to operators. Empty if the body names no node.
    */
   readonly ownerIn?: (body: unknown) => readonly string[];
-  /** Whether every client may request it. Default: false. */
+  /** Whether any client may call the operation, not just operators. Default: false. */
   readonly isOpen?: boolean;
   /** Checks the body and carries the operation out. */
   readonly run: (body: unknown) => Promise<OperationOutcome>;
 }
 
-/** Creates an operation with a schema of its body. A `HostError` becomes an error response; other errors are bugs. */
+/**
+ * Creates an operation that validates its body with `schema`. A `HostError` becomes an error response, while any other
+ * error is a bug.
+ */
 export function operation<T>(
   path: string,
   schema: v.GenericSchema<unknown, T>,
@@ -63,7 +66,10 @@ function describe(issue: v.BaseIssue<unknown>): string {
   return path === null ? issue.message : `"${path}": ${issue.message}`;
 }
 
-/** Status 503 means that there was no effect, 504 that the outcome is unknown. */
+/**
+ * Converts a `HostError` to a response. Status 503 means that the operation had no effect, and 504 that its outcome is
+ * unknown.
+ */
 function failed({ data, message }: HostError): OperationOutcome {
   switch (data.code) {
     case "changeRefused":

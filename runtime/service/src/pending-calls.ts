@@ -1,6 +1,6 @@
 /**
- * Timeouts for calls without one timer for each. Calls are in a linked list in the order of their start, so that none
- * is hashed. A call waits for at least the timeout and at most a third longer.
+ * Times out calls without a timer for each one. The calls are kept in a linked list in the order in which they started,
+ * which avoids hashing. A call waits for at least the timeout, and at most a third longer.
  */
 
 import type { Clock } from "./clock.ts";
@@ -13,7 +13,7 @@ export interface PendingCall {
 /** A node of the doubly linked list of pending calls. */
 export interface PendingEntry<Call> {
   readonly call: Call;
-  /** Number of ticks before the call began. */
+  /** The timer's tick count when the call began. */
   readonly tick: number;
   isPending: boolean;
   earlier: PendingEntry<Call> | undefined;
@@ -52,7 +52,8 @@ export class PendingCalls<Call extends PendingCall> {
     if (later === undefined) this.newest = earlier;
     else later.earlier = earlier;
     place.isPending = false;
-    // Otherwise a place in the old generation would keep later ones alive until the next full collection.
+    // Clear the links. Otherwise an entry in the heap's old generation would keep newer entries alive until the next
+    // full garbage collection.
     place.earlier = undefined;
     place.later = undefined;
     this.size--;

@@ -30,7 +30,7 @@ test("values count towards the quota on memory only while they have no file", ()
   const state = { memoryBytes: 100, storedBytes: 800, values: new Values() };
   const quota = new Quota(state, {}, { quotaBytes: 1000, memoryQuotaBytes: 200 });
   assert.equal(quota.exceeded, true);
-  // The quota only asks for its size.
+  // A stub is enough, because the quota only asks for the file's size.
   state.values.file = { sizes: () => ({ diskBytes: 4096 }) } as ValueFile;
   assert.equal(quota.exceeded, false);
   const memory = { memoryBytes: 100, maxMemoryBytes: 200 };

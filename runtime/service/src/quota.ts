@@ -1,10 +1,12 @@
 /**
- * Limits the state of a service, and its part in memory. Without a limit, a client that only adds data exhausts both.
+ * Limits the total size of a service's state, and the part of it that is in memory. Without limits, a client that only
+ * adds data would exhaust both disk and memory.
  *
- * Pending writes count, since concurrent writes would all see the same state. The gateway reserves their bytes when it
- * accepts them, which may be long before it submits their commands. Pending writes of other nodes do not count.
+ * Pending writes count too, because concurrent writes would otherwise all be checked against the same state. The
+ * gateway reserves a write's bytes when it accepts the write, which may be long before it submits the command. Pending
+ * writes on other nodes do not count.
  *
- * Nothing has to be reset: calls that add data are accepted again as soon as there is room. Calls that remove data
+ * There is no alarm to reset: writes that add data are accepted again as soon as there is room. Writes that remove data
  * are always accepted.
  */
 
@@ -13,11 +15,11 @@ import type { Values } from "@quorate/consensus";
 import { heapBudget } from "./heap-budget.ts";
 import type { StateSize } from "./service-host.ts";
 
-/** These are read for each write, so they must only read counters. */
+/** The sizes of a state. They are read for every write, so their getters must only read counters. */
 interface LimitedState {
-  /** Estimated memory, without `values`. */
+  /** The state's estimated memory use, excluding `values`. */
   readonly memoryBytes: number;
-  /** Bytes in `values`. They count as memory while those have no file. */
+  /** The size of the large values in `values`. They count as memory as long as they have no file on disk. */
   readonly storedBytes?: number;
   readonly values?: Values;
 }
@@ -33,7 +35,7 @@ export class Quota {
   private readonly own: Limits;
   private reserved = 0;
 
-  /** @param own - The quotas of this member, which hold until the log of the group has some. */
+  /** @param own - This member's own quotas, which apply until the group's log has recorded agreed ones. */
   constructor(state: LimitedState, group: Limits, own: Limits) {
     this.state = state;
     this.group = group;
@@ -51,14 +53,14 @@ export class Quota {
     return this.reserved > room || heapBudget.isExceeded;
   }
 
-  /** For the status of the node. */
+  /** Returns the state's sizes and limits for the node's status report. */
   size(): StateSize {
     const { usedBytes: bytes, bytes: maxBytes, memoryBytes, maxMemoryBytes } = this;
     const fileBytes = this.state.values?.sizes().diskBytes;
     return { bytes, maxBytes, memoryBytes, maxMemoryBytes, fileBytes };
   }
 
-  /** Bytes of the accepted writes without an outcome. */
+  /** Total bytes of the writes that were accepted and have no outcome yet. */
   get pendingBytes(): number {
     return this.reserved;
   }

@@ -21,15 +21,18 @@ export interface Member {
   readonly port: number;
 }
 
-/** The node's settings and functions for a service. */
+/** What a node offers to a service: its settings, and the functions that the service can call. */
 export interface ServiceHost {
   readonly node: Node;
   readonly logger: Logger;
   /** Returns the address for one of the service's ports, by the port's name. */
   readonly listenAt: (port: string) => Address;
-  /** For the service's ports; undefined for unencrypted ones. */
+  /** The TLS settings for the service's ports. Undefined if they are unencrypted. */
   readonly tls: PortTls | undefined;
-  /** `ignored` without `--trusted-ca-file`, `required` with `--client-cert-auth`. */
+  /**
+   * How client certificates are treated: `ignored` without `--trusted-ca-file`, `required` with `--client-cert-auth`,
+   * and otherwise `optional`.
+   */
   readonly clientCertificates: "ignored" | "optional" | "required";
   /** The members that the node was configured with, itself included. */
   readonly members: readonly Member[];
@@ -37,40 +40,41 @@ export interface ServiceHost {
   readonly founders: readonly Member[];
   /** `host:port` of a member's port, by the name of the port. */
   readonly addressOf: (member: Member, port: string) => string;
-  /** Why a client must not change the cluster; undefined if it may. */
+  /** Returns the reason why a client may not change the cluster, or undefined if it may. */
   readonly denialOf: OperatorDenial;
   /** Changes the members of the whole cluster. */
   readonly changeMembers: ChangeMembers;
   readonly clusterToken: string;
-  /** The node's directory. A service may have one of its own in it. */
+  /** The node's data directory. A service may create its own subdirectory in it. */
   readonly dataDir: string;
   /** Options for the group that replicates the service's state. */
   readonly group: Pick<GroupOptions<unknown>, "id" | "name" | "engine" | "log" | "replica">;
-  /** For requests to the HTTP ports of other nodes; undefined if they are unencrypted. */
+  /** Returns the TLS options for requests to other nodes' HTTP ports, or undefined if those are unencrypted. */
   readonly requestTls: () => SecureContextOptions | undefined;
   readonly peersUseTls: boolean;
   /** The release of Quorate. */
   readonly version: string;
-  /** The settings of another service, also of one that this node does not run. */
+  /** Returns another service's settings, even if this node does not run that service. */
   readonly settingsOf: <S>(service: {
     readonly name: string;
     readonly settings: SettingTable<S>;
   }) => S;
   /**
-   * A service of this node with a lower `groupId`; undefined if the node has none of that name. When that service fails, this
-   * one fails, too.
+   * Returns another service of this node that this one depends on, or undefined if the node does not run it. It must
+   * have a lower `groupId`. If it fails later, this service fails too.
    */
   readonly uses: (name: string) => PreparedService | undefined;
   /**
-   * Reports that the service cannot go on, as an error in a step of its processes does. The node closes it, shows the error's
-   * message to operators, and starts it again from the disk, unless the error has the property `isPermanent: true`.
+   * Reports that the service cannot continue, with the same effect as an error in one of its processes. The node closes
+   * the service, shows the error's message to operators, and restarts it from disk, unless the error has `isPermanent:
+   * true`.
    */
   readonly fail: (error: unknown) => void;
-  /** For the timers of the gateway: one that throws fails the service, not the node. */
+  /** The clock for the gateway's timers. If a timer's callback throws, only the service fails, not the node. */
   readonly clock: Clock;
 }
 
-/** What a service with a thread of its own has of its host. */
+/** The part of {@link ServiceHost} that is available to a service in a worker thread. */
 export interface ThreadHost extends Pick<
   ServiceHost,
   | "logger"
@@ -86,7 +90,10 @@ export interface ThreadHost extends Pick<
   readonly node: ServiceNode;
 }
 
-/** What such a service can offer. Its operations have no owners, and neither they nor its routes have streams. */
+/**
+ * The part of {@link PreparedService} that a service in a worker thread can provide. Its operations cannot use
+ * `ownerIn`, and neither its operations nor its routes can stream responses.
+ */
 export type ThreadService = Pick<
   PreparedService,
   "listen" | "close" | "stats" | "stall" | "size" | "routes" | "upgrades" | "operations"
@@ -94,17 +101,20 @@ export type ThreadService = Pick<
 
 /** The size of a group's state on a node. Beyond a maximum, calls that add data are refused. */
 export interface StateSize {
-  /** In memory and on disk. */
+  /** The state's total size, in memory and on disk. */
   readonly bytes: number;
   readonly maxBytes: number;
-  /** The part in memory. Default: all. */
+  /** The part of the state that is in memory. Default: all of it. */
   readonly memoryBytes?: number | undefined;
   readonly maxMemoryBytes?: number | undefined;
-  /** Size of the file with the values on disk, with its free space. */
+  /** Size of the value file on disk, including its unused space. */
   readonly fileBytes?: number | undefined;
 }
 
-/** A service and its group, before and after the node has started. */
+/**
+ * A service that has been created, together with its group. It serves clients once the node has started and called
+ * `listen`.
+ */
 export interface PreparedService {
   /** Serves clients, after the node has started. Resolves to the address of each port, by name. */
   readonly listen: () => Promise<Readonly<Record<string, Address>>>;
@@ -114,35 +124,42 @@ export interface PreparedService {
    */
   readonly close: (graceMs: number) => Promise<void>;
   /**
-   * Replaces `Group.reconfigure` of the service's group, if its state lists the members, too.
-   * @throws HostError as that method
+   * Is used instead of `Group.reconfigure` for the service's group. A service needs this if its own state also lists
+   * the members.
+   * @throws HostError, as `Group.reconfigure` does.
    */
   readonly reconfigure?: (changes: readonly MembershipChange[]) => Promise<void>;
-  /** For etcd's list of members: where clients reach this node, if not at its address for peers. */
+  /**
+   * The URLs at which clients reach this node, for etcd's member list. Only needed if they differ from its peer
+   * address.
+   */
   readonly clientUrls?: readonly string[];
-  /** For that list: the name of this node, if not that in the log. */
+  /** This node's name in etcd's member list, if it differs from its name in the log. */
   readonly alias?: string | undefined;
   /** Metrics of the service for the node's status. */
   readonly stats: () => Readonly<Record<string, number>>;
   /**
-   * For a service without a group: the reason why the cluster makes no progress, or "". It fails `/health`, but does not
-   * prevent changes of the members.
+   * For a service without a group, returns the reason why the cluster is making no progress, or "". A reason fails
+   * `/health`, but does not prevent membership changes.
    */
   readonly stall?: () => string;
   /**
-   * The alarms because of which this node rejects writes, such as `NOSPACE`, by the name of the group. They fail `/health`, but
-   * the node still votes, and they do not prevent changes of the members.
+   * Returns, for each group, the alarms that make this node reject writes, such as `NOSPACE`. An alarm fails `/health`,
+   * but the node still votes and membership changes still work.
    */
   readonly alarms?: () => readonly (readonly [string, readonly string[]])[];
-  /** @param group - Its name; default: that of the service. */
+  /**
+   * Returns the size of a group's state.
+   * @param group - The group's name. Default: the service's name.
+   */
   readonly size?: (group?: string) => StateSize | undefined;
-  /** What the status page shows of its data. */
+  /** The views through which the status page shows the service's data. */
   readonly views?: readonly View[];
   /** The members' states, if the service knows them: name → status. */
   readonly membership?: () => Readonly<Record<string, string>>;
   /** Additional routes of the service on the node's HTTP port. */
   readonly routes?: ReadonlyMap<string, Route>;
-  /** WebSocket connections to the node's HTTP port that the service takes over, by the beginning of their path. */
+  /** The WebSocket endpoints that the service handles on the node's HTTP port, by path prefix. */
   readonly upgrades?: ReadonlyMap<string, AcceptUpgrade>;
   /** Operations of the service on the node's HTTP port. */
   readonly operations?: readonly Operation[];

@@ -1,7 +1,9 @@
 /**
- * The definition of a service: all that a node, the command and the tools know about it. Ports, flags, help, status,
- * backups and test clusters follow from it. Every command loads all definitions, so a definition imports only types and
- * `@quorate/service/settings`, and leaves the rest to `load`.
+ * The definition of a service: everything that a node, the `quorate` command and the tools know about it. Its ports,
+ * flags, help, status, backups and test clusters are all derived from this.
+ *
+ * Every command loads all definitions. So a definition imports only types and `@quorate/service/settings`, and leaves
+ * the rest to `load`.
  */
 
 import type { EngineName, StateMachine } from "@quorate/consensus";
@@ -16,49 +18,64 @@ export interface NamedPort {
   readonly offset: number;
   /** Number of consecutive ports that it reserves. Default 1. */
   readonly count?: number;
-  /** Completes "port for …". */
+  /** What the port is for, worded to complete the help text "port for …". */
   readonly description: string;
 }
 
 /** @typeParam S - The service's own settings. */
 export interface Service<S = object> {
-  /** For `--services`, and the name of its group. */
+  /** The service's name in `--services`. It is also the name of its group. */
   readonly name: string;
-  /** Whether a node runs it without `--services`. */
+  /** Whether a node runs this service when `--services` is not given. */
   readonly isDefault?: boolean;
-  /** Id of its first group or process in the log and between nodes: below 100, and never changed. 0 if it has none. */
+  /**
+   * The id of the service's first group or process, which marks its records and messages. It must be below 100 and must
+   * never change. 0 if the service has none.
+   */
   readonly groupId: number;
-  /** Number of consecutive ids that it uses. Default 1. */
+  /** How many consecutive group ids the service uses. Default 1. */
   readonly groupCount?: number;
-  /** Supported consensus protocols, the default first; none without a replicated log. */
+  /** The consensus protocols that the service supports, with the default first. Empty if it has no replicated log. */
   readonly engines: readonly EngineName[];
-  /** Ports besides those of every node, that for clients first. */
+  /** The service's own ports, with the main client port first. */
   readonly ports: readonly NamedPort[];
-  /** Flags, variables and keys of the configuration file follow from the keys, which are unique among all services. */
+  /**
+   * The service's settings. Each key becomes a flag, an environment variable and a configuration file key, so it must
+   * be unique across all services.
+   */
   readonly settings: SettingTable<S>;
   /**
-   * A setting with a list of names, each for a further group `prefix + name` with the next id. The list stays with the
-   * data, and can only grow at its end.
+   * Lets a setting create more groups. The setting is a list of names, and each name gets a group called `prefix +
+   * name` with the next id. The list is stored with the data, and can only be appended to.
    */
   readonly namedGroups?: { readonly setting: string; readonly prefix: string };
-  /** Values by the names of their flags, which never change after the founding. A member with others is rejected. */
+  /**
+   * Returns the settings that can never change after the cluster is founded, by flag name. A member with different
+   * values is rejected.
+   */
   readonly fixedSettings?: (settings: S, founderCount: number) => Readonly<Record<string, string>>;
-  /** Whether its state must be the latest in a backup, since it refers to that of other groups. */
+  /** Whether a backup must capture this service's state last, because it refers to the state of other groups. */
   readonly isSavedLast?: boolean;
-  /** Returns the flags that are missing for access from other machines; "" if there are none. */
+  /** Returns the flags that must be added before other machines may reach the service, or "" if none is missing. */
   readonly missingForExposure?: (settings: S) => string;
-  /** The settings that restrict clients unless they are "". A node that has had one does not start without it. */
+  /**
+   * The settings that restrict clients when they are not "". Once a node has run with one of them, it refuses to start
+   * without it.
+   */
   readonly accessSettings?: readonly string[];
   /**
-   * Whether it runs in a worker thread with a heap of its own: for work that cannot be cut into short steps. Its `prepare` takes a
-   * `ThreadHost` and returns a `ThreadService`.
+   * Whether the service runs in a worker thread with its own heap, which suits work that cannot be cut into short
+   * steps. Its `prepare` then takes a `ThreadHost` and returns a `ThreadService`.
    */
   readonly hasThread?: boolean;
-  /** Optional packages that `load` needs; with versions, for messages. */
+  /**
+   * The optional npm packages that `load` needs, with versions. They are named in the error message if they are
+   * missing.
+   */
   readonly packages?: readonly string[];
   /** Whether the service, with these settings, runs on a single node only. */
   readonly isForOneNode?: (settings: S) => boolean;
-  /** `() => import("./prepare.ts")` */
+  /** Imports the service's implementation, usually as `() => import("./prepare.ts")`. */
   readonly load: () => Promise<ServiceModule<S>>;
 }
 
@@ -67,13 +84,14 @@ export interface ServiceModule<S = object> {
   /** Creates the service and its groups, before the node starts. @throws ServerError for unusable settings */
   readonly prepare: (host: ServiceHost, settings: S) => PreparedService | Promise<PreparedService>;
   /**
-   * An empty state machine of the group `groupId + index`, to read the data of a stopped node. Undefined if that id has
-   * no replicated log. Required with `engines`.
+   * Returns an empty state machine for the group `groupId + index`, which is used to read a stopped node's data.
+   * Returns undefined if that id has no replicated log. Required if the service has `engines`.
    */
   readonly machine?: (index: number) => ServiceMachine | undefined;
   /**
-   * Reads a snapshot of the original system for `quorate restore`. Undefined if the file has another format.
-   * @throws Error that describes the damage
+   * Reads a snapshot file of the system that this service replaces, such as etcd, for `quorate restore`. Returns
+   * undefined if the file has another format.
+   * @throws Error that describes the damage, if the file is damaged.
    */
   readonly importSnapshot?: (file: string) => ImportedSnapshot | undefined;
 }
@@ -84,7 +102,7 @@ export interface ServiceMachine extends StateMachine<unknown> {
 }
 
 export interface ImportedSnapshot {
-  /** Derived from the content, so that all members that restore it found the same cluster. */
+  /** An id derived from the snapshot's content, so that all members which restore it create the same cluster. */
   readonly id: string;
   readonly machine: ServiceMachine;
 }

@@ -1,10 +1,10 @@
 /**
- * The first two frames on a connection between nodes. The dialler sends its identity, the name of
- * the member that it expects, the versions that it supports and its shared settings. The acceptor
- * accepts or rejects it, with a reason for the operator.
+ * The handshake, which is the first two frames on a connection between nodes. The dialler sends a hello with its
+ * identity, the name of the member that it expects, the versions that it supports and its shared settings. The acceptor
+ * welcomes it, or rejects it with a reason for the operator.
  *
- * With TLS the certificate proves the dialler's name. Without TLS the hello is not authenticated,
- * so nothing in it is recorded, and a rejection contains no secrets.
+ * With TLS, the certificate proves the dialler's name. Without TLS, the hello is not authenticated, so nothing from it
+ * is recorded, and a rejection reveals no secrets.
  */
 
 import {
@@ -38,9 +38,9 @@ export const MAGIC: Uint8Array = Uint8Array.from("QUORATE\n", (c) => c.charCodeA
 export interface Identity {
   readonly node: NodeId;
   readonly cluster: string;
-  /** The data directory at the latest start. */
+  /** The state of the node's data directory at its latest start. */
   readonly disk: DiskState;
-  /** The runs of the directory before that start. Absent if there were none. */
+  /** The history of the directory's earlier starts. Absent if there were none. */
   readonly earlier?: Lineage["earlier"];
 }
 
@@ -61,14 +61,17 @@ export type Refusal =
   | "unknownNode"
   /** The acceptor knows the member with another data directory. */
   | "replacedDirectory"
-  /** The directory is an older copy of itself, or the cluster has replaced it. This is final. */
+  /**
+   * The dialler's directory was rolled back to an older copy, or the cluster has replaced it. This refusal is
+   * permanent.
+   */
   | "outdatedDirectory"
   | "removedNode"
-  /** The removal is not committed yet: the node may connect again. */
+  /** The dialler is being removed, but that is not committed yet, so it may try again. */
   | "leavingNode"
-  /** The acceptor's cluster has replaced that of the dialler after the loss of a majority. */
+  /** The dialler's cluster lost its majority, and the acceptor's cluster was recovered to replace it. */
   | "replacedCluster"
-  /** A fixed setting differs. */
+  /** The two nodes differ in a setting that was fixed when the cluster was founded. */
   | "settings";
 
 /**
@@ -79,7 +82,10 @@ export function isStranger(reason: Refusal): boolean {
   return reason === "wrongNode" || reason === "cluster";
 }
 
-/** Whether the removal of a former member is committed. */
+/**
+ * Whether a member's removal is committed (`certain`) or not yet (`pending`). Undefined if the node has not been
+ * removed.
+ */
 export type Departure = "certain" | "pending" | undefined;
 
 export type Answer =
@@ -121,7 +127,7 @@ const identityCodec: Codec<Identity> = {
   read: (reader) => readEarlier(reader, presentCodec.read(reader)),
 };
 
-/** The same in all versions. */
+/** The start of a hello. Its layout is the same in all protocol versions. */
 const greetingCodec = struct<Omit<Hello, "settings">>({
   magic: bytes,
   oldest: uint,
@@ -130,7 +136,10 @@ const greetingCodec = struct<Omit<Hello, "settings">>({
   to: text,
 });
 
-/** Also reads a hello of an earlier or a later version, so that its sender gets an answer. */
+/**
+ * Encodes and decodes a hello. It also accepts hellos of older and newer versions, so that their senders can be given
+ * an answer.
+ */
 export const helloCodec: Codec<Hello> = {
   write(writer, hello) {
     greetingCodec.write(writer, hello);
@@ -171,25 +180,25 @@ export const answerCodec: Codec<Answer> = union<Answer>({
 });
 
 /**
- * The recorded state of each member's data directory. A member that returns with an earlier state has lost votes and
- * entries. Its votes could revert committed entries (Paxos Made Live §5; scenario lost-disk).
+ * What this node has recorded about each member's data directory. A member that comes back with an earlier state has
+ * lost votes and entries, and letting it vote could undo committed entries (Paxos Made Live §5; scenario lost-disk).
  */
 export interface KnownDisks {
   /** Returns the record of a disk. All methods take disk ids (members/disk-ids.ts). */
   get(disk: NodeId): SeenDisk | undefined;
   /** Records a state durably. */
   set(disk: NodeId, state: SeenDisk): void;
-  /** The member has reported that its log is durable up to `position`. */
+  /** Records that the member's log is durable up to `position`, as it has reported. */
   advance(disk: NodeId, position: number): void;
-  /** Whether the cluster has given the place of this disk to another one. */
+  /** Whether the cluster has replaced this disk with another one. */
   readonly isReplaced: (disk: NodeId) => boolean;
 }
 
-/** The acceptor's state for the decision on a hello. */
+/** What the accepting node needs to know in order to judge a hello. */
 export interface Acceptor {
   readonly own: Identity;
   readonly settings: readonly SharedSetting[];
-  /** The ids of the clusters that this one replaces. */
+  /** The ids of the former clusters that this cluster replaced through recovery. */
   readonly formerClusters?: readonly string[] | undefined;
   readonly members: ReadonlySet<NodeId>;
   readonly known: KnownDisks;
@@ -199,7 +208,7 @@ export interface Acceptor {
   readonly isProven: boolean;
 }
 
-/** Returns the reason to reject a hello; undefined accepts it. */
+/** Returns the reason to reject a hello, or undefined to accept it. */
 export function judge(hello: Hello, acceptor: Acceptor): Refused | undefined {
   const { own, formerClusters, members, known, departure, isProven } = acceptor;
   const { node, cluster } = hello.identity;
@@ -215,13 +224,14 @@ export function judge(hello: Hello, acceptor: Acceptor): Refused | undefined {
   if (hello.to !== own.node) {
     return refuse("wrongNode", `this is ${own.node}, not ${hello.to}: check the addresses`);
   }
-  // The version is checked only now, because that of a stranger is of no concern to the dialler.
+  // Check the version only after the cluster and the name, because a stranger's version does not concern the dialler.
   const versions = `${own.node} supports protocol versions ${OLDEST_VERSION} to ${NEWEST_VERSION}`;
   if (hello.newest < OLDEST_VERSION || hello.oldest > NEWEST_VERSION) {
     const remedy = "stop all members and start them with the same release";
     return refuse("version", `${versions}, ${node} ${hello.oldest} to ${hello.newest}: ${remedy}`);
   }
-  // The disk of a founder with wrong settings is not recorded, so that it can begin again with an empty one.
+  // Check the settings before the disk. A founder with wrong settings then has no disk on record, and can start again
+  // with an empty one.
   if (members.has(node))
     return checkSettings(hello, acceptor) ?? checkDisk(hello.identity, known, isProven);
   switch (departure(node)) {
@@ -249,9 +259,8 @@ function checkSettings(hello: Hello, { own, settings }: Acceptor): Refused | und
 
 /**
  * Rejects a member if its data directory is in an earlier state than this node has recorded.
- *
- * @param isProven - Whether the identity of the member is proven, by a certificate or because this node has connected
- * to the member's address. Only then the state is recorded.
+ * @param isProven - Whether the member's identity is proven, either by a certificate or because this node dialled the
+ *   member's address. The directory's state is recorded only in that case.
  */
 export function checkDisk(
   identity: Identity,

@@ -1,8 +1,12 @@
 /**
- * The connection that this node dials to one peer, and sends on. It receives the answer to its hello, and then updates
- * of the peer's durable position (kernel K21) and its urgent messages (K22). Messages of one turn leave in one write. While there is no connection,
- * or the peer reads too slowly, messages are dropped: every protocol expects loss, and an unbounded queue would only
- * hide it.
+ * The outgoing connection to one peer. This node dials it, reconnects when it fails, and sends its messages on it. All
+ * messages from one turn of the event loop leave in a single write.
+ *
+ * The peer sends little in the other direction: the answer to the hello, reports of its durable position (kernel K21),
+ * and its urgent messages (K22).
+ *
+ * Messages are dropped while there is no connection, or if the peer reads too slowly. Every protocol expects loss, and
+ * an unbounded queue would only hide the problem.
  */
 
 import type { Socket } from "node:net";
@@ -57,19 +61,30 @@ export interface LinkOptions {
   /** Returns the reason why a connection must not be used, although its TLS handshake succeeded. */
   readonly faultOf: (socket: Socket) => string | undefined;
   readonly onUp: () => void;
-  /** Data is queued for the peer, and some of it has just arrived there. */
+  /**
+   * Called when data is queued for the peer and some of it has just arrived there, which shows that the link is slow
+   * but alive.
+   */
   readonly onArriving: () => void;
-  /** Handles an urgent message of the peer. @throws MalformedInput */
+  /**
+   * Handles an urgent message from the peer.
+   * @throws MalformedInput
+   */
   readonly onMessage: (body: Uint8Array) => void;
-  /** The connection was lost or failed. `refused`: no process listens at the address. */
+  /**
+   * Called when the connection was lost or could not be made. `refused` means that no process listens at the address.
+   */
   readonly onDown: (refused: boolean) => void;
-  /** The node at the peer's address has rejected this node. It may be a stranger: see `isStranger`. */
+  /** Called when the node at the peer's address has rejected this node. It may be a stranger: see `isStranger`. */
   readonly onRefused: (answer: Refused) => void;
-  /** The link is down for a reason that belongs in the log. This is called again for each attempt that fails. */
+  /** Called when the link is down for a reason that should be logged. It is called again for each failed attempt. */
   readonly onFault: (fault: string) => void;
 }
 
-/** The first byte of the frames that follow the answer to a hello. */
+/**
+ * After the handshake, the first byte of each frame from the peer says whether it is a position report or an urgent
+ * message.
+ */
 export const POSITION = 0;
 export const URGENT = 1;
 
@@ -83,40 +98,46 @@ export const positionCodec: Codec<PositionReport> = struct({ position: uint, rea
 
 const BLOCKED = `it answers, but has received none of the waiting data for ${BLOCKED_MS / 1000} s, so large packets may be lost on the way: check the MTU of both hosts`;
 
-/** Bytes that are buffered until the connection is established, for about a second; further messages are dropped. */
+/**
+ * Up to this many bytes of messages are buffered, for about a second, while the link is connecting. Further messages
+ * are dropped.
+ */
 const WAITING_BYTES = 256 << 10;
-/** Unsent bytes beyond which messages to a slow peer are dropped. */
+/** Messages to a slow peer are dropped while more than this many bytes are unsent. */
 const UNSENT_BYTES = 64 << 20;
 /** Maximum size of a buffer that is kept for reuse. */
 const SPARE_BYTES = 4 << 20;
-/** Maximum number of these buffers. */
+/** Maximum number of send buffers that are kept for reuse. */
 const SPARES = 2;
 const FIRST_RETRY_MS = 10;
 const LAST_RETRY_MS = 1000;
-/** A connection ends if the peer has not reported its position for this time. */
+/** The connection is closed if the peer has not reported its position for this long. */
 const SILENT_MS = 5000;
-/** Connections that may end without an answer before this is reported, since a node that stops ends one, too. */
+/**
+ * A warning is logged once this many connections in a row have closed without answering the hello. A single one is
+ * normal, because a node that is stopping does the same.
+ */
 const SILENT_ENDS = 4;
 
 /** How long a link may be down before an ordinary error, such as a refused connection, is logged. A restart takes less. */
 const QUIET_MS = 3000;
 
 export class Link {
-  /** For metrics. */
+  /** Counters for the node's metrics. */
   sentMessages = 0;
   sentBytes = 0;
   droppedMessages = 0;
   /** The last dialled address. */
   address: Address = { host: "", port: 0 };
-  /** The last answer to a hello, unless the peer has stopped since. */
+  /** The peer's last answer to a hello. It is cleared when the peer appears to have stopped. */
   answer: Answer | undefined;
 
   private readonly options: LinkOptions;
   private readonly out = new Writer();
-  /** Buffers that were sent, for later messages: allocating one for each turn costs more than copying. */
+  /** Send buffers that can be reused. Allocating a new one in every turn costs more than copying. */
   private readonly spares: Uint8Array[] = [];
   private socket: Socket | undefined;
-  /** The peer has accepted this node. */
+  /** Whether the peer has accepted this node's hello, so that messages can be sent. */
   private ready = false;
   private closed = false;
   private flushDue = false;
@@ -127,7 +148,10 @@ export class Link {
   private lastError = "not connected yet";
   /** When the link went down, or first tried to connect, by `performance.now`. */
   private downSince: number | undefined;
-  /** Whether {@link lastError} describes the present socket. The first cause is kept, because the others follow from it. */
+  /**
+   * Whether {@link lastError} already describes the current socket's failure. Only the first cause is kept, because
+   * later ones follow from it.
+   */
   private isExplained = false;
   /** When the peer last reported its durable position, which it does once a second. */
   private reportedAt = 0;
@@ -166,7 +190,7 @@ export class Link {
     this.options.turn.atEnd(this.flush);
   }
 
-  /** Counts a message to the peer that has used another connection. */
+  /** Adds a message to this link's counters, although it was sent over the peer's incoming connection. */
   count(bytes: number, isSent: boolean): void {
     if (isSent) {
       this.sentMessages++;
@@ -182,7 +206,7 @@ export class Link {
     this.address = this.options.addressOf();
     if (this.address.port !== 0) return this.connect(resolver.attempt(this.address));
     this.lastError = "its port is not known yet";
-    // Messages wait for the port: in a new cluster they are the first votes.
+    // Keep the queued messages until the port is known, because in a new cluster they are the first votes.
     this.retry = setTimeout(() => this.open(), LAST_RETRY_MS);
   }
 
@@ -194,13 +218,16 @@ export class Link {
     this.open();
   }
 
-  /** Replaces the present connection after a while, unless it has ended by then. */
+  /** Closes the current connection after `ms`, if it is still open then, which makes the link reconnect. */
   reconnectAfter(ms: number): void {
     const { socket } = this;
     setTimeout(() => socket?.destroy(), ms).unref();
   }
 
-  /** Ends the connection if it must not be used (any more). Returns whether it may be used. */
+  /**
+   * Closes the connection if it must not be used, for example because its certificate was revoked. Returns whether it
+   * may be used.
+   */
   check(): boolean {
     const fault = this.socket && this.options.faultOf(this.socket);
     if (fault === undefined) return true;
@@ -217,7 +244,7 @@ export class Link {
     this.socket?.destroySoon();
   }
 
-  /** The socket does not use these bytes any more. */
+  /** Keeps a buffer for reuse, once the socket has finished writing it. */
   private recycle({ buffer }: Uint8Array): void {
     if (buffer.byteLength > SPARE_BYTES || this.spares.length >= SPARES) return;
     this.spares.push(new Uint8Array(buffer));
@@ -247,7 +274,8 @@ export class Link {
     socket.on("error", (error: NodeJS.ErrnoException) => {
       refused = error.code === "ECONNREFUSED";
       const isTls = tlsFault(error) !== undefined;
-      // A reset in place of an answer is explained below, like any other end without an answer.
+      // A reset instead of an answer to the hello is explained by the `close` handler below, like any other unanswered
+      // close.
       if (isTls || !isGreeted || this.ready) this.explain(connectFault(error), isTls);
       connection.destroy();
     });
@@ -272,7 +300,7 @@ export class Link {
       unsentBytes: Infinity,
       warnings: this.options.warnings,
       onFrame: (body, done) => {
-        // Frames may follow an answer that this node has rejected.
+        // More frames may arrive after this node has rejected the peer's answer and destroyed the socket.
         if (socket.destroyed) return;
         if (!this.ready) {
           this.onAnswer(socket, decode(answerCodec, body));
@@ -302,10 +330,10 @@ export class Link {
   }
 
   private onAnswer(socket: Socket, answer: Answer): void {
-    // The answer to a closed link may concern an identity that this node has given up.
+    // Ignore the answer if the link was closed, because it may concern an identity that this node has given up.
     if (this.closed) return;
     this.answer = answer;
-    // This node has dialled the member's address, which authenticates the identity.
+    // The peer's identity counts as proven, because this node dialled the member's address itself.
     const replaced =
       answer.type === "welcome"
         ? checkDisk({ ...answer.identity, node: this.options.peer }, this.options.known, true)
@@ -340,7 +368,8 @@ export class Link {
     const verdict = this.delivery.onReport(readBytes, this.reportedAt);
     if (verdict === "arriving") this.options.onArriving();
     if (verdict !== "blocked") return;
-    // TCP would repeat the lost packet for a quarter of an hour, and hold up all small messages behind it.
+    // Drop the connection. TCP would retransmit the lost packet for a quarter of an hour, and hold up all small
+    // messages behind it.
     this.explain(BLOCKED, true);
     this.socket?.destroy();
   }
@@ -348,7 +377,8 @@ export class Link {
   private onTurnEnd(): void {
     this.flushDue = false;
     if (!this.ready || this.out.length === 0) return;
-    // The packets may be lost: TCP repeats them at intervals of up to two minutes.
+    // If the peer has gone silent, reconnect instead of waiting for TCP, whose retransmissions can be two minutes
+    // apart.
     if (performance.now() - this.reportedAt > SILENT_MS) {
       this.explain(`nothing has arrived from it for ${SILENT_MS} ms`);
       this.socket?.destroy();
@@ -361,8 +391,8 @@ export class Link {
   }
 
   /**
-   * Records why the present socket fails.
-   * @param isMisconfigured - Whether the cause is logged at once, because waiting is unlikely to mend it.
+   * Records why the current socket has failed.
+   * @param isMisconfigured - Whether to log the cause at once, because waiting is unlikely to fix it.
    */
   private explain(cause: string, isMisconfigured = false): void {
     if (this.isExplained) return;
@@ -380,10 +410,11 @@ export class Link {
     this.socket = undefined;
     this.ready = false;
     if (wasUp || refused) this.answer = undefined;
-    // In a new cluster the first votes wait until the peer listens, instead of being repeated after a timeout.
+    // Keep the queued messages during the first few retries. In a new cluster, the first votes then go out as soon as
+    // the peer listens, instead of being resent after a timeout.
     if (wasUp || this.retryMs === LAST_RETRY_MS) this.out.length = 0;
     if (this.closed) return;
-    // After a lost connection, dials at once to find out whether the peer still listens.
+    // After losing a connection, redial at once to find out whether the peer is still listening.
     const delay = wasUp ? 0 : this.retryMs;
     if (!wasUp) this.retryMs = Math.min(LAST_RETRY_MS, this.retryMs * 2);
     this.retry = setTimeout(() => this.open(), delay);

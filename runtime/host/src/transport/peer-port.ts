@@ -1,17 +1,25 @@
-/** The port at which a node accepts the other members. */
+/** The port on which a node accepts connections from the other members. */
 
 import type { Incoming, Listener, RenewableOptions } from "@quorate/net";
 
 export interface PeerPort {
-  /** Where it listens. The others may reach it at another address, as through a proxy. */
+  /**
+   * The addresses to listen on. Other members may reach the port at a different address, for example through a proxy.
+   */
   readonly listeners: readonly Listener[];
-  /** Its certificates and rules, in place of those with which the node dials. Names of members are not checked then. */
+  /**
+   * The port's own certificates and TLS rules, instead of those that the node dials with. If set, members' names are
+   * not checked against their certificates.
+   */
   readonly tls?: RenewableOptions | undefined;
-  /** Takes over the connections that begin with a request of HTTP. `first` has been read. */
+  /** Takes over connections that begin with an HTTP request. `first` holds the bytes that were already read. */
   readonly onHttp?: ((incoming: Incoming, first: Buffer) => void) | undefined;
 }
 
-/** Calls `onMember` or `onHttp` by the first byte of a connection: that of a hello is 0, from its length. */
+/**
+ * Passes a connection to `onMember` or `onHttp`, depending on its first byte. A hello always begins with 0, the top
+ * byte of its length.
+ */
 export function dispatch(
   incoming: Incoming,
   onMember: (incoming: Incoming) => void,

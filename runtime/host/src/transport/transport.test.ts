@@ -147,7 +147,7 @@ test("a connection that delivers nothing any more is replaced", async () => {
   await once(relay, "listening");
   const { port } = relay.address() as AddressInfo;
   const other = new End("n2", new Map([["n1", { host: "127.0.0.1", port }]]));
-  // The member writes all the time, so it never repeats a position.
+  // Keep advancing the member's position, so that it never has to report the same one twice.
   const sending = setInterval(() => {
     member.position++;
     other.transport.send("n1", GROUP, uint, 7);
@@ -156,7 +156,7 @@ test("a connection that delivers nothing any more is replaced", async () => {
     member.transport.connect();
     other.transport.connect();
     await member.has(5);
-    // As when a machine or a cable between them fails.
+    // Stop forwarding without closing the sockets, as when a machine or a cable between the nodes fails.
     for (const socket of sockets) socket.unpipe().pause();
     await member.has(member.received.length + 5);
     assert.equal(sockets.length, 4);

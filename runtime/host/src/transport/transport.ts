@@ -1,10 +1,10 @@
 /**
- * TCP (or mutual TLS) between the nodes of one cluster, shared by all processes of a node. Each
- * node dials every other one to send, and accepts a connection from it to receive. Every frame
- * contains the group of its receiver.
+ * The TCP (or mutual TLS) connections between the nodes of a cluster, which all of a node's processes share. Each pair
+ * of nodes has two connections: a node sends on the one that it dialled, and receives on the one that it accepted.
+ * Every frame carries the id of the group that should receive it.
  *
- * Urgent messages (kernel K22) use the accepted connection instead, against the direction of its data, where nothing
- * queues. A heartbeat and its answer still use both connections, so they fail if either one does.
+ * Urgent messages (kernel K22) travel the opposite way, on the accepted connection, where no data is queued ahead of
+ * them. A heartbeat and its answer still use both connections between them, so they fail if either one does.
  */
 
 import net from "node:net";
@@ -65,9 +65,9 @@ export interface Receiver {
 
 export interface TransportOptions {
   readonly identity: Identity;
-  /** Called for each handshake. */
+  /** Returns the settings to compare with a peer. Called for each handshake. */
   readonly settings: () => readonly SharedSetting[];
-  /** The ids of the clusters that this one replaces. */
+  /** The ids of the former clusters that this cluster replaced through recovery. */
   readonly formerClusters?: readonly string[] | undefined;
   readonly listen: Address | PeerPort;
   /** All other members. */
@@ -75,7 +75,7 @@ export interface TransportOptions {
   /** The address of a member. Called before each attempt to connect, since the port may become known later. */
   readonly addressOf: (peer: NodeId) => Address | undefined;
   readonly known: KnownDisks;
-  /** The last record of this node's log that is durable. */
+  /** Returns the position of the last durable record in this node's log. */
   readonly durablePosition: () => number;
   /** Whether the removal of a former member is committed. */
   readonly departure: (node: NodeId) => Departure;
@@ -84,50 +84,55 @@ export interface TransportOptions {
   /** Maximum length of a frame from a peer, in bytes. */
   readonly frameBytes: number;
   readonly onPeer: (peer: NodeId, state: "up" | "down" | "unreachable") => void;
-  /** Data is queued for a peer, and some of it has just arrived there. */
+  /** Called when data is queued for a peer and some of it has just arrived there. */
   readonly onArriving?: (peer: NodeId) => void;
   readonly onRefused: (peer: NodeId, answer: Refused) => void;
   /** Logs failed handshakes and connections that were closed because of malformed input. */
   readonly warnings: PeerWarnings;
 }
 
-/** No process listens here, as for a member that is not started yet. */
+/**
+ * The address used for a member whose real one is unknown, such as one that has not started yet. Nothing listens on it.
+ */
 const UNKNOWN: Address = { host: "127.0.0.1", port: 0 };
-/** Transfer of a large message may take minutes on a slow connection. */
+/** Time limit for receiving one frame. A large message may take minutes on a slow connection. */
 const FRAME_MS = 300_000;
 /** How often peers receive the durable position, if it has changed. */
 const POSITION_MS = 100;
-/** Number of these intervals after which it is sent again unchanged, as a sign of life. */
+/** An unchanged position is sent again after this many intervals, as a sign of life. */
 const QUIET_INTERVALS = 10;
-/** Time over which the connections with a former certificate are replaced. */
+/** After a certificate renewal, the reconnections are spread over this period. */
 const RENEWAL_MS = 30_000;
 
 export class Transport {
   private readonly known: Map<NodeId, Link> = new Map();
-  /** For metrics. */
+  /** Counters for the node's metrics. */
   receivedMessages = 0;
   receivedBytes = 0;
 
   private options: TransportOptions;
   private readonly receivers = new Map<number, Receiver>();
   private certificates: PeerTls | HostTls | undefined;
-  /** At the port. */
+  /** The TLS configuration of the listening port. */
   private readonly tls: RenewableTls | undefined;
   private readonly peerPort: PeerPort;
   private readonly port: Port;
-  /** Accepted connections of peers. */
+  /** The incoming connections, each with the name of the peer that dialled it. */
   private readonly inbound = new Map<FramedConnection<Uint8Array>, NodeId>();
-  /** The latest of them from each peer. */
+  /** The newest incoming connection from each peer. Urgent messages are sent on it. */
   private readonly latest = new Map<NodeId, FramedConnection<Uint8Array>>();
   private readonly urgent = new Writer();
-  /** All messages to and from these peers are lost. */
+  /** The peers from which a test has partitioned this node. All messages to and from them are dropped. */
   private separated: ReadonlySet<NodeId> = new Set();
   private reporting: NodeJS.Timeout | undefined;
   private reportedPosition = 0;
   private quietIntervals = 0;
   private connecting = false;
   private closed = false;
-  /** Memory for incomplete messages of all peers, which clients of other ports cannot use up. */
+  /**
+   * The memory budget for partly received messages from all peers. It is separate, so that clients on other ports
+   * cannot use it up.
+   */
   private readonly incomplete = new SharedBudget(256 << 20);
 
   constructor(options: TransportOptions) {
@@ -167,12 +172,16 @@ export class Transport {
     return [...this.known].flatMap(([peer, link]) => this.differencesTo(peer, link));
   }
 
-  /** Adds a peer: dials it, again if its address has changed and it is not connected, and accepts its connections. */
+  /**
+   * Adds a peer, so that this node dials it and accepts its connections. A known peer is redialled if its address has
+   * changed and it is not connected.
+   */
   admit(peer: NodeId): void {
     const before = this.known.get(peer);
     const { host, port } = this.options.addressOf(peer) ?? UNKNOWN;
     if (before?.address.host === host && before.address.port === port) return;
-    // The peer may restart at its new address only after the change is committed, which can need its vote.
+    // Keep a working connection to the old address. The peer may move only after the address change is committed, and
+    // that can need its vote.
     if (before?.isUp === true) return;
     before?.close();
     const link = this.link(peer);
@@ -181,9 +190,10 @@ export class Transport {
   }
 
   /**
-   * Closes the connections to all peers but `members`. Connections from a removed peer stay open
-   * while its removal may be reverted. Then they are closed, so that the peer dials again and
-   * learns of its removal, which its last message may not have included.
+   * Closes the connections to all peers except `members`.
+   *
+   * A removed peer's incoming connections stay open while its removal could still be reverted. After that they are
+   * closed, so that the peer dials again and learns of its removal, which the last message to it may not have covered.
    */
   retain(members: ReadonlyMap<NodeId, unknown>): void {
     for (const [peer, link] of this.known) {
@@ -197,8 +207,9 @@ export class Transport {
   }
 
   /**
-   * Uses other certificates, and ends connections to peers with a revoked one. Connections with this node's former
-   * certificate are replaced at random times: at its expiry all would end at once, which can cause an election.
+   * Switches to new certificates, and closes the connections to peers whose certificate is revoked. Connections that
+   * use this node's old certificate are replaced at random times. Otherwise they would all end at once when it expires,
+   * which can cause an election.
    */
   renewTls(certificates: PeerTls | HostTls | undefined, ofPort?: PeerPort["tls"]): void {
     const isNew = certificates?.cert !== this.certificates?.cert;
@@ -210,7 +221,7 @@ export class Transport {
     }
   }
 
-  /** Presents another identity from now on. All connections are replaced, since their handshakes had the former one. */
+  /** Switches to a new identity. All connections are replaced, because their handshakes presented the old one. */
   changeIdentity(identity: Identity): void {
     this.options = { ...this.options, identity };
     for (const connection of this.inbound.keys()) connection.destroy();
@@ -245,7 +256,7 @@ export class Transport {
     for (const link of this.known.values()) link.open();
   }
 
-  /** Loses all messages to and from these peers, and no others. */
+  /** Simulates a partition for tests: drops all messages to and from exactly these peers. */
   separate(peers: ReadonlySet<NodeId>): void {
     this.separated = peers;
   }
@@ -375,7 +386,8 @@ export class Transport {
     const host = this.options.addressOf(node)?.host;
     // A node without an address has no host to check. `judge` rejects it, and reports whether it was removed.
     if (isHostTls(certificates) && host === undefined) members.delete(node);
-    // A dialler that has reached the wrong node must learn that, and not that its certificate is unknown here.
+    // Check the certificate only if the hello is meant for this node. A dialler that reached the wrong node should be
+    // told that, and not that its certificate is unknown.
     const isMeant = hello.to === identity.node && hello.identity.cluster === identity.cluster;
     const refused =
       (isProven && isMeant ? checkIdentity(socket, node, host, certificates) : undefined) ??
@@ -397,14 +409,15 @@ export class Transport {
     connection.send(framed(answerCodec, answer));
     if (refused !== undefined) {
       this.options.warnings.warn(hello.identity.node, refused.text);
-      // Without TLS only a connection that this node dials can prove the finding, and the peer is about to stop.
+      // Dial the peer right away, because it is about to stop. Without TLS, only a connection that this node dials can
+      // prove that the peer's disk is outdated.
       if (refused.reason === "outdatedDirectory") this.known.get(node)?.retryNow();
       connection.close();
       return undefined;
     }
     this.inbound.set(connection, hello.identity.node);
     this.latest.set(hello.identity.node, connection);
-    // The welcome contains only the position at the start.
+    // Send the current position at once, because the welcome only has the position at startup.
     connection.send(positionFrame(this.options.durablePosition(), connection));
     return hello.identity.node;
   }

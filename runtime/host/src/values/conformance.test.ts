@@ -1,4 +1,4 @@
-/** What every `ValueDisk` guarantees: that of the simulator, and that of a node. */
+/** Tests the guarantees of `ValueDisk` against both implementations: the simulator's and the real node's. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -10,7 +10,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { ValueDirectory } from "./value-directory.ts";
 
-/** Ends the last run like a crash, and returns the disk of the next. */
+/** Simulates a crash, and returns the disk as the next start finds it. */
 type Restart = () => Promise<ValueDisk>;
 
 const DISKS: Readonly<Record<string, (t: TestContext) => Restart>> = {

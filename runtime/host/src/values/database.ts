@@ -1,8 +1,9 @@
 /**
- * One LMDB database, from references to bytes. Reads are synchronous; writes and read-ahead use the pool of threads.
+ * One LMDB database that maps value references to bytes. Reads are synchronous, while writes and read-ahead use Node's
+ * thread pool.
  *
- * LMDB maps its files into memory, where an access that the file system cannot serve ends the process. So the lock file gets
- * its blocks before it is mapped, and a file that has lost its end is extended with zeros.
+ * LMDB maps its files into memory, and the process is killed if it touches a page that the file system cannot provide.
+ * So the lock file's blocks are allocated before it is mapped, and a truncated database file is extended with zeros.
  */
 
 import fs from "node:fs";
@@ -13,11 +14,17 @@ import type { ValueRef, ValueSizes } from "@quorate/consensus";
 import { diskError, loadLmdb, nodeDisk, StorageError, syncDirectorySync } from "@quorate/storage";
 
 export const LOCK_SUFFIX = "-lock";
-/** Enough for the default number of readers. */
+/** Size of the lock file, which is enough for LMDB's default number of readers. */
 const LOCK_BYTES = 16 << 10;
-/** LMDB reports a write that fits only in part as EIO. With less space than this, that was the cause. */
+/**
+ * LMDB reports a write that only partly fits on the disk as EIO. If less than this is free after an error, the disk
+ * counts as full.
+ */
 const FULL_BYTES = 1 << 20;
-/** LMDB prints a failed write into the node's log. So none begins without this much room for the write-ahead log beside it. */
+/**
+ * A write only begins if it leaves this much room for the write-ahead log. Checking first avoids a failed write, which
+ * LMDB would print into the node's log output.
+ */
 const SPARE_BYTES = 4 << 20;
 
 interface Statistics {
@@ -48,7 +55,7 @@ export class Database {
     syncDirectorySync(dirname(path));
   }
 
-  /** The highest reference; 0 if there is none. */
+  /** Returns the highest reference in the database, or 0 if it is empty. */
   lastRef(): ValueRef {
     const [last = 0] = this.lmdb.getKeys({ reverse: true, limit: 1 });
     return last;
@@ -58,14 +65,17 @@ export class Database {
     return [...this.lmdb.getKeys({ start: ref + 1, limit })];
   }
 
-  /** The bytes are valid until the next read of any database, or the end of the turn. */
+  /**
+   * Reads a value without copying it. The bytes are valid only until the next read from any database, or until the end
+   * of this turn of the event loop.
+   */
   get(ref: ValueRef): Buffer | undefined {
     const bytes = this.lmdb.getBinaryFast(ref);
-    // The library shortens its shared buffer only by a property.
+    // Make a real view, because the library returns its shared buffer with only the `length` property changed.
     return bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
-  /** Has the operating system read the pages of these values. */
+  /** Makes the operating system load the pages that hold these values. */
   async prefetch(refs: ValueRef[]): Promise<void> {
     if (!this.isClosed) await this.lmdb.prefetch(refs);
   }
@@ -86,7 +96,7 @@ export class Database {
         for (const ref of deleted) void lmdb.remove(ref);
       });
     } catch (error) {
-      // The cause is the rejection of a second promise, which must be handled.
+      // The real cause is in a second promise, `commitError`, whose rejection must be handled.
       const { commitError } = error as { commitError?: Promise<unknown> };
       const cause = (await commitError?.catch((reason: unknown) => reason)) ?? error;
       if (isDamage(cause)) setAside(path);
@@ -96,7 +106,7 @@ export class Database {
   }
 
   sizes(): Omit<ValueSizes, "memoryBytes"> {
-    // The library declares no fields.
+    // The library's types do not declare the fields of its statistics.
     const counts = this.lmdb.getStats() as Statistics;
     const used = counts.treeBranchPageCount + counts.treeLeafPageCount + counts.overflowPages;
     const diskBytes = (counts.lastPageNumber + 1) * counts.pageSize;
@@ -114,18 +124,24 @@ export class Database {
     await this.close();
     await fs.promises.rm(this.path, { force: true });
     await fs.promises.rm(this.path + LOCK_SUFFIX, { force: true });
-    // After a large file, this may take long.
+    // Sync asynchronously, because it can take long after a large file was deleted.
     await promisify(nodeDisk.syncDirectory.bind(nodeDisk))(dirname(this.path));
   }
 }
 
-/** Whether LMDB has found bytes that it did not write: MDB_PAGE_NOTFOUND, MDB_CORRUPTED, MDB_VERSION_MISMATCH, MDB_INVALID, or MDB_BAD_TXN after one of them. */
+/**
+ * Whether an LMDB error means that the file is corrupt: MDB_PAGE_NOTFOUND, MDB_CORRUPTED, MDB_VERSION_MISMATCH,
+ * MDB_INVALID, or the MDB_BAD_TXN that follows one of them.
+ */
 export function isDamage(error: unknown): boolean {
   const code = error instanceof Error && "code" in error ? error.code : undefined;
   return [-30_797, -30_796, -30_794, -30_793, -30_782].some((each) => each === code);
 }
 
-/** The values of a damaged database are missing in the next run. It is deleted at a start at which no state has its name. */
+/**
+ * Renames a damaged database, so that its values count as missing from the next start on. The renamed file is deleted
+ * at a later start, once no state refers to it.
+ */
 export function setAside(path: string): void {
   fs.renameSync(path, `${path}-damaged`);
   fs.rmSync(path + LOCK_SUFFIX);
@@ -141,9 +157,9 @@ function openLmdb(path: string) {
     path,
     noSubdir: true,
     encoding: "binary",
-    // A commit resolves when it is durable, not before.
+    // Make a commit resolve only when it is durable.
     overlappingSync: false,
-    // Its transactions have a promise that nothing can handle when they fail.
+    // Turn off automatic batching, because its transactions create a promise whose rejection nothing can handle.
     eventTurnBatching: false,
   });
 }

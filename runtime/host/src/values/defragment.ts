@@ -1,4 +1,7 @@
-/** Released values are needed until the next checkpoint is complete, so one precedes the copy that shrinks their file. */
+/**
+ * Shrinks a group's value file by copying the live values to a new one. It writes a checkpoint first, because deleted
+ * values must stay on disk until the next checkpoint is complete.
+ */
 
 import type { StateMachine } from "@quorate/consensus";
 import { unref } from "@quorate/net/turn";
@@ -17,7 +20,7 @@ export async function defragment(
   const { generation } = values;
   const deadlineMs = performance.now() + timeoutMs;
   await checkpoint(timeoutMs);
-  // A state that replaces this one has a new file.
+  // Stop waiting if a snapshot has replaced the state, because the new state has a new file anyway.
   while (values.checkpointed <= generation && machine.values === values) {
     if (performance.now() > deadlineMs) {
       throw new HostError({ code: "timeout", afterMs: timeoutMs });

@@ -1,6 +1,7 @@
 /**
- * `node killed.fixture.js DIRECTORY STEP`: writes, checkpoints and defragments, and prints the number of each acknowledged write.
- * It kills itself at that step between log, values and checkpoint.
+ * Run as `node killed.fixture.js DIRECTORY STEP`. The program writes, checkpoints and defragments, and prints the
+ * number of each acknowledged write. It kills itself at the given step in the updates of its log, values and
+ * checkpoint.
  */
 
 import fs from "node:fs";

@@ -23,7 +23,7 @@ async function write(file: ValueFile, from: number, to: number): Promise<void> {
   await until(() => file.sync(to) && file.undeleted.length === 0);
 }
 
-/** A closed file with the values 1 to 100. */
+/** Creates a file with the values 1 to 100, and closes it. */
 async function stored(t: TestContext) {
   const dataDir = temporaryDirectory(t);
   const disk = directory(t, dataDir);

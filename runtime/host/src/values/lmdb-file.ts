@@ -1,8 +1,10 @@
 /**
- * The values of one state on the disk of a node. New values wait in a buffer, since the log has them, too. One loop does all
- * writes, in bounded transactions. Each value is followed by a CRC-32 of its bytes that begins with its reference.
+ * Stores one state machine's large values on the node's disk. New values can wait in a buffer, because the write-ahead
+ * log has them too. A single loop does all writes, in transactions of limited size. Each value is followed by a CRC-32
+ * of its bytes, seeded with its reference.
  *
- * `defragment` copies the values to a database with the next number. The one with the lower number is valid until it is deleted.
+ * `defragment` copies the values to a new database with the next number. The database with the lower number remains the
+ * valid one until it is deleted.
  */
 
 import { crc32 } from "node:zlib";
@@ -15,26 +17,26 @@ import { type Database, freeBytes } from "./database.ts";
 import { ValueCache } from "./value-cache.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
-/** A transaction begins with this many buffered bytes, and writers wait with that many. */
+/** A transaction starts once `FLUSH_BYTES` are buffered, and writers must wait once `FULL_BYTES` are. */
 const FLUSH_BYTES = budgetBytes(2 << 20);
 const FULL_BYTES = budgetBytes(16 << 20);
-/** Deletions in one transaction. */
+/** Maximum number of values that one transaction deletes. */
 const DELETED_REFS = 2048;
-/** Values in one step of reading ahead or of copying. */
+/** How many values are read ahead or copied in one step. */
 const STEP_REFS = 256;
 const CHECKSUM_BYTES = 4;
-/** Space that a copy leaves for the log. */
+/** Disk space that defragmentation must leave free for the write-ahead log. */
 const RESERVED_BYTES = 128 << 20;
 
 const cache = new ValueCache(budgetBytes(16 << 20));
 
 export interface FileOptions {
   readonly name: string;
-  /** The valid database and its number; undefined for a new file. */
+  /** The existing database and its number, or undefined if the file is new. */
   readonly found: { readonly database: Database; readonly number: number } | undefined;
-  /** Opens a new database of this file. */
+  /** Creates the database with the given number for this file. */
   readonly create: (number: number) => Database;
-  /** A write has failed, and no further one will be made. */
+  /** Called when a write has failed. No further writes are made after that. */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -42,7 +44,7 @@ interface Copy {
   readonly done: Promise<void>;
   readonly settle: (error?: unknown) => void;
   database?: Database;
-  /** The last value that was copied. */
+  /** The reference of the last value that was copied. */
   lastRef: ValueRef;
 }
 
@@ -54,16 +56,19 @@ export class LmdbFile implements ValueFile {
   private database: Database | undefined;
   private number: number;
   private buffer = new WriteBuffer();
-  /** Repaired values with their checksums, until they are durable. They cannot wait in {@link buffer}, whose references ascend. */
+  /**
+   * Repaired values with their checksums, kept here until they are durable. They cannot go into {@link buffer}, because
+   * that needs ascending references.
+   */
   private readonly replacements = new Map<ValueRef, Buffer>();
-  /** The values up to this one are written without waiting for more. */
+  /** Values up to this reference are written at once, without waiting for the buffer to fill. */
   private urgentRef: ValueRef = 0;
-  /** Number of references in the first of {@link undeleted} that are deleted. */
+  /** How many references in the first list of {@link undeleted} have been deleted already. */
   private deleted = 0;
   private copy: Copy | undefined;
   private writing: Promise<void> | undefined;
   private hasFailed = false;
-  /** The last step of reading ahead. One runs at a time, since the log needs the same threads. */
+  /** The latest read-ahead step. Only one runs at a time, because the write-ahead log needs the same thread pool. */
   private reading: Promise<void> = Promise.resolve();
   private closing: Promise<void> | undefined;
 
@@ -136,7 +141,10 @@ export class LmdbFile implements ValueFile {
     this.closing ??= this.finish(true).catch(this.options.onFailure);
   }
 
-  /** Drops what is not written yet, as a crash does. Resolves when the files are not used any more. */
+  /**
+   * Closes the file and drops the values that are not written yet, as a crash would. Resolves when the files are no
+   * longer in use.
+   */
   close(): Promise<void> {
     return (this.closing ??= this.finish(false));
   }
@@ -170,7 +178,7 @@ export class LmdbFile implements ValueFile {
   private async readAhead(refs: readonly ValueRef[]): Promise<void> {
     for (let at = 0; at < refs.length; at += STEP_REFS) {
       const step = () => this.database?.prefetch(refs.slice(at, at + STEP_REFS));
-      // The read that follows reports any error.
+      // Ignore errors here, because the real read that follows will report them.
       await (this.reading = this.reading.then(step).catch(() => {}));
     }
   }
@@ -181,7 +189,10 @@ export class LmdbFile implements ValueFile {
     );
   }
 
-  /** Whether deletions or replacements wait, and can be written. A copy in progress would miss those that happen behind it. */
+  /**
+   * Whether deletions or replacements are waiting and may be written now. They must wait during defragmentation,
+   * because the copy would miss changes to values that it has already passed.
+   */
   private get mayChange(): boolean {
     return this.undeleted.length + this.replacements.size > 0 && this.copy?.database === undefined;
   }
@@ -195,7 +206,7 @@ export class LmdbFile implements ValueFile {
   }
 
   private async run(): Promise<void> {
-    // Not within the step of a process.
+    // Yield first, so that the write does not run inside a process's step.
     await Promise.resolve();
     try {
       while (this.hasWork) {
@@ -233,7 +244,10 @@ export class LmdbFile implements ValueFile {
     return written.bytes;
   }
 
-  /** Returns whether the copy is complete. If it fails, it is given up, and the file stays as it is. */
+  /**
+   * Copies the next values for defragmentation, and returns whether the copy is complete. If this fails, the copy is
+   * abandoned and the file stays as it was.
+   */
   private async copyMore(copy: Copy, maxBytes: number): Promise<boolean> {
     const from = this.database!;
     try {
@@ -264,7 +278,10 @@ export class LmdbFile implements ValueFile {
     }
   }
 
-  /** Nothing is written until the former database is gone, since a restart would open that. */
+  /**
+   * Makes the finished copy the valid database. Nothing is written until the old one is deleted, because a restart
+   * would still open that.
+   */
   private async switchToCopy(): Promise<void> {
     const [former, copy] = [this.database!, this.copy!];
     this.database = copy.database;

@@ -1,4 +1,4 @@
-/** A node with a {@link Shelf}, and values for it that tell which write they are of. */
+/** A test node with a {@link Shelf} state machine, and commands whose values reveal which write they came from. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -55,13 +55,13 @@ export function write(n: number, keys: number = KEYS, length: number = 50_000): 
   return new Uint8Array(command);
 }
 
-/** The last write that a shelf has; -1 if it has none. */
+/** Returns the number of the last write that a shelf contains, or -1 if it has none. */
 export function lastWrite(shelf: Shelf): number {
   const values = Array.from({ length: KEYS }, (_, key) => shelf.get(key));
   return Math.max(...values.map((value) => (value ? Buffer.from(value).readUInt32LE(1) : -1)));
 }
 
-/** The pages of a value of 50,000 bytes. */
+/** The disk space that a value of 50,000 bytes takes, in whole pages. */
 export const VALUE_BYTES: number = 13 * 4096;
 
 export async function started(
@@ -79,7 +79,7 @@ export function databases(dataDir: string): readonly string[] {
   return names.filter((name) => name.endsWith(".mdb")).map((name) => path.join(directory, name));
 }
 
-/** The shelf has the last writes up to `last`. */
+/** Asserts that the shelf holds the latest writes up to number `last`. */
 export async function assertWrites(
   { group, shelf }: ShelfNode,
   last: number,

@@ -1,4 +1,4 @@
-/** A thread with a shelf. */
+/** A worker thread that hosts a group with a `Shelf` state machine. */
 
 import { parentPort, workerData } from "node:worker_threads";
 

@@ -1,14 +1,17 @@
-/** Values that were read lately. All files of a thread share one. */
+/** A cache of recently read values. All value files in a thread share one cache. */
 
 import type { ValueRef } from "@quorate/consensus";
 
-/** Memory of an entry besides its bytes. */
+/** The memory overhead of a cache entry, on top of its value's bytes. */
 const ENTRY_BYTES = 256;
 
-/** By the name of the file. */
+/** One generation of the cache: the cached values of each file, by file name. */
 type Generation = Map<string, { readonly values: Map<ValueRef, Uint8Array>; bytes: number }>;
 
-/** Has two generations of half of its size. When the young one is full, the old one is dropped. */
+/**
+ * Approximates an LRU cache with two generations, each half the total size. When the young generation is full, it
+ * becomes the old one, and the previous old one is dropped.
+ */
 export class ValueCache {
   private readonly halfBytes: number;
   private young: Generation = new Map();

@@ -1,6 +1,7 @@
 /**
- * The files with the values of one group, for one run of it: `values/<group>-<name>-<number>.mdb` in the data directory, each
- * with a lock file. Nothing is created and `lmdb` is not loaded before the group has a large value.
+ * Manages one group's value files while the group runs. They are stored as `values/<group>-<name>-<number>.mdb` in the
+ * data directory, each with a lock file. No file is created, and `lmdb` is not loaded, until the group has a large
+ * value.
  */
 
 import { randomBytes } from "node:crypto";
@@ -21,13 +22,13 @@ export interface ValueDirectoryOptions {
   readonly dataDir: string;
   readonly group: number;
   readonly logger?: Pick<Log, "warn">;
-  /** A write has failed. */
+  /** Called when a write has failed. */
   readonly onFailure: (error: unknown) => void;
-  /** Default: `loadLmdb`. */
+  /** Loads the `lmdb` package. Default: `loadLmdb`. */
   readonly load?: () => unknown;
 }
 
-/** Opens the values of each group in a data directory, for `Surroundings.valuesOf`. */
+/** Returns the function that opens a group's values in this data directory, for `Surroundings.valuesOf`. */
 export function valuesIn(
   dataDir: string,
 ): (options: Omit<ValueDirectoryOptions, "dataDir">) => ValueDirectory {
@@ -51,7 +52,10 @@ export class ValueDirectory implements ValueDisk {
     return undefined;
   }
 
-  /** @throws HostError if `lmdb` cannot be loaded; StorageError. */
+  /**
+   * Opens the existing value file with this name.
+   * @throws HostError if `lmdb` cannot be loaded; StorageError.
+   */
   open(name: string): ValueFile {
     const lack = this.lack();
     if (lack !== "") {
@@ -84,12 +88,12 @@ export class ValueDirectory implements ValueDisk {
     for (const { name, path } of this.list()) if (!this.files.has(name)) fs.rmSync(path);
   }
 
-  /** Resolves when no file is in use any more. Never rejects. */
+  /** Closes all files, and resolves when none is in use any more. Never rejects. */
   async close(): Promise<void> {
     await Promise.allSettled(Array.from(this.files.values(), (file) => file.close()));
   }
 
-  /** Why `lmdb` cannot be used; "" if it can. */
+  /** Returns the reason why `lmdb` cannot be used, or "" if it can. */
   private lack(): string {
     try {
       (this.options.load ?? loadLmdb)();
@@ -132,7 +136,10 @@ export class ValueDirectory implements ValueDisk {
   }
 }
 
-/** Replaces the data of a closed group by nothing. If the node restarts before it is complete, the data is recovered again. */
+/**
+ * Returns an empty checkpoint that erases a closed group's data, and deletes its value files when it is complete. If
+ * the node restarts before then, the data is recovered again.
+ */
 export function lastCheckpoint(dataDir: string, group: number, logger: Logger): Checkpoint<never> {
   const onFailure = (err: unknown): void => logger.warn({ err, group }, "cannot delete values");
   const completed = (): void => {

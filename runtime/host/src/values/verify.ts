@@ -1,8 +1,14 @@
-/** The part of the scrub and of the status that runs in the thread of a group: it reads values, and reports the damaged ones. */
+/**
+ * Reads a group's values to check them, and reports the damaged ones. The scrub and the status report use this, and it
+ * runs in the group's own thread.
+ */
 
 import type { ValueRef, Values } from "@quorate/consensus";
 
-/** Asks for `count` values with references above `after`. A pass ends at `until`, so that it does not follow new values for ever. */
+/**
+ * One step of the scrub: check `count` values with references above `after`. A pass ends at `until`, so that it does
+ * not chase new values forever.
+ */
 export interface ScrubStep {
   readonly after: ValueRef;
   readonly until: ValueRef;
@@ -10,19 +16,22 @@ export interface ScrubStep {
 }
 
 export interface Verified {
-  /** The number and the size of the values that were read. */
+  /** How many values were read. `bytes` is their total size. */
   readonly count: number;
   readonly bytes: number;
-  /** Where the pass continues; undefined at its end. */
+  /** Where the next step continues, or undefined if the pass is complete. */
   readonly next: Omit<ScrubStep, "count"> | undefined;
 }
 
 /** The damaged values of a group on this node. */
 export interface ValueDamage {
-  /** How many were found since the group started, by the scrub or by readers, and how many of those were repaired. */
+  /**
+   * How many damaged values the scrub or readers have found since the group started. `repaired` is how many of them
+   * were repaired.
+   */
   readonly found: number;
   readonly repaired: number;
-  /** How many are damaged now because no member that is reachable has a good copy, and the labels of the first ones. */
+  /** How many values are still damaged because no reachable member has a good copy. `labels` names the first few. */
   readonly unavailable: number;
   readonly labels: readonly string[];
 }

@@ -1,6 +1,6 @@
 /**
- * The values of a file that are not durable yet, in ascending order. Their memory is used again: memory that outlasts a commit
- * would be freed only by full collections of the heap.
+ * Buffers a file's values until they are durable, in ascending order of their references. The memory comes from
+ * reusable slabs, because buffers that live as long as a commit would only be freed by a full garbage collection.
  */
 
 import type { ValueRef } from "@quorate/consensus";
@@ -8,7 +8,7 @@ import type { ValueRef } from "@quorate/consensus";
 const SLAB_BYTES = 512 << 10;
 const SPARE_SLABS = 12;
 
-/** The content of a buffer at one time. */
+/** The buffer's contents at the time of one {@link WriteBuffer.take}. */
 export interface Buffered {
   readonly values: readonly (readonly [ValueRef, Buffer])[];
   readonly bytes: number;
@@ -18,23 +18,23 @@ export interface Buffered {
 export class WriteBuffer {
   bytes = 0;
   private readonly values = new Map<ValueRef, Buffer>();
-  /** Those with values since the last {@link take}, of which the last has room from `offset` on. */
+  /** The slabs that have received values since the last {@link take}. The last one has free room from `offset` on. */
   private slabs: Buffer[] = [];
   private offset = SLAB_BYTES;
   private readonly spare: Buffer[] = [];
 
-  /** The lowest reference; Infinity if there is none. */
+  /** The lowest buffered reference, or Infinity if the buffer is empty. */
   get firstRef(): ValueRef {
     const [first = Infinity] = this.values.keys();
     return first;
   }
 
-  /** Valid until {@link free}. */
+  /** Returns a buffered value. Its bytes are valid until {@link free} releases it. */
   get(ref: ValueRef): Buffer | undefined {
     return this.values.get(ref);
   }
 
-  /** Returns the room for a value. */
+  /** Reserves room for a value, and returns that room for the caller to fill. */
   add(ref: ValueRef, length: number): Buffer {
     const room = length > SLAB_BYTES / 4 ? Buffer.allocUnsafe(length) : this.cut(length);
     this.values.set(ref, room);
@@ -42,7 +42,10 @@ export class WriteBuffer {
     return room;
   }
 
-  /** The values so far. They stay until {@link free}, which precedes the next call. */
+  /**
+   * Returns all buffered values for writing. They stay readable until {@link free}, which must be called before the
+   * next `take`.
+   */
   take(): Buffered {
     const { bytes, slabs } = this;
     this.slabs = [];

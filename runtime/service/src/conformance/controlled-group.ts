@@ -6,7 +6,9 @@ type Respond<Result> = (response: ReplicaResponse<Result>) => void;
 /** A group with responses that a test can replace or delay. */
 export interface ControlledGroup<Result> {
   readonly group: Group<Result>;
-  /** Passes all further calls to a handler; with `undefined`, to the group again. */
+  /**
+   * Sends all further commands and reads to `handler` instead of the group. Pass `undefined` to use the group again.
+   */
   intercept(handler: ((respond: Respond<Result>) => void) | undefined): void;
 }
 

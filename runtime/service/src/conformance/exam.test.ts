@@ -1,4 +1,4 @@
-/** The suite accepts a correct gateway and finds every planted bug. */
+/** Checks that the gateway suite accepts a correct gateway, and catches each deliberately planted bug. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -70,7 +70,7 @@ async function start(
 }
 
 function report(outcome: Outcome<unknown>, bug: Bug | undefined): Reported {
-  // Uses the result, like any gateway.
+  // Touch the result, as any real gateway would.
   if (outcome.type === "done") return String(outcome.result) === "" ? "unknown" : "done";
   if (bug === "an unknown outcome is reported as a refusal") return "refused";
   return outcome.type === "refused" ? "refused" : "unknown";

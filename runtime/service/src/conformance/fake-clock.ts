@@ -11,7 +11,7 @@ export class FakeClock implements Clock {
   private time = 0;
   private readonly ticks = new Set<Tick>();
 
-  /** Timers that were not cancelled. */
+  /** The number of timers that have not been cancelled. */
   get running(): number {
     return this.ticks.size;
   }

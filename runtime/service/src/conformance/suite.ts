@@ -1,6 +1,7 @@
 /**
- * The guarantees of every gateway: a call ends in bounded time, an unknown outcome is never reported as a rejection,
- * and no client can affect another. Each case runs a real node with one member.
+ * Tests the guarantees that every gateway (a service's client-facing server) must give: a call ends in bounded time, an
+ * unknown outcome is never reported as a rejection, and no client can affect another. Each case runs a real
+ * single-member node.
  */
 
 import assert from "node:assert/strict";
@@ -42,7 +43,7 @@ export interface GatewayHost<Result, Machine> {
   readonly machine: Machine;
   /** How long a call may wait for the group. */
   readonly timeoutMs: number;
-  /** Must measure that time. */
+  /** The clock with which the gateway must measure `timeoutMs`. */
   readonly clock: Clock;
 }
 
@@ -61,11 +62,11 @@ interface Setup<Result> {
   readonly gateway: Gateway;
   readonly control: ControlledGroup<Result>;
   readonly connect: () => Promise<GatewayClient>;
-  /** Runs by itself, and a case can advance it. */
+  /** The gateway's clock. It ticks by itself, and a case can also advance it. */
   readonly clock: FakeClock;
 }
 
-/** So long that a call times out only if a case advances the clock. */
+/** The call timeout is so long that it only expires if a case advances the clock. */
 const TIMEOUT_MS = 60_000;
 const TICK_MS = 10;
 const FLOOD_BYTES = 16 << 20;
@@ -140,7 +141,7 @@ async function honest<Result>({ connect, control }: Setup<Result>): Promise<void
       if (!definite) assert.equal(write, "unknown", reason);
       assert.notEqual(await client.read(), "done", reason);
       client.close();
-      // The connection may need the group, too.
+      // Stop intercepting, because opening the next connection may need the group too.
       control.intercept(undefined);
     }
   }

@@ -1,6 +1,5 @@
 /**
- * Errors that prevent a node from starting or continuing: its settings, or its place in the
- * cluster.
+ * The errors that keep a node from starting or continuing, because of its settings or its membership in the cluster.
  */
 
 import { inspect } from "node:util";
@@ -19,7 +18,7 @@ export type ServerErrorData =
   | { readonly code: "settings"; readonly reason: string }
   /** A node did not start, or has stopped permanently. */
   | { readonly code: "node"; readonly node: string; readonly reason: string }
-  /** The node has stopped, and can work after a restart. */
+  /** The node has stopped because of a temporary problem, and can work again after a restart. */
   | { readonly code: "passing"; readonly reason: string }
   /** The cluster has removed the node. */
   | { readonly code: "removed"; readonly reason: string };
