@@ -5,7 +5,7 @@ import { type EthereumSettings, fixedSettings, settings } from "./settings.ts";
 /** An Ethereum chain with JSON-RPC. */
 export const ethereum: Service<EthereumSettings> = {
   name: "ethereum",
-  // The engine; the exchange of transactions has the next id.
+  // The consensus engine uses this group id, and the transaction gossip uses the next one.
   groupId: 30,
   groupCount: 2,
   engines: [],

@@ -14,17 +14,20 @@ import {
 const CHAINS = ["dev", "proof-of-authority", "proof-of-stake", "proof-of-work"] as const;
 
 export interface EthereumSettings {
-  /** Empty: see {@link chainKindOf}. */
+  /** The kind of chain. If it is empty, {@link chainKindOf} picks a default. */
   readonly chain: "" | (typeof CHAINS)[number];
   readonly chainId: number;
   readonly ethereumOrigins: "*" | readonly string[];
-  /** Addresses of the first validators; empty: derived from the names of the founders. */
+  /**
+   * The addresses of the initial validators. If the list is empty, they are derived from the names of the cluster's
+   * founding nodes.
+   */
   readonly validators: readonly string[];
-  /** Ethereum ports, as `host:port`. */
+  /** The Ethereum ports of the nodes to follow, each as `host:port`. */
   readonly follow: readonly string[];
   readonly acceptFollowers: boolean;
   readonly genesisFile: string;
-  /** 0: all. */
+  /** How many blocks' states to keep before the last finalized block. With 0, all are kept. */
   readonly stateHistory: number;
   readonly validatorKeyFile: string;
   readonly validatorPasswordFile: string;
@@ -96,7 +99,11 @@ export const settings: SettingTable<EthereumSettings> = {
   },
 };
 
-/** A recovered cluster has one founder, too. With its validators it must not become a chain on which clients set balances. */
+/**
+ * Returns the kind of chain to run. By default a single node without `--validators` runs a development chain, and any
+ * other cluster runs proof of authority. The check for validators protects a recovered cluster, which also has only one
+ * founder, from becoming a chain on which clients can set balances.
+ */
 export function chainKindOf(
   { chain, validators }: Pick<EthereumSettings, "chain" | "validators">,
   founderCount: number,
@@ -105,7 +112,7 @@ export function chainKindOf(
   return founderCount === 1 && validators.length === 0 ? "dev" : "proof-of-authority";
 }
 
-/** What determines the first block. */
+/** Returns the settings that determine the genesis block, and so cannot change once the chain exists. */
 export function fixedSettings(
   given: EthereumSettings,
   founderCount: number,
@@ -119,10 +126,10 @@ export function fixedSettings(
     const genesis = given.genesisFile === "" ? "" : readFileSync(given.genesisFile, "utf8");
     return { ...chain, "--genesis-file": genesis.replaceAll(/\s/g, "") };
   } catch {
-    // The service reports this when it starts.
+    // Ignore an unreadable genesis file here. The service reports it when it starts.
     return chain;
   }
 }
 
-/** Validators make a block every few seconds. A chain without one for this long has stopped. */
+/** A chain that has had no block for this long counts as stalled. Validators normally make one every few seconds. */
 export const STALLED_SECONDS = 60;

@@ -1,4 +1,4 @@
-/** Blocks, receipts and transactions in the encoding of Ethereum. */
+/** The RPC methods that return blocks, receipts and transactions in Ethereum's binary encoding (RLP). */
 
 import { RLP } from "@ethereumjs/rlp";
 import { bytesToHex } from "@ethereumjs/util";
@@ -41,7 +41,7 @@ export function rawMethods({ client }: RpcNode): Methods {
   };
 }
 
-/** The transaction at the index in the second parameter. */
+/** Returns the encoded transaction at the index that the call's second parameter gives, or null if there is none. */
 function rawAt(executed: ExecutedBlock | undefined, params: readonly unknown[]): string | null {
   const index = Number(quantity(required(params, 1), "index"));
   const tx = executed?.block.transactions[index];

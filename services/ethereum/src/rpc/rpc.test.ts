@@ -183,7 +183,7 @@ test("transactions that a contract has sent can be traced", async (t) => {
 
 test("filters return the logs of replaced blocks as removed", async (t) => {
   const { url } = await startNode(t);
-  // LOG0 without data.
+  // The code that is set here emits one empty log (LOG0).
   const emitter = bob.address;
   await call(url, "anvil_setCode", emitter, "0x5f5fa000");
   const filter = (await call(url, "eth_newFilter", { address: emitter })).result;

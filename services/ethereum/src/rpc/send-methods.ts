@@ -1,4 +1,4 @@
-/** Signed transactions, and those that wait in the pool. */
+/** The RPC methods that submit signed transactions, and those that inspect the pool. */
 
 import type { TypedTransaction } from "@ethereumjs/tx";
 
@@ -11,7 +11,7 @@ import { formatReceipt, formatTransaction, hex } from "./format.ts";
 import type { Methods, RpcNode } from "./method.ts";
 import { address, bytes, hash as readHash, optional, quantity, required } from "./parameters.ts";
 
-/** Default timeout of `eth_sendRawTransactionSync` until the transaction is in a block (EIP-7966). */
+/** How long `eth_sendRawTransactionSync` waits by default for the transaction to be included in a block (EIP-7966). */
 const RECEIPT_MS = 20_000;
 const LONGEST_RECEIPT_MS = 60_000;
 const NOT_YET = 4;
@@ -81,7 +81,9 @@ function byNonce(
   return Object.fromEntries(transactions.map((tx) => [tx.nonce.toString(), show(tx)]));
 }
 
-/** Waits until a transaction is in a block; undefined if it is dropped, or that takes too long. */
+/**
+ * Waits until a transaction is included in a block. Returns undefined if it is dropped first, or if `limitMs` passes.
+ */
 async function inclusion({ chain, pool }: ExecutionClient, hash: Hex, limitMs: number) {
   const deadline = performance.now() + limitMs;
   let check = (): void => {};

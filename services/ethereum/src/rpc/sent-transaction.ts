@@ -1,4 +1,7 @@
-/** Finds the transaction of a sender with a nonce. There is no index: the nonce of the account shows the block. */
+/**
+ * Finds a transaction by its sender and nonce. There is no index for this, so it does a binary search for the block in
+ * which the account's nonce passed that value.
+ */
 
 import type { Address } from "@ethereumjs/util";
 
@@ -7,7 +10,10 @@ import type { ExecutionClient } from "../execution-client.ts";
 import { checkState } from "./block-parameter.ts";
 import { formatTransaction } from "./format.ts";
 
-/** Null if neither a block nor the pool has one. @throws RpcError if the states that show the block were deleted. */
+/**
+ * Returns the formatted transaction, or null if neither a block nor the pool has it.
+ * @throws RpcError if the states needed to find its block have been pruned.
+ */
 export async function sentTransaction(
   client: ExecutionClient,
   sender: Address,
@@ -20,7 +26,7 @@ export async function sentTransaction(
   let [low, high] = [chain.oldestState, numberOf(chain.head)];
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    // The chain may have become shorter meanwhile.
+    // Fall back to the head, because a reorganisation may have shortened the chain during the search.
     const block = (await chain.at(middle)) ?? chain.head;
     if ((await client.stateAfter(block).account(sender)).nonce > nonce) high = middle;
     else low = middle + 1;

@@ -1,4 +1,4 @@
-/** Accounts, their code and their storage. */
+/** The RPC methods that read accounts, their code and their storage. */
 
 import { setImmediate as otherEvents } from "node:timers/promises";
 
@@ -11,9 +11,9 @@ import { hex } from "./format.ts";
 import type { Methods, RpcNode } from "./method.ts";
 import { address, fields, list, required } from "./parameters.ts";
 
-/** Storage keys of one call. */
+/** The most storage keys that one call may ask for. */
 const KEYS = 1024;
-/** Keys that are read without letting other events run. */
+/** How many keys are read before yielding to the event loop. */
 const KEYS_AT_ONCE = 16;
 
 export function stateMethods({ client }: RpcNode): Methods {
@@ -70,7 +70,8 @@ export function stateMethods({ client }: RpcNode): Methods {
       const given = list(required(params, 1), "storage keys", KEYS);
       const proof = await (await state(params[2])).proof(owner, given.map(slot));
       const storageProof = given.map((key, i) => {
-        // The library has no entries for a missing account, and writes values as bytes.
+        // EthereumJS returns no storage proofs for a missing account, and formats values as bytes rather than as
+        // numbers. Correct both.
         const { value = "0x", proof: nodes = [] } = proof.storageProof[i] ?? {};
         return { key: keyAs(key), value: `0x${value.replace(/^0x0*/, "") || "0"}`, proof: nodes };
       });
@@ -83,13 +84,16 @@ async function storageAt(view: StateView, owner: Address, key: Uint8Array): Prom
   return bytesToHex(await view.storage(owner, key));
 }
 
-/** Clients compare the keys of proofs with theirs: whole words stay, others become numbers. */
+/**
+ * Formats a storage key for a proof. Clients compare it with the key that they sent, so a full 32-byte key is echoed
+ * unchanged, and a shorter one is written as a number.
+ */
 function keyAs(given: unknown): unknown {
   const isWord = typeof given === "string" && given.length === 66;
   return isWord ? given : `0x${BigInt(String(given)).toString(16)}`;
 }
 
-/** Clients write keys as 32 bytes or as numbers. */
+/** Parses a storage key, which clients write either as 32 bytes or as a shorter hexadecimal number. */
 function slot(value: unknown): Uint8Array {
   const text = JSON.stringify(value);
   if (typeof value !== "string" || !/^(0x)?[0-9a-f]*$/i.test(value)) {

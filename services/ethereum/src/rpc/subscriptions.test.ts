@@ -22,7 +22,7 @@ test("a client has the id of a subscription before its first notification, also 
   const socket = new WebSocket(webSocketUrl);
   t.after(() => socket.terminate());
   await once(socket, "open");
-  // Other events run during a long batch.
+  // The batch is long enough to yield to the event loop, so a notification could overtake its response.
   const methods = ["eth_subscribe", "evm_mine", ...Array<string>(200).fill("eth_chainId")];
   const batch = methods.map((method, id) => {
     return { jsonrpc: "2.0", id, method, params: id === 0 ? ["newHeads"] : [] };

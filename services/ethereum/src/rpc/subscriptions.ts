@@ -27,7 +27,7 @@ export class Subscriptions {
   private readonly open = new Map<string, () => void>();
   private isClosed = false;
 
-  /** @param budget - Shared by all connections. */
+  /** @param budget - The budget for subscriptions, which all connections share. */
   constructor(
     client: ExecutionClient,
     send: (text: string) => void,
@@ -38,7 +38,10 @@ export class Subscriptions {
     this.send = send;
   }
 
-  /** The methods for one request. @param answered - Resolves when its response was sent, which for a batch may take long. */
+  /**
+   * Returns the subscription methods for one request.
+   * @param answered - Resolves once that request's response has been sent, which can take long for a batch.
+   */
   methods(answered: Promise<void>): Methods {
     return {
       eth_subscribe: ([type, options], address = "") =>
@@ -54,7 +57,8 @@ export class Subscriptions {
   }
 
   private subscribe(kind: Kind, address: string, answered: Promise<void>): string {
-    // A call that was under way when the connection ended: nothing would remove the subscription.
+    // This call may have been in progress when the connection closed. Refuse it, because nothing would ever remove the
+    // subscription.
     if (this.isClosed) throw refused("the connection is closed");
     if (this.open.size >= SUBSCRIPTIONS) throw refused("too many subscriptions");
     const release = this.budget.take(address, kind.type === "logs" ? kind.filter : undefined);
@@ -64,7 +68,7 @@ export class Subscriptions {
       const params = { subscription: id, result };
       this.send(JSON.stringify({ jsonrpc: "2.0", method: "eth_subscription", params }));
     };
-    // The client must have the id before the first notification.
+    // Hold notifications back until the response is sent, because the client needs the subscription's id first.
     const notify = (result: unknown): void => void answered.then(() => setImmediate(send, result));
     const stop = this.listen(kind, notify);
     this.open.set(id, () => {
@@ -96,7 +100,7 @@ export class Subscriptions {
     const release = typeof id === "string" ? this.open.get(id) : undefined;
     if (release === undefined) throw refused("subscription not found");
     release();
-    // `release` was found by this id.
+    // The cast is safe because `release` was only looked up for a string id.
     return this.open.delete(id as string);
   }
 }

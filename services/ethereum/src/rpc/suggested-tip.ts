@@ -1,14 +1,17 @@
-/** The tip that a transaction should offer: 1 gwei, or more while the pool has too many for a block. */
+/**
+ * Suggests the tip that a transaction should offer. It is 1 gwei, or more while the pool holds more transactions than
+ * fit into a block.
+ */
 
 import { tipOf } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 import type { ExecutedBlock } from "../chain/executed-block.ts";
 
 const GWEI = 1_000_000_000n;
-/** So many transactions fit into every block. */
+/** A pool with at most this many transactions is assumed to fit into one block. */
 const FEW = 100;
 
-/** Tips after each head: they need the order of the whole pool. */
+/** Caches the suggested tip for each head, because computing it sorts the whole pool. */
 const tips = new WeakMap<ExecutedBlock, bigint>();
 
 export function suggestedTip(client: ExecutionClient): bigint {

@@ -1,4 +1,4 @@
-/** Traces of transactions and calls. */
+/** The RPC methods that trace transactions and calls. */
 
 import type { RunTxResult, VM } from "@ethereumjs/vm";
 
@@ -63,7 +63,10 @@ async function record(
   return tracer.result(result, gas);
 }
 
-/** Executes a block again. @param only - Index of the only transaction to trace. */
+/**
+ * Executes a block again, and traces its transactions.
+ * @param only - If given, only the transaction at this index is traced.
+ */
 function traceBlock(
   client: ExecutionClient,
   executed: ExecutedBlock,
@@ -77,7 +80,7 @@ function traceBlock(
     const traces: unknown[] = [];
     for (const [index, tx] of transactions.entries()) {
       if (only !== undefined && index > only) break;
-      // The sender may be a contract, on a development chain.
+      // Allow any sender, because on a development chain it may be an impersonated contract.
       const run = (): Promise<RunTxResult> => {
         return asAnySender(vm, tx.getSenderAddress(), () => execution.include(tx));
       };

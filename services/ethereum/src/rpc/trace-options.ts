@@ -1,4 +1,4 @@
-/** Reads which trace a client wants. */
+/** Parses the options with which a client chooses and configures a tracer. */
 
 import type { VM } from "@ethereumjs/vm";
 
@@ -11,13 +11,16 @@ import { type Fields, flag, optional, options, quantity } from "./parameters.ts"
 
 export interface TraceOptions {
   readonly start: (vm: VM) => Tracer;
-  /** For each transaction. */
+  /** The time limit for tracing each transaction. */
   readonly timeoutMs: number;
-  /** With the further options of the method. */
+  /** The raw options, including any extra ones that the calling method accepts. */
   readonly given: Fields;
 }
 
-/** Hardhat and earlier releases of go-ethereum have `disable…` for memory and return data. */
+/**
+ * The opcode tracer's flags. Memory and return data each have two, because Hardhat and older releases of go-ethereum
+ * use `disable…` instead of `enable…`.
+ */
 const STEP_FLAGS = [
   "disableStack",
   "disableStorage",
@@ -26,11 +29,17 @@ const STEP_FLAGS = [
   "enableReturnData",
   "disableReturnData",
 ] as const;
-/** `reexec` limits the blocks that a node executes to get a missing state; this node executes none. */
+/**
+ * The accepted options. `reexec` limits how many blocks a node executes to rebuild a missing state. It has no effect
+ * here, because this node never does that.
+ */
 const OPTIONS = ["tracer", "tracerConfig", "timeout", "reexec", "limit", ...STEP_FLAGS];
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
 
-/** @param further - The names of further options. */
+/**
+ * Parses the trace options of a call.
+ * @param further - The names of extra options that the calling method accepts.
+ */
 export function readTraceOptions(value: unknown, further: readonly string[] = []): TraceOptions {
   const given = options(value, "trace options", [...OPTIONS, ...further]);
   const timeoutMs = optional(duration, given["timeout"], "timeout") ?? Infinity;
@@ -71,7 +80,7 @@ function flags<Name extends string>(given: Fields, names: readonly Name[]) {
   return values;
 }
 
-/** In milliseconds, from the notation of Go. */
+/** Parses a duration in Go's notation, such as "1m30s", into milliseconds. */
 function duration(value: unknown, name: string): number {
   const part = /(\d+(?:\.\d+)?)(ms|s|m|h)/g;
   if (typeof value !== "string" || value === "" || value.replaceAll(part, "") !== "") {

@@ -38,7 +38,7 @@ test("a long call does not delay others", async () => {
     ended.push(name);
   };
   const to = `0x${"11".repeat(20)}`;
-  // JUMPDEST, PUSH0, JUMP
+  // The code is an endless loop: JUMPDEST, PUSH0, JUMP.
   const loop = call("long", { to, gas: "0x300000" }, "latest", { [to]: { code: "0x5b5f56" } });
   await call("short", { to });
   await loop;

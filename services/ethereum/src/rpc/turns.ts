@@ -1,14 +1,14 @@
 /**
- * The calls of several clients that execute contracts. A few run at a time, and fewer of one client, so that a client with
- * many long calls does not block the others.
+ * Schedules the RPC calls that execute contracts fairly among clients. Only a few run at a time, and each client gets
+ * only part of that limit, so a client with many long calls cannot block the others.
  */
 
 import type { Method, Methods } from "./method.ts";
 
 export interface TurnsOptions {
-  /** Calls that run at the same time. */
+  /** The most calls that run at the same time, over all clients. */
   readonly atOnce: number;
-  /** Those of one client. */
+  /** The most calls from a single client that run at the same time. */
   readonly ofOne: number;
 }
 
@@ -22,7 +22,7 @@ const DEFAULTS: TurnsOptions = { atOnce: 16, ofOne: 8 };
 export class Turns {
   private readonly options: TurnsOptions;
   private running = 0;
-  /** Clients with calls that wait or run; the next to have a turn comes first. */
+  /** The clients that have waiting or running calls, in round-robin order. The one whose turn is next comes first. */
   private readonly clients = new Map<string, Client>();
 
   constructor(options: TurnsOptions = DEFAULTS) {
@@ -48,7 +48,7 @@ export class Turns {
 
   private begin(): void {
     const { atOnce, ofOne } = this.options;
-    // Clients that are moved to the end are visited again.
+    // A client that starts a call moves to the end of the map, where this same loop will visit it again.
     for (const [name, client] of this.clients) {
       if (this.running >= atOnce) return;
       const start = client.running < ofOne ? client.waiting.shift() : undefined;
@@ -62,7 +62,7 @@ export class Turns {
   }
 }
 
-/** The same methods, called in turns. */
+/** Wraps methods so that their calls are scheduled by `turns`. */
 export function inTurns(methods: Methods, turns: Turns = new Turns()): Methods {
   const all = Object.entries(methods).map(([name, method]): [string, Method] => {
     return [name, (params, client = "") => turns.run(client, async () => method(params))];

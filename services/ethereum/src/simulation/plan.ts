@@ -1,4 +1,7 @@
-/** The blocks of a simulation: their places in the chain, and what is executed in each. */
+/**
+ * Parses an `eth_simulateV1` request into a plan: each simulated block's number and time, and the calls to execute in
+ * it.
+ */
 
 import type { BlockHeader } from "@ethereumjs/block";
 
@@ -18,19 +21,22 @@ export interface PlannedBlock {
   readonly number: bigint;
   readonly timestamp: bigint;
   readonly header: Omit<BlockOverrides, "number" | "timestamp">;
-  /** Applied before the calls. */
+  /** The state overrides, which are applied before the block's calls. */
   readonly accounts: readonly AccountOverride[];
   readonly calls: readonly Message[];
 }
 
-/** After the block at which the simulation begins. */
+/** The most blocks that a simulation may add after its base block. */
 const BLOCKS = 256n;
-/** Of all blocks together. */
+/** The most calls in a simulation, over all its blocks. */
 const CALLS = 10_000;
 /** Default time between two blocks in seconds, as on Ethereum's main network. */
 const PERIOD_S = 12n;
 
-/** Reads the blocks, and adds empty ones where their numbers have gaps. @throws RpcError */
+/**
+ * Parses the requested blocks, and inserts empty ones where their numbers leave gaps.
+ * @throws RpcError if the blocks are out of order, or exceed a limit.
+ */
 export function planBlocks(value: unknown, base: BlockHeader): readonly PlannedBlock[] {
   const planned: PlannedBlock[] = [];
   let { number, timestamp } = base;

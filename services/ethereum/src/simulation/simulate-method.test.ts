@@ -24,7 +24,7 @@ test("simulated blocks follow each other, and leave nothing behind", async (t) =
   const { url } = await startNode(t);
   const blockStateCalls = [
     {
-      // Returns the hash of the block before.
+      // The contract's code returns the previous block's hash.
       stateOverrides: {
         [POOR]: { balance: "0x5" },
         [CONTRACT]: { code: "0x60014303405f5260205ff3" },
@@ -36,7 +36,7 @@ test("simulated blocks follow each other, and leave nothing behind", async (t) =
       calls: [
         { to: CONTRACT },
         { from: POOR, to: CONTRACT, value: "0x2" },
-        // JUMP to 0 is no valid destination.
+        // This code fails, because it jumps to position 0, which is not a valid destination.
         { data: "0x5f56" },
       ],
     },

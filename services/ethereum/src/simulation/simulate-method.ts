@@ -1,4 +1,4 @@
-/** eth_simulateV1: calls in blocks that follow each other, without a trace on the chain. */
+/** Implements `eth_simulateV1`, which runs calls in a sequence of simulated blocks without changing the chain. */
 
 import { bytesToHex } from "@ethereumjs/util";
 

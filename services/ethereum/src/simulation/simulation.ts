@@ -1,6 +1,6 @@
 /**
- * Executes blocks that are never proposed, one after the other (eth_simulateV1). Their transactions need no signatures, and
- * without validation neither a correct nonce nor a fee.
+ * Executes the simulated blocks of `eth_simulateV1`, one after the other. Their transactions need no signatures. Unless
+ * validation is on, they also need no correct nonce and pay no fee.
  */
 
 import type { Log } from "@ethereumjs/evm";
@@ -20,7 +20,7 @@ import { FAULTS } from "./faults.ts";
 import type { PlannedBlock } from "./plan.ts";
 import { TransferLogs } from "./transfers.ts";
 
-/** No account can have a higher one (EIP-2681). */
+/** The highest nonce that an account can have (EIP-2681). */
 const MAX_NONCE = 2n ** 64n - 1n;
 
 export interface SimulationOptions {
@@ -28,14 +28,14 @@ export interface SimulationOptions {
   /** Whether transactions need a correct nonce, and pay the base fee. */
   readonly validation: boolean;
   readonly traceTransfers: boolean;
-  /** Gas of all blocks together. */
+  /** The gas budget for all simulated blocks together. */
   readonly gas: bigint;
 }
 
 export interface SimulatedCall {
   readonly result: RunTxResult;
   readonly logs: readonly Log[];
-  /** Before refunds. */
+  /** The gas that the call used before refunds. */
   readonly highestGas: bigint;
 }
 
@@ -59,7 +59,10 @@ export class Simulation {
     this.gasLeft = options.gas;
   }
 
-  /** @throws RpcError if a transaction cannot be in the block. */
+  /**
+   * Executes one planned block on top of `parent`.
+   * @throws RpcError if one of its transactions is invalid.
+   */
   async run(parent: ExecutedBlock, planned: PlannedBlock): Promise<SimulatedBlock> {
     const { vm } = this;
     const { rules, validation } = this.options;
@@ -116,7 +119,10 @@ export class Simulation {
   }
 }
 
-/** Why a transaction cannot be in a block, in the words of go-ethereum. */
+/**
+ * Returns the error for a transaction that is invalid in a block, worded as in go-ethereum. Returns undefined for a
+ * valid one.
+ */
 function faultOf(
   tx: TypedTransaction,
   { nonce, balance }: Account,

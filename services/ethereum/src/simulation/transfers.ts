@@ -1,6 +1,6 @@
 /**
- * Logs for transfers of ether, among the logs of contracts: as if ether were a token at an address of its own (ERC-7528).
- * Transfers of calls that fail have none.
+ * Reports ether transfers as logs among the contracts' own logs, as if ether were a token at a special address
+ * (ERC-7528). Transfers in calls that fail are not reported.
  */
 
 import type { EVMResult, InterpreterStep, Log, Message } from "@ethereumjs/evm";
@@ -8,19 +8,22 @@ import { type Address, bigIntToBytes, hexToBytes, setLengthLeft } from "@ethereu
 import type { VM } from "@ethereumjs/vm";
 
 const ETHER = hexToBytes(`0x${"ee".repeat(20)}`);
-/** Transfer(address,address,uint256) */
+/** The topic of the event `Transfer(address,address,uint256)`. */
 const TRANSFER = hexToBytes("0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef");
 const SELFDESTRUCT = 0xff;
 const ADDRESS_MASK = 2n ** 160n - 1n;
 
 interface Frame {
   readonly message: Message;
-  /** The contract destroys itself, which ends the call. */
+  /**
+   * The log for the balance that the contract gives away by SELFDESTRUCT. That instruction ends the call, so this log
+   * comes last.
+   */
   end: Log | undefined;
 }
 
 export class TransferLogs {
-  /** Of the last transaction, with those of its contracts. */
+  /** The last transaction's logs: the transfer logs together with those that its contracts emitted. */
   logs: readonly Log[] = [];
   private readonly frames: Frame[] = [];
   private readonly transfers = new Set<Log>();
@@ -42,7 +45,10 @@ export class TransferLogs {
     if (balance > 0n) frame.end = this.transfer(address.bytes, heir, balance);
   }
 
-  /** The virtual machine appends the logs of a call to those of its caller, and drops those of failed calls. */
+  /**
+   * Adds a finished call's transfer logs to its result. The EVM then does the rest: it appends a call's logs to its
+   * caller's, and drops those of failed calls.
+   */
   private onEnd({ execResult, createdAddress }: EVMResult): void {
     const { message, end } = this.frames.pop()!;
     if (execResult.exceptionError === undefined) {
@@ -56,7 +62,7 @@ export class TransferLogs {
     }
     if (this.frames.length > 0) return;
     this.logs = execResult.logs ?? [];
-    // The receipt contains only the logs of contracts.
+    // Remove the transfer logs again, because the receipt must contain only the contracts' own logs.
     execResult.logs = this.logs.filter((log) => !this.transfers.has(log));
     this.transfers.clear();
   }

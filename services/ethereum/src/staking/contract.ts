@@ -1,6 +1,6 @@
 /**
- * The contract with the stakes of a chain's validators: Staking.sol, which is in the first block of each chain by proof of stake. Nodes
- * read its storage directly, and learn of changes by its events.
+ * The interface to Staking.sol, the contract that holds the validators' stakes. It is part of the genesis state of
+ * every proof-of-stake chain. Nodes read its storage directly, and learn of changes from its events.
  */
 
 import type { Validator } from "@quorate/blockchain";
@@ -21,33 +21,33 @@ import { keccak256 } from "../execution/hashing.ts";
 import type { StateView } from "../execution/state-view.ts";
 import type { Hex } from "../execution/transactions.ts";
 
-/** Ends with "stake" in ASCII. */
+/** The staking contract's address. Its last bytes spell "stake" in ASCII. */
 const STAKING_CONTRACT: Hex = "0x0000000000000000000000000000007374616b65";
 const ADDRESS = createAddressFromString(STAKING_CONTRACT);
 
 /**
- * The voting power of each founder, in whole ether. All accounts that a chain usually begins with have as much together, and everyone has
- * their keys: with two founders or more, they cannot stop the chain.
+ * Each initial validator's voting power, in whole ether. The default funded accounts, whose keys are public, hold this
+ * much in total. So with two or more initial validators, staking those accounts' ether cannot halt the chain.
  */
 export const FOUNDERS_POWER = 100_000;
 const ETHER = 10n ** 18n;
-/** What a founder has beside its stake, for the fees of transactions. */
+/** The balance that an initial validator gets besides its stake, to pay transaction fees. */
 const FOUNDERS_BALANCE = 10n * ETHER;
 
-/** Storage slots, in the order of the contract's variables. */
+/** The storage slots of the contract's variables, in their order of declaration. */
 const HOLDERS = 0n;
 const STAKES = 1n;
 const RELEASES = 2n;
 
 export type StakeChange = "deposit" | "exit" | "withdraw";
 
-/** The functions of the contract without parameters. */
+/** The selectors of the contract's functions that change a stake. None takes parameters. */
 const CHANGES: Readonly<Record<StakeChange, Hex>> = {
   deposit: "0xd0e30db0",
   exit: "0xe9fad8ee",
   withdraw: "0x3ccfd60b",
 };
-/** `slash(address)` */
+/** The selector of `slash(address)`. */
 const SLASH: Hex = "0xc96be4cb";
 
 interface StakingCall {
@@ -57,13 +57,16 @@ interface StakingCall {
 
 export interface Stake {
   readonly address: Hex;
-  /** In wei. */
+  /** The staked amount in wei. */
   readonly amount: bigint;
-  /** The height from which the stake of a validator that has exited can be withdrawn; 0 for others. */
+  /**
+   * For a validator that has exited, the block height from which it can withdraw its stake. It is 0 for other
+   * validators.
+   */
   readonly releasedAt: bigint;
 }
 
-/** Adds the contract with the stakes of the founders. */
+/** Adds the staking contract to a genesis state, with a stake for each initial validator. */
 export function withStakes(genesis: Genesis, founders: readonly string[]): Genesis {
   const amount = BigInt(FOUNDERS_POWER) * ETHER;
   const all = [...new Set(founders)];
@@ -88,7 +91,7 @@ export function withStakes(genesis: Genesis, founders: readonly string[]): Genes
   return { ...genesis, accounts };
 }
 
-/** All stakes, also those of validators that are jailed or have exited. */
+/** Reads all stakes, including those of validators that are jailed or have exited. */
 export async function stakesIn(state: StateView): Promise<readonly Stake[]> {
   const count = Number(await read(state, HOLDERS));
   const stakes = Array.from({ length: count }, async (_, i) => {
@@ -106,11 +109,11 @@ export async function stakeIn(state: StateView, address: Hex): Promise<Stake> {
   };
 }
 
-/** The voting powers that the transactions of a block have changed. */
+/** Returns the new voting power of each validator whose power a block's transactions have changed. */
 export function powersIn({ receipts }: ExecutedBlock): readonly Validator[] {
   const powers = new Map<string, number>();
   for (const [address, topics, data] of receipts.flatMap(({ logs }) => logs)) {
-    // The contract has one event: Power(address indexed validator, uint256 power).
+    // Any log from this contract is its only event, `Power(address indexed validator, uint256 power)`.
     if (Buffer.compare(address, ADDRESS.bytes) !== 0) continue;
     powers.set(bytesToHex(topics[1]!.subarray(12)), Number(bytesToBigInt(data)));
   }
@@ -135,7 +138,7 @@ function holderSlot(index: number): bigint {
   return bytesToBigInt(keccak256(word(HOLDERS))) + BigInt(index);
 }
 
-/** Of an entry in a mapping. */
+/** Returns the storage slot of an address's entry in a Solidity mapping. */
 function entrySlot(mapping: bigint, address: string): bigint {
   return bytesToBigInt(keccak256(concatBytes(word(BigInt(address)), word(mapping))));
 }

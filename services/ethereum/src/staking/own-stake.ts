@@ -1,4 +1,7 @@
-/** Transactions by which a validator changes its own stake. Its node signs them with the key for blocks. */
+/**
+ * Sends the transactions with which a validator changes its own stake. The node signs them with the same key as its
+ * blocks.
+ */
 
 import { createAddressFromPrivateKey } from "@ethereumjs/util";
 
@@ -20,14 +23,14 @@ export class OwnStake {
   }
 
   /**
-   * Sends a transaction to the contract.
-   * @param value - In wei, for a deposit.
-   * @throws RpcError with the reason why the contract refuses it, or Rejection.
+   * Sends a transaction to the staking contract, and returns its hash.
+   * @param value - The amount of a deposit, in wei.
+   * @throws RpcError with the reason why the contract refuses it, or Rejection if the pool does.
    */
   async change(change: StakeChange, value: bigint = 0n): Promise<Hex> {
     const { client, send } = this.node;
     const tip = suggestedTip(client);
-    // The base fee may double before a block has the transaction.
+    // Allow for the base fee to double before a block includes the transaction.
     const fees = {
       maxFeePerGas: 2n * client.baseFee + tip,
       maxPriorityFeePerGas: tip,
@@ -38,8 +41,8 @@ export class OwnStake {
   }
 
   /**
-   * Makes this node a validator again if it was jailed for its absence.
-   * @param validators - The current ones.
+   * If this validator was jailed for missing votes, sends the empty deposit that reinstates it.
+   * @param validators - The currently active validators.
    */
   async rejoin(validators: readonly { readonly address: string }[]): Promise<void> {
     const { client } = this.node;

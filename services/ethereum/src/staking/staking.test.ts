@@ -25,13 +25,13 @@ const NEWCOMER = addresses[1]!;
 
 const chainSettings = { ...settings, genesis: withStakes(genesis, [FOUNDER]) };
 
-/** A chain that one account has founded, and the stake of another one. */
+/** Starts a chain with one initial validator, and returns helpers to manage a second account's stake. */
 async function start() {
   const store = new MemoryStore();
   const client = await ExecutionClient.open(store, chainSettings);
   const { chain, pool } = client;
   const stake = new OwnStake({ client, send: (tx) => pool.add(tx) }, keys[1]!);
-  /** Adds a block with what is in the pool. */
+  /** Adds a block with the pool's transactions. */
   const mine = async () => {
     const block = await extend(client, chain.head, ...client.candidates());
     await chain.adopt(block.hash);
@@ -69,7 +69,7 @@ test("a jailed validator returns by itself, and one that is active or has exited
   await mine();
   await stake.rejoin([{ address }]);
   assert.equal(client.pool.size, 0);
-  // The second time, its transaction is still in the pool.
+  // The second call must send nothing, because the first one's transaction is still in the pool.
   for (let i = 0; i < 2; i++) await stake.rejoin([]);
   assert.equal(client.pool.size, 1);
   assert.deepEqual(powersIn(await mine()), [{ address, power: 1000 }]);
@@ -108,7 +108,7 @@ test("a block is traced with the punishments at its start, also after a restart"
   const { client, store, stake, mine } = await start();
   await stake.change("deposit", 1000n * ETHER);
   const first = await mine();
-  // Succeeds only if the validator has its stake.
+  // This exit succeeds only if the validator still has its stake when the transaction runs.
   await stake.change("exit");
   const offenders = [NEWCOMER.toString()];
   const candidates = client.candidates();

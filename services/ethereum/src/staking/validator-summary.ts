@@ -1,4 +1,4 @@
-/** What operators see of the validators of a chain. */
+/** Summarizes a chain's validators for operators. */
 
 import type { Validator } from "@quorate/blockchain";
 
@@ -6,18 +6,21 @@ import type { StateView } from "../execution/state-view.ts";
 import { stakesIn } from "./contract.ts";
 
 export interface ValidatorSummary extends Validator {
-  /** Under proof of stake: in wei. */
+  /** The validator's stake in wei. Only proof of stake has stakes. */
   readonly stake?: string;
   /**
-   * `jailed`: without power after a long absence. `exited`: by its own decision. `expelled`: it has voted twice, and has lost its
-   * stake.
+   * A `jailed` validator lost its voting power after a long absence. An `exited` one left by its own decision. An
+   * `expelled` one voted twice, and lost its stake.
    */
   readonly status?: "active" | "jailed" | "exited" | "expelled";
-  /** The height from which the stake of a validator that has exited can be withdrawn; 0 for others. */
+  /**
+   * For a validator that has exited, the block height from which it can withdraw its stake. It is 0 for other
+   * validators.
+   */
   readonly releasedAt?: number;
 }
 
-/** Validators under proof of stake, also those without power. */
+/** Lists all validators of a proof-of-stake chain, including those without voting power. */
 export async function summariesOf(
   validators: readonly Validator[],
   expelled: readonly string[],

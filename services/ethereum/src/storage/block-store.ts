@@ -1,4 +1,4 @@
-/** Executed blocks on disk, and the indexes of the canonical chain by number and by transaction. */
+/** Stores executed blocks, and indexes the canonical chain by block number and by transaction hash. */
 
 import { budgetBytes } from "@quorate/net";
 import { LRUCache } from "lru-cache";
@@ -14,12 +14,18 @@ import { hashOf, type Hex } from "../execution/transactions.ts";
 import { type Change, readFrom, type Store } from "./store.ts";
 
 const CACHE_BYTES = budgetBytes(32 << 20);
-/** Estimated memory of a block and of each transaction besides their bytes, which exist twice. */
+/**
+ * The estimated memory overhead of a cached block, and of each of its transactions. It comes on top of their encoded
+ * size, which counts twice.
+ */
 const BLOCK_BYTES = 8192;
 const TRANSACTION_BYTES = 2500;
-/** Of a hash as text. */
+/** The length of a hash as text: `0x` and 64 hex digits. */
 const HASH_LENGTH = 66;
-/** Keys of the blocks that the consensus protocol has named, and of the oldest one with its state. */
+/**
+ * The name of a stored pointer to a block. The consensus protocol sets the first three, and `oldestState` is the oldest
+ * block whose state is still kept.
+ */
 export type Mark = "head" | "safe" | "finalized" | "oldestState";
 
 export class BlockStore {
@@ -32,7 +38,7 @@ export class BlockStore {
     this.rules = rules;
   }
 
-  /** Any executed block, canonical or not. */
+  /** Looks up an executed block by its hash, whether or not it is canonical. */
   async get(hash: Hex): Promise<ExecutedBlock | undefined> {
     const cached = this.cache.get(hash);
     if (cached !== undefined) return cached;
@@ -51,18 +57,18 @@ export class BlockStore {
   /** The hash of the canonical block at a height. */
   async hashAt(number: number): Promise<Hex | undefined> {
     const entry = textOf(await readFrom(this.store, numberKey(number)));
-    // Written by `replacing`.
+    // `replacing` writes each entry as the block's hash, followed by the height of the last block with logs.
     return entry?.slice(0, HASH_LENGTH) as Hex | undefined;
   }
 
-  /** The height of the last canonical block with logs, up to this one; -1 if there is none. */
+  /** Returns the height of the last canonical block with logs, at or below `number`. It is -1 if there is none. */
   async lastWithLogs(number: number): Promise<number> {
     const entry = textOf(await readFrom(this.store, numberKey(number)));
     if (entry === undefined) return -1;
     return Number(entry.slice(HASH_LENGTH));
   }
 
-  /** The canonical block with a transaction. */
+  /** Returns the hash of the canonical block that contains a transaction. */
   async blockOf(transaction: Hex): Promise<Hex | undefined> {
     return textOf(await this.store.get(`t${transaction}`));
   }
@@ -71,20 +77,20 @@ export class BlockStore {
     return textOf(await this.store.get(`m${mark}`));
   }
 
-  /** The changes that store a block. */
+  /** Caches a block, and returns the store changes that persist it. */
   adding(block: ExecutedBlock): readonly Change[] {
     const bytes = encodeExecuted(block);
     this.remember(block, bytes.length);
     return [[`b${block.hash}`, bytes]];
   }
 
-  /** The changes that make a block the one with a name. */
+  /** Returns the store change that points a mark, such as `head`, at a block. */
   marking(mark: Mark, hash: Hex): Change {
     return [`m${mark}`, bytesOf(hash)];
   }
 
   /**
-   * The changes that replace canonical blocks.
+   * Returns the store changes that update the indexes when `added` replaces `removed` in the canonical chain.
    * @param withLogs - The height of the last block with logs before `added`, or -1.
    */
   replacing(
@@ -118,6 +124,6 @@ function bytesOf(hash: Hex): Uint8Array {
 }
 
 function textOf(bytes: Uint8Array | undefined): Hex | undefined {
-  // Written by `bytesOf`.
+  // The cast is safe because `bytesOf` wrote these bytes from a hex string.
   return bytes === undefined ? undefined : (Buffer.from(bytes).toString("latin1") as Hex);
 }

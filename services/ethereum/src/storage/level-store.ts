@@ -12,14 +12,17 @@ export class LevelStore implements Store {
     this.database = database;
   }
 
-  /** @throws HostError if the directory is in use or damaged. */
+  /**
+   * Opens the database in `path`, or creates it.
+   * @throws HostError if the directory is in use or damaged.
+   */
   static async open(path: string): Promise<LevelStore> {
     const encodings = { keyEncoding: "utf8", valueEncoding: "view" } as const;
     const database = new ClassicLevel<string, Uint8Array>(path, encodings);
     try {
       await database.open();
     } catch (error) {
-      // The error itself says only that the database was not opened.
+      // Report the underlying cause, because the error itself only says that the database failed to open.
       const { cause = error } = error as Error;
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new HostError({
@@ -40,7 +43,7 @@ export class LevelStore implements Store {
     return this.database.keys({ gt: key, limit: count }).all();
   }
 
-  /** Durable when it resolves. */
+  /** Writes the changes atomically. They are synced to disk when the promise resolves. */
   write(changes: readonly Change[]): Promise<void> {
     const operations = changes.map(([key, value]) => {
       return value === undefined

@@ -1,4 +1,7 @@
-/** Deletes old states on nodes that are configured to keep only recent ones. Keeps all blocks, receipts and logs. */
+/**
+ * Decides when to prune old states, on nodes that are configured to keep only recent ones. Blocks, receipts and logs
+ * are never deleted.
+ */
 
 import type { Chain } from "../chain/chain.ts";
 import { numberOf } from "../chain/executed-block.ts";
@@ -6,13 +9,16 @@ import { pruneStates } from "./state-pruning.ts";
 import type { Store } from "./store.ts";
 import type { TrieNodes } from "./trie-nodes.ts";
 
-/** Blocks that may still be replaced, or executed after a restart, need their states. */
+/**
+ * The fewest states that a node may be set to keep. Recent blocks need their states, because they may still be
+ * replaced, or be executed again after a restart.
+ */
 export const LEAST_HISTORY = 128;
 
 export interface HistoryOptions {
-  /** States that are kept before the last final block. */
+  /** How many blocks' states to keep before the last finalized block. */
   readonly blocks: number;
-  /** The disk has failed. */
+  /** Called if pruning fails because of a disk error. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -23,11 +29,13 @@ export class StateHistory {
   private readonly blocks: number;
   private readonly onError: (error: unknown) => void;
   /**
-   * Height of the final block when pruning may begin. Before, the chain may still change to a branch
-   * from the time before this start, and `recent` has no blocks of it.
+   * Pruning starts only once the finalized block has reached this height. Until then, the chain may still switch to a
+   * branch stored before this process started, whose states `recent` does not know about.
    */
   private readonly begin: number;
-  /** States of the blocks that were added since the start, canonical or not, as far as they are kept. */
+  /**
+   * The state roots of all blocks added since this process started, canonical or not, that have not been pruned yet.
+   */
   private recent: { readonly number: number; readonly stateRoot: Uint8Array }[] = [];
   private running: Promise<unknown> | undefined;
   private isClosed = false;
@@ -48,7 +56,7 @@ export class StateHistory {
     ];
   }
 
-  /** Resolves when the store is no longer in use. */
+  /** Stops pruning, and resolves once the store is no longer in use. */
   async close(): Promise<void> {
     this.isClosed = true;
     for (const release of this.release) release();
@@ -59,7 +67,7 @@ export class StateHistory {
     const final = numberOf(this.chain.finalized);
     const oldest = final - this.blocks;
     if (final < this.begin) return;
-    // Each run looks at all kept states, so it is worth it only after many blocks.
+    // Each pruning pass walks all the kept states, so wait until a whole window of blocks can be pruned at once.
     if (this.running !== undefined || oldest < this.chain.oldestState + this.blocks) return;
     this.running = this.prune(oldest)
       .catch(this.onError)
@@ -69,7 +77,8 @@ export class StateHistory {
   private async prune(oldest: number): Promise<void> {
     const { chain, store, nodes } = this;
     await chain.forgetStates(oldest);
-    // Pruning begins so late that all others were added since the start.
+    // Only the oldest kept block is read from the chain. Pruning starts late enough that all later blocks are in
+    // `recent`.
     const first = (await chain.at(oldest))!;
     this.recent = this.recent.filter(({ number }) => number >= oldest);
     const roots = [first.stateRoot, ...this.recent.map(({ stateRoot }) => stateRoot)];

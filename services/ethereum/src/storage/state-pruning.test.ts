@@ -10,14 +10,17 @@ import { ExecutionClient } from "../execution-client.ts";
 import { MemoryStore } from "./store.ts";
 import { nodeKeys } from "./trie-nodes.ts";
 
-/** Stores the number of the block in slot 0, and changes one of seven others from 0 to 1 or back. */
+/** A contract that stores the block's number in slot 0, and toggles one of seven other slots between 0 and 1. */
 const CODE = "435f5560074306600101805415905500";
 const DEPLOY = `0x6f${CODE}5f5260106010f3` as const;
 const KEPT = 5;
 
 const fees = { maxFeePerGas: 3_000_000_000n, maxPriorityFeePerGas: 1n };
 
-/** Changes accounts, a contract and its storage, and lets some values return. */
+/**
+ * Mines a block that changes accounts and the contract's storage. Some values go back to earlier ones, so old trie
+ * nodes are used again.
+ */
 async function mine(client: ExecutionClient, contract: Address, parent: ExecutedBlock) {
   const index = numberOf(parent) - 1;
   const data = { type: 2, nonce: BigInt(index + 1), to: contract, gasLimit: 100_000n, ...fees };
@@ -57,7 +60,7 @@ test("old states are deleted while blocks are executed, and all others stay comp
   }
   assert.ok(chain.oldestState > 2, `the oldest state is ${chain.oldestState}`);
   await client.close();
-  // Without the caches of the first one.
+  // Open the store with a new client, so that the first one's caches cannot hide deleted nodes.
   const again = await ExecutionClient.open(store, settings);
   assert.equal(again.chain.oldestState, chain.oldestState);
   for (let number = chain.oldestState; number <= numberOf(head); number++) {

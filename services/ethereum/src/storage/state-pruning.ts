@@ -1,8 +1,8 @@
 /**
- * Deletes the states of old blocks: nodes of tries that no kept state contains.
+ * Prunes old states by deleting the trie nodes that no kept state contains.
  *
- * It first finds all nodes of the kept states, and then deletes the others, a few at a time. Meanwhile the chain goes on: what
- * executions have written or used again since the last time is kept as well.
+ * This is mark and sweep: it first finds all nodes of the kept states, and then deletes the others in small batches.
+ * The chain keeps running meanwhile, so nodes that recent executions have written or reused are kept as well.
  */
 
 import { setImmediate as otherEvents } from "node:timers/promises";
@@ -15,21 +15,22 @@ import { nodeKeys, type TrieNodes } from "./trie-nodes.ts";
 
 type Item = Uint8Array | readonly Item[];
 
-/** Something that a node refers to, by its key in the store. */
+/** A reference from a trie node to another node or to contract code, by its key in the store. */
 interface Reference {
   readonly key: string;
   readonly kind: "accounts" | "storage" | "code";
 }
 
 const HASH_BYTES = 32;
-/** Before the hash of code in its key. */
+/** The prefix that comes before the hash in the key of contract code. */
 const CODE = "63";
-/** Keys that are read or deleted at a time. */
+/** How many keys are read or deleted in one batch. */
 const AT_ONCE = 1000;
 
 /**
- * @param roots - Of the states that are kept.
- * @param isStopped - Ends the work early, which may be continued at any time.
+ * Deletes all trie nodes that the given states do not contain.
+ * @param roots - The roots of the states to keep.
+ * @param isStopped - Ends the work early when it returns true. A later pass can finish it.
  * @returns the number of deleted nodes.
  */
 export async function pruneStates(
@@ -44,7 +45,7 @@ export async function pruneStates(
     let deleted = 0;
     for await (const keys of nodeKeys(store, AT_ONCE)) {
       if (isStopped()) break;
-      // Without a pause between the choice and the deletion.
+      // There must be no await between choosing the keys and deleting them, or an execution could reuse one in between.
       const old = keys.filter((key) => !kept.has(key) && !used(key));
       await nodes.delete(old);
       deleted += old.length;
@@ -55,7 +56,7 @@ export async function pruneStates(
   }
 }
 
-/** The keys of the nodes and the code that states contain. */
+/** Returns the keys of all trie nodes and contract code that are reachable from the given state roots. */
 export async function reachable(
   nodes: TrieNodes,
   roots: readonly Uint8Array[],
@@ -71,7 +72,7 @@ export async function reachable(
     found.add(next.key);
     if (found.size % AT_ONCE === 0) await otherEvents();
     const value = next.kind === "code" ? undefined : await nodes.peek(next.key);
-    // The empty trie has no node.
+    // The empty trie's root has no stored node.
     if (value !== undefined) open.push(...referencesOf(RLP.decode(value), next.kind));
   }
   return found;
@@ -81,7 +82,7 @@ function referencesOf(node: Item, kind: Reference["kind"]): readonly Reference[]
   if (node instanceof Uint8Array) {
     return node.length === HASH_BYTES ? [{ key: bytesToUnprefixedHex(node), kind }] : [];
   }
-  // A branch. Short nodes are a part of it.
+  // This is a branch node. Its short children are embedded in it, so search each child recursively.
   if (node.length !== 2) return node.flatMap((child) => referencesOf(child, kind));
   const [path, value] = node as readonly [Uint8Array, Item];
   const isLeaf = path[0]! >= 0x20;

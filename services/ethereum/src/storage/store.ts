@@ -1,23 +1,29 @@
-/** A key-value store: the only thing that a chain needs of a disk. */
+/** A key-value store, which is all the persistence that a chain needs. */
 
 /** The new value of a key; undefined deletes it. */
 export type Change = readonly [key: string, value: Uint8Array | undefined];
 
 export interface Store {
   get(key: string): Promise<Uint8Array | undefined>;
-  /** The next keys after another one, in their order. */
+  /** Returns up to `count` keys that follow `key`, in ascending order. */
   keysAfter(key: string, count: number): Promise<readonly string[]>;
-  /** Makes all changes or none, also if the process is killed. */
+  /** Applies the changes atomically, even if the process is killed. */
   write(changes: readonly Change[]): Promise<void>;
   close(): Promise<void>;
 }
 
-/** The disk cannot be read. The block that needed the data may still be valid. */
+/**
+ * Thrown when the disk cannot be read. It must not be taken as a verdict on the block that needed the data, which may
+ * be valid.
+ */
 export class ReadFailure extends Error {
   override readonly name = "ReadFailure";
 }
 
-/** @throws ReadFailure */
+/**
+ * Reads a key from the store.
+ * @throws ReadFailure in place of any error from the store.
+ */
 export async function readFrom(store: Store, key: string): Promise<Uint8Array | undefined> {
   try {
     return await store.get(key);
@@ -26,7 +32,7 @@ export async function readFrom(store: Store, key: string): Promise<Uint8Array | 
   }
 }
 
-/** For chains that end with the process. */
+/** An in-memory store, for chains that need not outlive the process. */
 export class MemoryStore implements Store {
   private readonly values = new Map<string, Uint8Array>();
 

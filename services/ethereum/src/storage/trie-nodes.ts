@@ -1,9 +1,9 @@
 /**
- * The nodes of all state tries, and the code of contracts.
+ * Stores the nodes of all state tries, and the code of contracts.
  *
- * The key of each is the hash of its value. So nothing is ever changed, the state after every block
- * stays readable unless it is pruned, and a block that is executed but never adopted leaves only
- * unused nodes. New nodes are written together with the block that created them.
+ * The storage is content-addressed: each key is the hash of its value, so nothing is ever overwritten. The state after
+ * every block stays readable until it is pruned, and a block that is executed but never adopted only leaves unused
+ * nodes behind. New nodes are written together with the block that created them.
  */
 
 import { budgetBytes } from "@quorate/net";
@@ -13,23 +13,29 @@ import { LRUCache } from "lru-cache";
 import { type Change, readFrom, type Store } from "./store.ts";
 
 const CACHE_BYTES = budgetBytes(64 << 20);
-/** Estimated memory of a cached node besides its value. */
+/** The estimated memory overhead of a cached node, on top of its value. */
 const OVERHEAD_BYTES = 450;
-/** Blocks that are being built or validated have fewer nodes. */
+/**
+ * How many recently written keys are protected from pruning by default. The blocks that are being built or validated at
+ * any time have fewer nodes than this.
+ */
 const USED_KEYS = 100_000;
 
 export class TrieNodes implements DB<string> {
   private readonly store: Store;
-  /** Created since the last write. */
+  /** The nodes that were created since the last `write`, and are not on disk yet. */
   private fresh = new Map<string, Uint8Array>();
-  /** Being written. */
+  /** The batches of nodes whose write to disk is in progress. They stay readable here until it completes. */
   private readonly leaving = new Set<ReadonlyMap<string, Uint8Array>>();
   private readonly cache = new LRUCache<string, Uint8Array>({
     maxSize: CACHE_BYTES,
     sizeCalculation: (value) => value.length + OVERHEAD_BYTES,
   });
 
-  /** The last written nodes, in two generations; undefined if states are not pruned. */
+  /**
+   * The keys of recently written nodes, in two generations. Pruning must not delete them. It is undefined if states are
+   * never pruned.
+   */
   private used: readonly [Set<string>, ReadonlySet<string>] | undefined;
   private isPruning = false;
   private deleting: Promise<void> = Promise.resolve();
@@ -38,7 +44,7 @@ export class TrieNodes implements DB<string> {
 
   /**
    * @param isPruned - Whether states will be pruned.
-   * @param usedKeys - Keys of written nodes that are remembered between two prunings, at least.
+   * @param usedKeys - The minimum number of recently written keys to remember between two pruning passes.
    */
   constructor(store: Store, isPruned: boolean = false, usedKeys: number = USED_KEYS) {
     this.store = store;
@@ -54,7 +60,7 @@ export class TrieNodes implements DB<string> {
     return value;
   }
 
-  /** The same, without a place in the cache. */
+  /** Reads a node like {@link get}, but does not add it to the cache. */
   async peek(key: string): Promise<Uint8Array | undefined> {
     return this.known(key) ?? readFrom(this.store, keyOf(key));
   }
@@ -68,7 +74,8 @@ export class TrieNodes implements DB<string> {
 
   put(key: string, value: Uint8Array): Promise<void> {
     const { cache, used } = this;
-    // The trie also writes the nodes that it has only read. A cached one may have been deleted since.
+    // The trie also puts nodes that it has only read, so skip those that are already stored. With pruning, the cache is
+    // no proof of that, because a cached node may have been deleted since.
     const isStored = used === undefined ? cache.has(key) : used.some((each) => each.has(key));
     if (!isStored) this.fresh.set(key, value);
     used?.[0].add(key);
@@ -85,7 +92,7 @@ export class TrieNodes implements DB<string> {
     }
   }
 
-  /** Writes the new nodes and other changes, all or none. */
+  /** Writes the new nodes and the given changes in one atomic batch. */
   async write(changes: readonly Change[]): Promise<void> {
     const { used, fresh: nodes } = this;
     if (used !== undefined && used[0].size > this.usedKeys && !this.isPruning) {
@@ -94,7 +101,7 @@ export class TrieNodes implements DB<string> {
     this.fresh = new Map();
     this.leaving.add(nodes);
     const own = Array.from(nodes, ([key, value]): Change => [keyOf(key), value]);
-    // It may concern the same nodes, and must not come after this.
+    // Wait for a running deletion. It may include some of these nodes, and must not reach the disk after this write.
     await this.deleting;
     await this.store.write([...own, ...changes]);
     for (const [key, value] of nodes) this.cache.set(key, value);
@@ -102,8 +109,8 @@ export class TrieNodes implements DB<string> {
   }
 
   /**
-   * Returns whether an execution has written a node meanwhile or shortly before: its block may not be stored yet. All keys are
-   * remembered until {@link endPruning}.
+   * Starts a pruning pass. Returns a test for whether a node was written during the pass or shortly before it. Such a
+   * node must be kept, because its block may not be stored yet. No key is forgotten until {@link endPruning}.
    */
   beginPruning(): (key: string) => boolean {
     const [current, older] = this.used ?? [new Set<string>(), new Set<string>()];
@@ -122,7 +129,7 @@ export class TrieNodes implements DB<string> {
     await this.deleting;
   }
 
-  /** These nodes, and new ones that are never written. */
+  /** Returns an overlay that can read these nodes, and keeps any new nodes only in memory. */
   temporary(): TrieNodes {
     return new TrieNodes({
       get: (key) => this.get(key.slice(PREFIX.length)),
@@ -132,7 +139,7 @@ export class TrieNodes implements DB<string> {
     });
   }
 
-  /** All tries share the nodes. */
+  /** Returns this same object, because all tries share one set of nodes. */
   shallowCopy(): this {
     return this;
   }
@@ -144,7 +151,7 @@ export class TrieNodes implements DB<string> {
 
 const PREFIX = "s";
 
-/** The keys of all stored nodes, some at a time. */
+/** Yields the keys of all stored nodes, in batches of up to `count`. */
 export async function* nodeKeys(
   store: Store,
   count: number,

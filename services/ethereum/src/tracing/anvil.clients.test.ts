@@ -7,7 +7,10 @@ import { EthereumPeer } from "@quorate/testkit/peers/ethereum";
 import { startNode } from "../clients/node.fixture.ts";
 import { runScenario } from "./scenario.fixture.ts";
 
-/** Without what the guide lists as different: the gas of the top frame, and the index of logs. */
+/**
+ * Removes the two things that our guide lists as different from anvil's traces: the top frame's gas, and the logs'
+ * indexes.
+ */
 function comparable(trace: unknown): unknown {
   const text = JSON.stringify({ ...(trace as object), gas: undefined });
   return JSON.parse(text, (key, value: unknown) => (key === "index" ? undefined : value));

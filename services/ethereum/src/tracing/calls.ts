@@ -1,8 +1,9 @@
 /**
- * The tree of calls: the `callTracer`.
+ * Implements the `callTracer`, which records a transaction's tree of calls.
  *
- * The messages of the virtual machine are not enough. They do not tell a STATICCALL from a CALL within one, and there is none for
- * SELFDESTRUCT or for a call that fails before it begins. So the instructions decide what a frame is.
+ * The EVM's message events are not enough for this. They do not distinguish a STATICCALL from a CALL inside one, and
+ * there is no event for SELFDESTRUCT or for a call that fails before it starts. So the tracer identifies call frames
+ * from the instructions.
  */
 
 import type { EVMResult, InterpreterStep, Message } from "@ethereumjs/evm";
@@ -38,13 +39,15 @@ interface Log {
   readonly address: Hex;
   readonly topics: readonly Hex[];
   readonly data: Hex;
-  /** The number of calls that the frame has made before. */
+  /** How many calls the frame had made before it emitted this log. */
   readonly position: Hex;
 }
 
 interface Frame {
   readonly call: Call;
-  /** The last instruction, unless it has sent a message. It may still fail. */
+  /**
+   * The frame's latest instruction, which may still fail. It is undefined if that instruction started a nested call.
+   */
   last: InterpreterStep | undefined;
 }
 
@@ -53,7 +56,7 @@ const LOG4 = 0xa4;
 const MAXIMUM_DEPTH = 1024;
 const STIPEND = 2300n;
 
-/** Where go-ethereum has other words than the library. */
+/** Maps EthereumJS's error texts to go-ethereum's, where they differ. */
 const ERRORS: Readonly<Record<string, string>> = {
   revert: "execution reverted",
   "static state change": "write protection",
@@ -98,13 +101,16 @@ export function traceCalls({ evm }: VM, { onlyTopCall, withLog }: CallOptions): 
   };
 }
 
-/** @param step - The instruction that has sent the message; undefined for that of the transaction. */
+/**
+ * Creates the trace frame for a call.
+ * @param step - The instruction that made the call, or undefined for the transaction's top-level call.
+ */
 function callOf(message: Message, step: InterpreterStep | undefined): Call {
   const { caller, to, value, data, gasLimit } = message;
   const type = step?.opcode.name ?? (to === undefined ? "CREATE" : "CALL");
   return {
     type,
-    // The `caller` of a DELEGATECALL is that of the calling contract.
+    // Use the executing contract's address, because in a DELEGATECALL `caller` is still that contract's own caller.
     from: (step?.address ?? caller).toString(),
     ...(to && { to: message.codeAddress.toString() }),
     ...(type !== "STATICCALL" && { value: hex(value) }),
@@ -114,7 +120,10 @@ function callOf(message: Message, step: InterpreterStep | undefined): Call {
   };
 }
 
-/** The frame of an instruction that has ended without a message, if it has one. */
+/**
+ * Returns a trace frame for an instruction that needs one although the EVM sent no message: a SELFDESTRUCT, or a call
+ * that failed before it started.
+ */
 function withoutMessage(step: InterpreterStep): Call | undefined {
   const { opcode, stack, address, account } = step;
   const type = opcode.name;
@@ -130,7 +139,10 @@ function withoutMessage(step: InterpreterStep): Call | undefined {
   };
 }
 
-/** A call or creation for which the contract lacks the ether, or that is nested too deeply. */
+/**
+ * Builds the frame for a call or a creation that never started, because the contract lacks the ether or the call stack
+ * is too deep.
+ */
 function unsent(step: InterpreterStep): Call {
   const { opcode, stack, address, depth } = step;
   const type = opcode.name;
@@ -177,13 +189,16 @@ function finish(call: Call, { execResult, createdAddress }: EVMResult): void {
   dropLogs(call);
 }
 
-/** The logs of a failed call are in no receipt. */
+/** Removes the logs of a failed call and its nested calls, because no receipt contains them. */
 function dropLogs(call: Call): void {
   delete call.logs;
   for (const inner of call.calls ?? []) if (inner.error === undefined) dropLogs(inner);
 }
 
-/** Only for an instruction that has succeeded, and so has paid for the length. */
+/**
+ * Reads a range of memory, padded with zeros. Call it only for an instruction that has succeeded, because only then has
+ * gas been paid for `length`.
+ */
 function read({ memory }: InterpreterStep, offset: bigint, length: bigint): Hex {
   const present = memory.subarray(Number(offset), Number(offset + length));
   return bytesToHex(setLengthRight(present, Number(length)));

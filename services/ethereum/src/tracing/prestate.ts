@@ -1,6 +1,7 @@
 /**
- * The accounts that a transaction uses, as they were before it, or what it has changed in them: the `prestateTracer`. The virtual
- * machine reads each account and slot before it writes it, so the first read gives the earlier value.
+ * Implements the `prestateTracer`, which reports the accounts that a transaction touches as they were before it, or
+ * else what it changed in them. The EVM reads each account and slot before writing it, so the first read gives the
+ * earlier value.
  */
 
 import { type Address, bytesToBigInt, bytesToHex, hexToBytes } from "@ethereumjs/util";
@@ -11,7 +12,7 @@ import { hex, word } from "../rpc/format.ts";
 import type { Tracer } from "./tracer.ts";
 
 export interface PrestateOptions {
-  /** Returns `pre` and `post`, with changed accounts and slots only. */
+  /** Makes the trace return `pre` and `post` states, with only the accounts and slots that changed. */
   readonly diffMode?: boolean | undefined;
   readonly disableCode?: boolean | undefined;
   readonly disableStorage?: boolean | undefined;
@@ -46,7 +47,7 @@ export function tracePrestate({ stateManager: state }: VM, options: PrestateOpti
     const known = used.get(address.toString());
     if (known !== undefined) return known;
     const account: Used = { address, values: EMPTY, slots: new Map() };
-    // First, since reading the code comes here again.
+    // Register the account before reading it, because reading its code calls this function again.
     used.set(address.toString(), account);
     account.values = await valuesOf(reader, address);
     return account;
@@ -74,7 +75,10 @@ export function tracePrestate({ stateManager: state }: VM, options: PrestateOpti
   };
 }
 
-/** `pre` lacks contracts that were created, `post` those that were deleted, and both lack slots with 0. */
+/**
+ * Computes the trace for `diffMode`. `pre` omits created contracts, `post` omits deleted ones, and both omit slots
+ * whose value is 0.
+ */
 async function difference(reader: Reader, used: ReadonlyMap<Hex, Used>, options: PrestateOptions) {
   const pre: Record<Hex, unknown> = {};
   const post: Record<Hex, unknown> = {};
@@ -116,7 +120,7 @@ function isEmpty(values: Values): boolean {
   return Object.keys(changes(EMPTY, values)).length === 0;
 }
 
-/** The balance, and the other values unless they are empty. */
+/** Picks the fields to report: always the balance, and the nonce and the code unless they are empty. */
 function present(values: Values): Partial<Values> {
   return { balance: values.balance, ...changes(EMPTY, values) };
 }

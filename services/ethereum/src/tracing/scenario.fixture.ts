@@ -1,4 +1,4 @@
-/** A transaction with each kind of frame, for any development node. */
+/** A transaction that produces every kind of call frame. It can be run on any development node. */
 
 import assert from "node:assert/strict";
 
@@ -16,12 +16,15 @@ export const ACCOUNTS = {
 } as const;
 const { main, library, reader, failing, mortal, heir } = ACCOUNTS;
 
-/** An instruction that sends a message without data and with 100,000 gas. @param value - Two digits. */
+/**
+ * Returns the bytecode for a call instruction with no data and 100,000 gas.
+ * @param value - The wei to send, as two hex digits.
+ */
 function send(opcode: string, to: Hex, value?: string): string {
   return `5f5f5f5f${value === undefined ? "" : `60${value}`}73${to.slice(2)}620186a0${opcode}50`;
 }
 
-/** LOG1 of the first two bytes of memory. */
+/** Returns the bytecode for a LOG1 of the first two bytes of memory. */
 const log = (topic: string): string => `60${topic}60025fa1`;
 
 const CODE = {
@@ -34,20 +37,23 @@ const CODE = {
     send("fa", reader),
     send("f1", failing, "00"),
     send("f1", mortal, "03"),
-    // More ether than the contract has, and all gas.
+    // A CALL that forwards all gas, and tries to send more ether than the contract has.
     send("f1", heir, "ff").replace("620186a0", "5a"),
-    // CREATE2 without code.
+    // A CREATE2 with empty code.
     "5f5f5f5ff550",
     log("04"),
   ].join(""),
   [library]: log("02"),
-  // A CALL within a STATICCALL, of a precompiled contract; returns one byte.
+  // This contract is called by STATICCALL. It makes a CALL to a precompiled contract, and returns one byte.
   [reader]: `${send("f1", `0x${"4".padStart(40, "0")}`, "00")}60015ff3`,
   [failing]: `${log("03")}${send("f4", library)}5f5ffd`,
   [mortal]: `73${heir.slice(2)}ff`,
 };
 
-/** @returns a function that traces the transaction. */
+/**
+ * Sets up the contracts, and sends the transaction.
+ * @returns a function that traces the transaction.
+ */
 export async function runScenario(url: string): Promise<(options: object) => Promise<unknown>> {
   const ask = async (method: string, ...params: readonly unknown[]): Promise<unknown> => {
     const { result, error } = await call(url, method, ...params);

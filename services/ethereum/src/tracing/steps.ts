@@ -1,4 +1,6 @@
-/** Every instruction: the default of debug_traceTransaction. */
+/**
+ * Implements the opcode tracer, which records every instruction. It is the default tracer of `debug_traceTransaction`.
+ */
 
 import type { EVMResult, InterpreterStep } from "@ethereumjs/evm";
 import { bytesToHex, hexToBytes, setLengthLeft } from "@ethereumjs/util";
@@ -16,7 +18,10 @@ export interface StepOptions {
   readonly limit?: number | undefined;
 }
 
-/** Steps that a trace has at most, and words in all of them: more would fill the memory. */
+/**
+ * A trace's limits: the number of steps, and the number of words in all steps together. A larger trace could exhaust
+ * memory.
+ */
 const STEPS = 200_000;
 const WORDS = 2_000_000;
 const SLOAD = 0x54;
@@ -39,7 +44,7 @@ export function traceSteps({ evm }: VM, options: StepOptions): Tracer {
   const storages = new Map<string, Record<string, string>>();
   let words = 0;
   let isTooLarge = false;
-  /** By depth: the output of the last call. */
+  /** For each call depth, the output of the last call that was made from that depth. */
   const returned: (string | undefined)[] = [];
   let calls = 0;
   const record = async (event: InterpreterStep): Promise<void> => {
@@ -51,7 +56,7 @@ export function traceSteps({ evm }: VM, options: StepOptions): Tracer {
     if (options.disableStack !== true) words += stack.length;
     if (options.enableMemory === true) words += memory.length / 32;
     const returnData = returned[depth];
-    // A call that fails before it begins leaves no output.
+    // Clear the return data at each call instruction, because a call that fails before it starts has no output.
     if (SENDING.test(opcode.name)) returned[depth] = undefined;
     if (returnData !== undefined) words += returnData.length / 64;
     if (storage !== undefined) words += 2 * Object.keys(storage).length;
@@ -77,7 +82,7 @@ export function traceSteps({ evm }: VM, options: StepOptions): Tracer {
     execResult: { returnValue, exceptionError },
     createdAddress,
   }: EVMResult): void => {
-    // The output of a creation is the code, which the caller does not get.
+    // A successful creation's output is the contract's code, which its caller does not receive as return data.
     const isCode = createdAddress !== undefined && exceptionError === undefined;
     if (--calls > 0 && !isCode && returnValue.length > 0)
       returned[calls - 1] = bytesToHex(returnValue);
@@ -106,14 +111,17 @@ export function traceSteps({ evm }: VM, options: StepOptions): Tracer {
   };
 }
 
-/** That of a call includes the gas that it passes on. */
+/** Returns an instruction's gas cost. For a call, this includes the gas that it forwards. */
 function costOf(step: InterpreterStep): number {
   const { name, fee, dynamicFee = fee } = step.opcode;
   const isCall = SENDING.test(name) && !name.startsWith("CREATE");
   return Number(dynamicFee) + (isCall ? Number(forwardedGas(step)) : 0);
 }
 
-/** The slots of the contract that were read or written so far, at an instruction that does so. */
+/**
+ * At an SLOAD or SSTORE, returns all of the contract's slots that have been read or written so far. At other
+ * instructions it returns undefined.
+ */
 async function touched(
   { opcode, stack, address, stateManager }: InterpreterStep,
   storages: Map<string, Record<string, string>>,

@@ -8,7 +8,7 @@ import { ACCOUNTS, runScenario } from "./scenario.fixture.ts";
 
 const { main, library, mortal, heir } = ACCOUNTS;
 
-/** A line for each frame, with the names of accounts and the topics of logs. */
+/** Summarizes a call trace with one line for each frame, showing account names and log topics. */
 function outline({ type, from, to, value, error, logs = [], calls = [] }: Call): readonly string[] {
   const name = (address?: string) =>
     Object.entries(ACCOUNTS).find(([, each]) => each === address)?.[0] ?? "other";
@@ -78,7 +78,7 @@ test("each option of a trace has its effect or is refused", async (t) => {
   assert.deepEqual(await shown("returnData", { enableReturnData: true }), ["0x00"]);
   assert.deepEqual(await shown("memory", { disableMemory: true }), []);
   assert.deepEqual(await shown("memory", { disableMemory: false }), [word(0n)]);
-  // A DELEGATECALL of a cold account, with 100,000 gas.
+  // 102,600 is the cost of a DELEGATECALL to a cold account (2,600) that forwards 100,000 gas.
   assert.ok((await shown("gasCost", {})).includes("102600"));
   const refusals = [
     [{ timeout: "0ms" }, /execution timeout/],
