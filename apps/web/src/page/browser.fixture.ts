@@ -50,7 +50,7 @@ export class ServedPage {
     if (!this.server.listening) {
       await new Promise<void>((resolve) => this.server.listen(0, "127.0.0.1", resolve));
     }
-    const { port } = this.server.address() as AddressInfo; // It listens on a port, not on a pipe.
+    const { port } = this.server.address() as AddressInfo; // Safe: the server listens on a TCP port.
     this.browser ??= await chromium.launch({ executablePath: CHROMIUM, args: ["--no-sandbox"] });
     const page = await this.browser.newPage({ viewport: { width: 1280, height: 900 }, ...options });
     // The timeout is generous because the machine may be busy, and no test depends on timing.

@@ -117,7 +117,7 @@ function Share({ line }: { readonly line: string }): ComponentChildren {
       <summary>Share</summary>
       <div class="card">
         <p>The address contains everything that was done, so a link shows exactly this moment.</p>
-        {/* Browsers have no clipboard for pages over plain HTTP, except on this machine. */}
+        {/* Browsers offer the clipboard only to pages served over HTTPS or from localhost. */}
         {isSecureContext && (
           <button
             type="button"

@@ -230,7 +230,7 @@ export class Recording<V = unknown> implements Spectator {
     _eager: boolean,
     delays: readonly number[],
   ): void {
-    if (from === to) return; // It never leaves the node.
+    if (from === to) return; // A node's message to itself never crosses the network.
     const sentMs = this.now;
     const [delay] = delays;
     const opensMs = Math.max(this.clogs.get(from) ?? 0, this.clogs.get(to) ?? 0);
@@ -271,7 +271,7 @@ export class Recording<V = unknown> implements Spectator {
       case "ask":
       case "crash":
       case "start":
-        return; // These are reported by their effects.
+        return; // Other hooks report these actions, through their effects.
       default:
     }
     this.cuts.set(this.now, cutsAfter(this.cuts.last!, action));

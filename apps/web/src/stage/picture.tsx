@@ -25,7 +25,7 @@ export function Picture(props: Omit<StageProps, keyof Size>): ComponentChildren 
   }, []);
   return (
     <>
-      {/* It takes the focus since a picture that is too tall scrolls. */}
+      {/* The box is focusable so that keyboard users can scroll a picture that is too tall. */}
       <div class="picture" ref={box} role="group" aria-label={`Picture: ${title}`} tabIndex={0}>
         {size !== undefined && <Stage key={title} {...props} {...size} />}
       </div>

@@ -2,18 +2,18 @@
 pragma solidity ^0.8.30;
 
 /// The stakes of the validators. It is in the first block of each chain by proof of stake; contract.ts has its bytecode, by solc 0.8.39
-/// with the optimizer. Each validator has a voting power of one for each whole ether. Nodes read it from the events.
+/// with the optimizer. Each validator has a voting power of one for each whole ether. Nodes read the powers from the events.
 contract Staking {
-    /// Calls `slash` at the start of a block.
+    /// The system address, which calls `slash` at the start of a block.
     address private constant SYSTEM = 0xffffFFFfFFffffffffffffffFfFFFfffFFFfFFfE;
     uint256 private constant LEAST_STAKE = 1_000 ether;
-    /// The sum of all powers is computed with 53 bits.
+    /// The limits keep the total voting power within the 53 bits that nodes compute it with.
     uint256 private constant MOST_STAKE = 1_000_000_000_000 ether;
     uint256 private constant MOST_VALIDATORS = 100;
-    /// Longer than a double vote can be punished.
+    /// A stake stays locked after an exit for longer than a double vote can still be punished.
     uint256 private constant LOCKED_BLOCKS = 100_001;
 
-    /// All with a stake.
+    /// All accounts that have a stake.
     address[] public holders;
     mapping(address => uint256) public stakeOf;
     /// The height from which a validator that has exited can withdraw its stake. 0: it has not exited. The maximum: it was punished.
@@ -21,7 +21,7 @@ contract Staking {
 
     event Power(address indexed validator, uint256 power);
 
-    /// Adds to the stake of the sender, which becomes a validator. One that was jailed for its absence returns, also with a deposit of 0.
+    /// Adds to the stake of the sender, which becomes a validator. Any deposit, even of 0, also reinstates a jailed validator.
     function deposit() external payable {
         require(releasedAt[msg.sender] == 0, "this validator has exited or was punished");
         if (stakeOf[msg.sender] == 0) {
@@ -42,7 +42,7 @@ contract Staking {
         emit Power(msg.sender, 0);
     }
 
-    /// Pays the stake of a validator that has exited.
+    /// Pays out the stake of a validator that has exited.
     function withdraw() external {
         uint256 stake = stakeOf[msg.sender];
         uint256 height = releasedAt[msg.sender];

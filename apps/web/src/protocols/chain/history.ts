@@ -70,11 +70,11 @@ export class History implements Spectator {
   }
 
   stepped(_node: NodeId, process: unknown): void {
-    const { engine } = process as ChainProcess; // The subject's process.
+    const { engine } = process as ChainProcess; // Safe: the simulation runs only this class.
     const { tree } = engine;
     for (const { hash, block, state } of [tree.root, ...tree.afterRoot()]) {
       const known = this.add(hash, block);
-      known.state ??= state as ConsensusState; // Each engine has such a state.
+      known.state ??= state as ConsensusState; // Safe: every engine's state has this type.
       known.signatures ||= block.proof.signatures.length;
     }
     const proposed = engine instanceof ProofOfStake && engine.proposals.of(engine.round);
@@ -84,7 +84,7 @@ export class History implements Spectator {
   }
 
   sent(_from: NodeId, _to: NodeId, sent: unknown): void {
-    const message = sent as LedgerMessage; // The subject's message.
+    const message = sent as LedgerMessage; // Safe: the nodes send no other messages.
     if (message.type !== "votes") return;
     const votes = this.votes.get(message.height) ?? [];
     this.votes.set(message.height, votes);
@@ -95,7 +95,7 @@ export class History implements Spectator {
   }
 
   asked(node: NodeId, _id: unknown, asked: unknown): void {
-    const request = asked as LedgerRequest; // The subject's request.
+    const request = asked as LedgerRequest; // Safe: the clients send no other requests.
     const payment = request.type === "submit" ? paymentOf(request.transaction) : undefined;
     if (payment !== undefined) this.payments.push({ ...payment, atMs: this.simulation.now, node });
   }
@@ -130,7 +130,7 @@ export class History implements Spectator {
 }
 
 export function historyOf({ chronicle }: Frame): History {
-  return chronicle as History; // The display's chronicle.
+  return chronicle as History; // Safe: this display created the chronicle.
 }
 
 /** Returns the blocks that have appeared by the frame's time. */

@@ -68,7 +68,7 @@ export function KeepAlives({
  * that is not drawn.
  */
 function nameOf(flight: Flight): string | undefined {
-  const message = flight.message as CellVocabulary["Message"]; // The vocabulary of the subject.
+  const message = flight.message as CellVocabulary["Message"]; // Safe: this is a Chubby run.
   if (message.type === "call")
     return { keepAlive: "KeepAlive", begin: "new session" }[message.call.type as string];
   if (message.type !== "answer") return undefined;

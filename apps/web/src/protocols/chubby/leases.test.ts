@@ -13,7 +13,7 @@ async function frameAt(line: string, atMs: number): Promise<Frame<CellView>> {
   const { display, run } = await routeAt(`#chubby@2,${line}`);
   const session = new Session(display, run);
   session.seek(atMs);
-  return session.frame as Frame<CellView>; // The views of this display.
+  return session.frame as Frame<CellView>; // Safe: this is a Chubby run.
 }
 
 test("a grace period begins at the end of the client's lease, and ends safe with the next one", async () => {

@@ -184,7 +184,7 @@ export class Leases implements Spectator {
 }
 
 export function leasesOf({ chronicle }: Frame): Leases {
-  return chronicle as Leases; // The display has created it.
+  return chronicle as Leases; // Safe: this display created the chronicle.
 }
 
 /** The master with the latest epoch. */

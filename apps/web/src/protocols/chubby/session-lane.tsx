@@ -36,7 +36,7 @@ export function SessionLane({ frame, axis, client, y, height }: LaneProps): Comp
   const side = height * SIDE;
   const [top, bottom] = [y + side, y + height - side];
   const ended = sessions.endTimes.filter((ms) => ms <= axis.atMs);
-  const { paths, stale } = cacheOf(frame as Frame<CellView>, client); // The views of this display.
+  const { paths, stale } = cacheOf(frame as Frame<CellView>, client); // Safe: this is a Chubby run.
   return (
     <g>
       <path class="divider" d={`M0 ${y - 2}H${axis.x(Infinity)}`} />

@@ -95,7 +95,7 @@ export const display: Display<Copy> = {
 };
 
 function Picture(props: StageProps): ComponentChildren {
-  const frame = props.frame as Frame<Copy>; // The page passes the frames of this display.
+  const frame = props.frame as Frame<Copy>; // Safe: the page passes only this display's frames.
   return (
     <div class="clocks">
       <Diagram frame={frame} />

@@ -35,7 +35,7 @@ export class History implements Spectator {
 
   /** Returns the latest points up to the frame's time, oldest first. */
   static of({ chronicle, atMs }: Frame): readonly Point[] {
-    const { points, times } = chronicle as History; // The display has created it.
+    const { points, times } = chronicle as History; // Safe: this display created the chronicle.
     const end = firstAfter(times, atMs);
     return points.slice(Math.max(0, end - SHOWN), end);
   }
@@ -45,7 +45,7 @@ export class History implements Spectator {
   }
 
   noted(node: NodeId, note: unknown): void {
-    const event = note as Event; // Servers have no other notes.
+    const event = note as Event; // Safe: these servers report nothing but events.
     const cause = event.type === "receive" ? this.pointOf(event.sent) : undefined;
     if (cause !== undefined) cause.receivedMs ??= this.simulation.now;
     this.add(node, event, cause);

@@ -32,7 +32,7 @@ const TRANSACTION: Operation = {
   key: "t",
   hint: "The selected node, or the first one, coordinates a transaction among all others",
   accepts(request, node, nodes) {
-    const participants = request as readonly NodeId[]; // The only request of a site.
+    const participants = request as readonly NodeId[]; // Safe: every request is a list of participants.
     const others = nodes.filter((each) => each !== node);
     return participants.join() === (others.length > 0 ? others : nodes).join();
   },

@@ -77,7 +77,7 @@ export class Transactions implements Spectator {
   steps(_node: NodeId, kind: string, _from: NodeId, payload: unknown): void {
     this.synced = [];
     if (kind !== "message") return;
-    const message = payload as Message; // As its kind says.
+    const message = payload as Message; // Safe: `kind` was checked above.
     const sent = this.inFlight.get(message);
     if (sent === undefined || sent.isReceived) return;
     sent.isReceived = true;
@@ -196,7 +196,7 @@ export class Transactions implements Spectator {
 }
 
 export function transactionsOf({ chronicle }: Frame): Transactions {
-  return chronicle as Transactions; // The display has created it.
+  return chronicle as Transactions; // Safe: this display created the chronicle.
 }
 
 /** Picks the transaction to draw: the one that the run's violation mentions, or else the latest one. */

@@ -24,7 +24,7 @@ interface ReplicasProps<V> extends StageProps {
 }
 
 export function Replicas<V extends Versioned>(props: ReplicasProps<V>): ComponentChildren {
-  const frame = props.frame as Frame<V>; // The page passes the frames of this display.
+  const frame = props.frame as Frame<V>; // Safe: the page passes only this display's frames.
   return (
     <div class="replicas" style={{ "--count": frame.nodes.length }}>
       <Links {...props} />

@@ -23,7 +23,7 @@ const LINE = 19;
 
 export function GossipPicture(props: StageProps): ComponentChildren {
   const { width, height } = props;
-  const frame = props.frame as Frame<GossipView>; // The frame is one of this display.
+  const frame = props.frame as Frame<GossipView>; // Safe: the page passes only this display's frames.
   if (frame.nodes.length <= FEW) return <Lists {...props} frame={frame} />;
   const isWide = width >= WIDE;
   const curve = isWide

@@ -33,11 +33,11 @@ export class Topics implements Spectator {
   }
 
   started(node: NodeId, process: unknown): void {
-    this.processes.set(node, process as Serf); // The subject's process.
+    this.processes.set(node, process as Serf); // Safe: the simulation runs only this class.
   }
 
   output(node: NodeId, given: unknown): void {
-    const output = given as SerfOutput; // The subject's output.
+    const output = given as SerfOutput; // Safe: the nodes have no other outputs.
     if (output.type !== "userEvent" || output.event.ltime <= this.ltime) return;
     const atMs = this.simulation.now;
     this.ltime = output.event.ltime;
@@ -75,7 +75,7 @@ function nodeOf(action: Action): NodeId | undefined {
  * Returns the topic at the frame's time. Until something happens, it is a placeholder event that no node has received.
  */
 export function topicOf({ chronicle, atMs }: Frame): Topic {
-  return (chronicle as Topics).track.at(atMs) ?? NO_TOPIC; // The display's chronicle.
+  return (chronicle as Topics).track.at(atMs) ?? NO_TOPIC; // Safe: this display created the chronicle.
 }
 
 export function stanceOf(view: GossipView, topic: Topic): Stance {

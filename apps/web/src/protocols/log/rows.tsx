@@ -50,7 +50,7 @@ const AROUND = 72;
 
 export function Rows<V extends LogView>(props: RowsProps<V>): ComponentChildren {
   const { of, width, height, children } = props;
-  const frame = props.frame as Frame<V>; // It is a frame of this protocol's display.
+  const frame = props.frame as Frame<V>; // Safe: the page passes only this display's frames.
   const states = frame.nodes.map((node) => lastRunning(frame, node));
   const lengths = states.flatMap(
     (state) => state?.view!.items.map(({ text }) => text.length) ?? [],

@@ -17,7 +17,7 @@ const RECENT_MS = 5000;
 const BALLOT_WIDTH = 108;
 
 export function PaxosPicture(props: StageProps): ComponentChildren {
-  const frame = props.frame as Frame<PaxosView>; // It is a frame of this protocol's display.
+  const frame = props.frame as Frame<PaxosView>; // Safe: the page passes only this display's frames.
   const all = recentBallots(frame);
   const shown = all.slice(-Math.floor(props.width / BALLOT_WIDTH));
   return (

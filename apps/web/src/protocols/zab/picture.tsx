@@ -36,7 +36,7 @@ function epochTag(epoch: number) {
 }
 
 export function ZabPicture(props: StageProps): ComponentChildren {
-  const { nodes } = props.frame as Frame<ZabView>; // It is a frame of this protocol's display.
+  const { nodes } = props.frame as Frame<ZabView>; // Safe: the page passes only this display's frames.
   return (
     <Rows {...props} of={HISTORIES}>
       <ol class="strip phases" aria-label="Phases">

@@ -25,7 +25,7 @@ const MIN_CARD = 110;
 
 export function ZooKeeperPicture(props: StageProps): ComponentChildren {
   const { width, height, selected, onAsk } = props;
-  const frame = props.frame as Frame<ServerView>; // It is a frame of this protocol's display.
+  const frame = props.frame as Frame<ServerView>; // Safe: the page passes only this display's frames.
   const server = shownServer(frame, selected);
   const { znodes = [], sessions = [] } = server?.view ?? {};
   const watches = frame.nodes.flatMap(({ view }) => view?.watches ?? []);
