@@ -7,7 +7,9 @@ import { MarkdownPageEvent } from "typedoc-plugin-markdown";
 
 import { entryPoints } from "./entry-points.mjs";
 
-/** The page beside that of an entry point, with the types that its signatures use and that it does not export. */
+/**
+ * Name of an entry point's appendix page, which lists the types that its signatures use but that it does not export.
+ */
 const APPENDIX = "types";
 
 const OPTIONS = {
@@ -50,7 +52,7 @@ const OPTIONS = {
   logLevel: "Error",
 };
 
-/** Titles of sections that are kept without their title. */
+/** Matches the titles of sections whose content is kept but whose heading is dropped. */
 const GROUP = /^(Modules|Constructors|Properties|Accessors|Methods|Type Literal|\w+ Signature)$/;
 
 /** Writes `index.md` and the pages of the entry points. */
@@ -78,12 +80,15 @@ function asAppendix(text, entryPoint) {
   return `---\nsearch: false\n---\n\n${text.replace(/^# .*/, head)}`;
 }
 
-/** Removes what only repeats a signature. Only declarations keep their headings, so search finds nothing else. */
+/**
+ * Shortens a generated page by removing sections that only repeat a signature. Only declarations keep their headings,
+ * so that the search finds nothing else.
+ */
 function compact(text) {
   let signature = "";
   const sections = text.replaceAll("\n***\n", "").split(/^(?=#{2,} )/m);
   const kept = sections.map((section, i) => {
-    // The title gets an anchor that no declaration has.
+    // Give the page's title an anchor that cannot collide with a declaration's anchor.
     if (i === 0) return section.replace(/^# .*/, "$& {#the-page}");
     const [, level, title, rest] = /^(#+) (.*)\n*([^]*)/.exec(section);
     signature = /^> .*/.exec(rest)?.[0] ?? signature;

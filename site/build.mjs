@@ -10,7 +10,7 @@ import { writePages } from "./pages.mjs";
 
 /** The Markdown that VitePress reads. */
 export const PAGES = "site/dist/pages";
-/** The root of the web server. The site is in the folder below it that its base path names. */
+/** The web server's root directory. The site is built into the subfolder that its base path names. */
 export const SERVED = path.resolve("site/dist/served");
 
 /** @param base - The path of the site on its server, with both slashes: `/` or `/quorate/`. */
@@ -18,7 +18,7 @@ export async function buildSite(base) {
   rmSync("site/dist", { recursive: true, force: true });
   writePages(PAGES);
   await writeApi(`${PAGES}/api`);
-  // The status page works only on a node.
+  // Leave out the status page, because it only works when a node serves it.
   const filter = (file) => !file.endsWith("status.html");
   cpSync("apps/web/dist/site", `${PAGES}/public/lab`, { recursive: true, filter });
   await build("site", { base, outDir: path.join(SERVED, base) });

@@ -17,9 +17,14 @@ import { posix as path } from "node:path";
 import { walk } from "../tools/workspaces.mjs";
 import { entryPoints } from "./entry-points.mjs";
 
-/** Code, which is skipped, or the target of a link or an image. */
+/**
+ * Matches the target of a link or an image. It also matches code, so that link-like text inside code can be skipped.
+ */
 const LINK = /```.*?```|`[^`]*`|(?<=\]\(|<img src=")([^)"\s]+)/gs;
-/** A comment that stands for the lab, with a name of apps/web/src/protocols/catalogue.ts. */
+/**
+ * Matches a placeholder comment where the lab is to be embedded. The name comes from
+ * apps/web/src/protocols/catalogue.ts.
+ */
 const LAB = /^<!-- lab: ([\w-]+) -->$/gm;
 const IMAGE = /\.(png|svg)$/;
 const LANGUAGES = {
@@ -30,13 +35,16 @@ const LANGUAGES = {
   ".tsx": "tsx",
   ".yaml": "yaml",
 };
-/** A link to an entry point leads to its API reference. */
+/** Maps each entry point's source file to its API reference page, to which links to that file are redirected. */
 const API = new Map([
   ["package/src", "api/index.md"],
   ...entryPoints().map(({ source, page }) => [source, page]),
 ]);
 
-/** @throws Error if a link leads to no file. */
+/**
+ * Writes every page of the site into `directory`.
+ * @throws Error if a link leads to no file.
+ */
 export function writePages(directory) {
   const files = new Set(["README.md", ...documents()]);
   for (const file of files) {
@@ -67,7 +75,7 @@ export function sidebar() {
   });
 }
 
-/** The place of a file or folder of the repository in the site. */
+/** Returns the path of the site's page for a file or folder of the repository. */
 function pageOf(file) {
   if (API.has(file)) return API.get(file);
   if (file === "README.md") return "index.md";
@@ -78,7 +86,10 @@ function pageOf(file) {
   return `${place}.md`;
 }
 
-/** The Markdown for a file, with links to pages. Adds their files to `linked`. */
+/**
+ * Returns a file's Markdown with its links rewritten to point at the site's pages. Adds the files that it links to to
+ * `linked`.
+ */
 function withLinks(file, linked) {
   if (statSync(file).isDirectory()) return linksReplaced(listing(file), file);
   if (!file.endsWith(".md")) return code(file);
@@ -108,7 +119,10 @@ function withLabs(text, page) {
   });
 }
 
-/** The README, with the head of home.yaml in place of its title, and the lab in place of its picture. */
+/**
+ * Builds the home page from the README. home.yaml replaces the README's title, and the live lab replaces its
+ * screenshot.
+ */
 function home() {
   const readme = readFileSync("README.md", "utf8")
     .replace(/^# .*/, "")

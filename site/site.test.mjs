@@ -82,7 +82,7 @@ test("each protocol of the lab runs within a page under Protocols", async (t) =>
   const shown = new Set();
   for (const { text, link } of sidebar().find((group) => group.text === "Protocols").items) {
     await page.locator(".VPSidebar").getByRole("link", { name: text, exact: true }).click();
-    // The theme makes a class of the page's path.
+    // The theme derives a CSS class from the page's path, so this selects only the current page's frames.
     const labs = page.locator(
       `.${path.join(BASE, link.replace(".md", "")).replaceAll("/", "_")} iframe`,
     );
@@ -117,7 +117,7 @@ for (const [colorScheme, width] of [
   });
 }
 
-/** Links to other hosts are not followed. */
+/** Checks the links in the given files with lychee. Links to other hosts are not followed. */
 function checkLinks(files) {
   const flags = [
     "--offline",
@@ -126,7 +126,7 @@ function checkLinks(files) {
     "--no-progress",
     "--format=json",
   ];
-  // In the lab, the part after `#` is a protocol. The test in the browser opens each.
+  // In the lab's URLs, the part after `#` names a protocol instead of an anchor. The browser test opens each of them.
   flags.push("--remap", "(.*/lab/index.html).* $1");
   const lychee = peerFile("lychee", "env/bin/lychee");
   const { stdout } = spawnSync(lychee, [...flags, `--root-dir=${SERVED}`, files], {
@@ -140,12 +140,15 @@ function checkLinks(files) {
   return { broken, successful };
 }
 
-/** The test fails if the page has an error, misses a file, or sends a request outside the site. */
+/**
+ * Opens a page of the site. The test fails if the page has an error, misses a file, or sends a request outside the
+ * site.
+ */
 async function open(t, name, options) {
-  // Otherwise axe could measure a colour during a transition.
+  // Turn off animations, because axe could otherwise measure a colour in the middle of a transition.
   const usual = { viewport: { width: 1366, height: 800 }, reducedMotion: "reduce" };
   const page = await browser.newPage({ ...usual, ...options });
-  // The machine may be busy, and nothing here depends on the time.
+  // Use a generous timeout, because the machine may be busy and no test here measures time.
   page.setDefaultTimeout(120_000);
   const problems = [];
   page.on("pageerror", ({ message }) => problems.push(message));
@@ -167,7 +170,7 @@ async function go(page, name) {
   await page.waitForFunction("document.querySelector('#app').__vue_app__");
 }
 
-/** The lab's own tests cover what is inside its frames. */
+/** Returns the page's accessibility violations. Frames are skipped, because the lab has its own tests. */
 async function violations(page) {
   await page.evaluate(axe.source);
   const { violations } = await page.evaluate(

@@ -1,6 +1,6 @@
 /**
- * `--beside DIR` names another checkout of this repository, installed and built, which is measured in the same run:
- * that is how a commit is compared with an earlier one.
+ * Parses `--beside DIR`, which compares this commit with another one. DIR is a second checkout of this repository,
+ * installed and built, and the benchmark measures both checkouts in the same run.
  */
 
 import { existsSync } from "node:fs";
@@ -12,7 +12,7 @@ const at = process.argv.indexOf("--beside");
 export const OTHER_CHECKOUT: string | undefined = at < 0 ? undefined : find(process.argv[at + 1] ?? "");
 
 function find(given: string): string {
-  // npm runs scripts in the folder of the package.
+  // Resolve from where the user ran npm (INIT_CWD), because npm runs scripts in the package's folder.
   const directory = path.resolve(process.env["INIT_CWD"] ?? ".", given);
   if (existsSync(path.join(directory, "bench/dist/run.js"))) return directory;
   console.error(`--beside: ${directory} is no built checkout; run "node tools/setup.mjs" there`);

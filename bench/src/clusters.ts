@@ -32,7 +32,7 @@ export interface Cluster {
   readonly stop: () => Promise<void>;
 }
 
-/** The first of 200 ports at {@link HOST} that no other server has. */
+/** Reserves 200 unused ports at {@link HOST} and returns the first one. */
 export function nextPortBase(): number {
   return (lastPortBase += 200);
 }
@@ -48,16 +48,16 @@ export function launchNodes(options: ClusterOptions): Nodes {
   return nodes;
 }
 
-/** @param checkout - Of the program, if it is not this one. */
+/** @param checkout - Another checkout of this repository whose `quorate` command runs instead of ours. */
 export function startQuorate(options: ClusterOptions = {}, checkout?: string): Cluster {
   const nodes = launchNodes({ ...options, ...(checkout !== undefined && { program: commandIn(checkout) }) });
   return clusterOf(nodes, options.engine ?? checkout ?? "quorate");
 }
 
-/** The interface of the benchmarks for nodes that were just launched. */
+/** Wraps freshly launched nodes in the benchmarks' `Cluster` interface. */
 export function clusterOf(nodes: Nodes, title: string): Cluster {
   const { names } = nodes;
-  // Waiting for the message of each node takes no processor time from its start, as polling its port would.
+  // Wait for each node's log message instead of polling its port, because polling would take CPU time from its startup.
   const started = Promise.all(names.map((name) => nodes.process(name).serves("http")));
   return {
     ...controlsOf(nodes),

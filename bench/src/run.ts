@@ -60,7 +60,7 @@ for (const name of positionals) {
   if (!available.includes(name)) fail(`there is no benchmark ${name}, only ${available.join(", ")}`);
 }
 const names = positionals.length > 0 ? positionals : available;
-// Each start of Node parses these certificates, which can take as long as the rest of it. No benchmark needs them.
+// Node parses these extra certificates at every start, which can double its startup time. No benchmark needs them.
 delete process.env["NODE_EXTRA_CA_CERTS"];
 const passed = Object.entries(flags).flatMap(([flag, value]) => {
   return value === true ? [`--${flag}`] : [`--${flag}`, String(value)];

@@ -4,7 +4,10 @@ import { sidebar } from "../pages.mjs";
 
 const ICON = "lab/icon.svg";
 
-/** Mends the roles and labels of the theme's search for screen readers: its dialog is a button, and its options contain links. */
+/**
+ * A Vite plugin that fixes the ARIA roles and labels of the theme's search for screen readers. The theme marks its
+ * dialog as a button, and nests links inside options.
+ */
 const searchRoles = {
   name: "search-roles",
   enforce: "pre",
@@ -23,16 +26,16 @@ export default {
   description: "Raft, Paxos, Zab, gossip, atomic commit, CRDTs and blockchains in TypeScript.",
   srcDir: "dist/pages",
   cacheDir: "dist/cache",
-  // One shared script, instead of the sidebar's data in each page.
+  // Put the sidebar's data in one shared script instead of repeating it in every page.
   metaChunk: true,
   transformHead: ({ siteData }) => [["link", { rel: "icon", href: siteData.base + ICON }]],
   markdown: {
-    // Headings get the anchors that they have in the repository.
+    // Give headings the same anchors as in the repository's Markdown.
     anchor: { slugify: slug },
     // The default colours have too little contrast.
     theme: { light: "github-light-high-contrast", dark: "github-dark-default" },
     config({ renderer: { rules } }) {
-      // Vue would evaluate `{{ … }}` in inline code.
+      // Add `v-pre`, because Vue would otherwise evaluate `{{ … }}` in inline code.
       const render = rules.code_inline;
       rules.code_inline = (...all) => render(...all).replace("<code", "<code v-pre");
     },
@@ -60,7 +63,7 @@ export default {
       provider: "local",
       options: {
         detailedView: false,
-        // Without it, the many short entries of the API come before the guides.
+        // Rank API pages lower. Otherwise their many short entries would come before the guides in the results.
         miniSearch: { searchOptions: { boostDocument: (id) => (id.includes("/api/") ? 0.6 : 1) } },
       },
     },

@@ -1,7 +1,10 @@
 /**
- * Access by table. Each service declares in `src/access.fixture.ts` which clients may use each of its routes and calls.
- * `apps/server/src/access-table.long.test.ts` compares the rules with the routing tables of a node, and tries each in all roles.
- * The tables named `access` share a node. Any other exported table is a variant, and gets a node with only its service.
+ * Support for table-driven access control tests. Each service declares in `src/access.fixture.ts` which clients may use
+ * each of its routes and calls. `apps/server/src/access-table.long.test.ts` compares these rules with a node's routing
+ * tables, and tries each route in every role.
+ *
+ * All tables that are exported as `access` share one node. Any other exported table is a variant, and gets its own node
+ * that runs only that service.
  */
 
 import assert from "node:assert/strict";
@@ -11,25 +14,34 @@ import type { TestContext } from "node:test";
 export const ROLES = ["anonymous", "user", "admin", "operator"] as const;
 export type Role = (typeof ROLES)[number];
 
-/** Names of routes, separated by white space, by the lowest role that may use them. */
+/** Maps a role to the routes for which it is the lowest permitted role. Route names are separated by white space. */
 export type Rules = Readonly<Partial<Record<Role | "none", string>>>;
 
-/** Part of the names and values of protected data. */
+/** A marker in the names and values of protected data, by which tests detect leaks. */
 export const SECRET = "classified";
 export const OPERATOR_TOKEN = "the-token-of-the-operator";
 
 /** Routes of one port that are tried in the same way. */
 export interface RouteSet {
-  /** The name of the port, and after a space that of its protocol if it has several. */
+  /** The port's name. If the port speaks several protocols, a space and the protocol's name follow. */
   readonly port: string;
-  /** From the routing table. The node itself lists those of `http` and `http websocket`. */
+  /**
+   * The route names from the service's routing table. Not needed for `http` and `http websocket`, whose routes the node
+   * itself lists.
+   */
   readonly routes?: Iterable<string>;
   readonly rules: Rules;
-  /** Sends a request, about protected data if the route has any. False if it is refused for lack of rights. */
+  /**
+   * Sends a request to the route in the given role, asking for protected data if the route has any. Resolves to false
+   * if access is denied.
+   */
   readonly admits: (route: string, role: Role) => Promise<boolean>;
 }
 
-/** Called before the node starts. `file` writes a text and returns its path. */
+/**
+ * Describes how to test a service's access control. It is called before the node starts. `file` writes a text to a file
+ * and returns the path.
+ */
 export type AccessTable = (
   t: TestContext,
   file: (text: string) => string,
@@ -38,13 +50,20 @@ export type AccessTable = (
   readonly flags?: Readonly<Record<string, string>>;
   /** Settings of the service that no flag expresses. */
   readonly settings?: object;
-  /** Creates users and protected data. `addresses` has `host:port` by the name of the port. */
+  /**
+   * Creates the users and the protected data, and returns the routes to try. `addresses` maps each port's name to its
+   * `host:port`.
+   */
   readonly open: (addresses: Readonly<Record<string, string>>) => Promise<readonly RouteSet[]>;
 };
 
 export type Headers = Readonly<Record<string, string>>;
 
-/** @param authorization - The service's own credential of this role, if it has one. */
+/**
+ * Returns the HTTP headers that authenticate a request in the given role.
+ *
+ * @param authorization - The service's own credential for this role, if it has one.
+ */
 export function headersOf(role: Role, authorization?: string): Headers {
   return {
     ...(authorization !== undefined && { authorization }),
@@ -57,12 +76,15 @@ export function post(url: string, body: object, headers: Headers = {}): Promise<
   return fetch(`http://${url}`, { method: "POST", headers: all, body: JSON.stringify(body) });
 }
 
-/** A router lists its paths when it refuses an unknown one. */
+/** Returns the paths of the HTTP router at `address`, which lists them in its response to an unknown path. */
 export async function pathsAt(address: string): Promise<readonly string[]> {
   return ((await (await fetch(`http://${address}/unknown`)).json()) as { paths: string[] }).paths;
 }
 
-/** For routes that refuse by status 401 or 403. Also fails if an anonymous client is shown protected data. */
+/**
+ * Builds an `admits` function for routes that deny access with status 401 or 403. That function also fails if an
+ * anonymous client is shown protected data.
+ */
 export function byStatus(
   address: string,
   authorizations: Partial<Record<Role, string>> = {},

@@ -1,7 +1,9 @@
 /**
- * An address of this machine for each cluster of a test. Its ports can be fixed and reused after a
- * restart: no other process listens there, and outgoing connections use ports of 127.0.0.1. On
- * Linux all addresses 127.x.y.z belong to the machine itself.
+ * Returns a random loopback address, so that each test cluster has its own. On Linux, every address 127.x.y.z belongs
+ * to the machine itself.
+ *
+ * The cluster can use fixed ports there and reuse them after a restart, because no other process listens on that
+ * address and outgoing connections take their ports from 127.0.0.1.
  */
 
 import { randomInt } from "node:crypto";
@@ -11,7 +13,7 @@ export function ownAddress(): string {
   return `127.${randomInt(1, 255)}.${randomInt(256)}.${randomInt(1, 255)}`;
 }
 
-/** The first port of the first node, and the number of ports of each. */
+/** The first node's first port. Each node has a block of `NODE_PORTS` consecutive ports. */
 export const PORT_BASE = 7000;
 export const NODE_PORTS = 20;
 

@@ -1,10 +1,13 @@
-/** The memory of processes without the files that they map, which the system can drop. Needs Linux. */
+/**
+ * Measures the anonymous memory of processes. It excludes memory-mapped files, whose pages the system can drop. Needs
+ * Linux.
+ */
 
 import fs from "node:fs";
 
 const SAMPLE_MS = 100;
 
-/** In megabytes; 0 if the process has ended. */
+/** Returns a process's anonymous memory in megabytes, or 0 if the process has exited. */
 export function anonymousMegabytes(pid: number): number {
   try {
     const status = fs.readFileSync(`/proc/${pid}/status`, "utf8");
@@ -14,9 +17,9 @@ export function anonymousMegabytes(pid: number): number {
   }
 }
 
-/** Samples processes until it is stopped. */
+/** Tracks the peak anonymous memory of some processes by sampling them until `stop` is called. */
 export class MemoryPeak {
-  /** The most that one of them has had. */
+  /** The highest memory that any single process has reached so far. */
   megabytes = 0;
   private readonly timer: NodeJS.Timeout;
 

@@ -13,7 +13,7 @@ import net from "node:net";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
 
-/** In PEM, with the names of the options of `node:tls`. */
+/** A certificate and its private key in PEM. The fields are named like the options of `node:tls`. */
 export interface Identity {
   readonly cert: string;
   readonly key: string;
@@ -22,9 +22,9 @@ export interface Identity {
 export interface Issue {
   /** DNS names and IP addresses for subjectAltName. */
   readonly names: readonly string[];
-  /** Default: the first name. */
+  /** The certificate's common name. Defaults to the first of `names`. */
   readonly commonName?: string;
-  /** Default: from a day ago until a day from now. */
+  /** Start of the validity period. By default, a certificate is valid from a day ago until a day from now. */
   readonly from?: Date;
   readonly until?: Date;
 }
@@ -34,7 +34,7 @@ const COMMON_NAME = "2.5.4.3";
 const ECDSA_WITH_SHA256 = new x509.AlgorithmIdentifier({ algorithm: "1.2.840.10045.4.3.2" });
 
 export class Authority {
-  /** Its own certificate. */
+  /** The authority's own certificate. */
   readonly pem: string;
   private readonly name: x509.Name;
   private readonly key: KeyObject = newKey();
@@ -62,7 +62,7 @@ export class Authority {
     return { cert, key: key.export({ type: "pkcs8", format: "pem" }).toString() };
   }
 
-  /** A new identity that trusts this authority. */
+  /** Issues a certificate and key, and adds this authority's certificate as the trusted `ca`. */
   credentials(...names: readonly string[]): Identity & { readonly ca: string } {
     return { ca: this.pem, ...this.issue({ names }) };
   }
@@ -93,7 +93,7 @@ export class Authority {
     const publicKey = createPublicKey(key).export({ type: "spki", format: "der" });
     const tbsCertificate = new x509.TBSCertificate({
       version: x509.Version.v3,
-      // Positive and unique.
+      // The leading 1 keeps the serial number positive, and the random bytes make it unique.
       serialNumber: copy([1, ...randomBytes(12)]),
       signature: ECDSA_WITH_SHA256,
       issuer: this.name,

@@ -7,7 +7,7 @@ import type { TestContext } from "node:test";
 
 const endings = new WeakMap<TestContext, (() => unknown)[]>();
 
-/** Runs `end` when the test ends; the last registered first. */
+/** Registers a cleanup function to run when the test ends. Cleanups run in reverse order of registration. */
 export function atEnd(t: TestContext, end: () => unknown): void {
   const known = endings.get(t);
   if (known !== undefined) return void known.push(end);

@@ -1,7 +1,7 @@
 /**
- * A cluster of real processes on this machine, three unless a test needs more, for tests with faults. It has a directory and
- * an address of its own, which are released at the end of the test. The logs of a failed test are
- * kept.
+ * Runs a cluster of real node processes on this machine, for tests that inject faults. It has three nodes unless a test
+ * asks for more. Each cluster has its own directory and address, which are released when the test ends. A failed test's
+ * logs are kept.
  */
 
 import assert from "node:assert/strict";
@@ -42,7 +42,7 @@ export interface NodeStatus {
   readonly healthy: boolean;
   readonly peers: Readonly<Record<string, boolean>>;
   readonly groups: readonly GroupStatus[];
-  /** The first of them. */
+  /** The first entry of `groups`. */
   readonly group: GroupStatus;
 }
 
@@ -52,7 +52,10 @@ export type EngineName = (typeof ENGINES)[number];
 
 let turn = 0;
 
-/** Adds a test for each protocol with `--long`; else for one, and the next test uses another. */
+/**
+ * Registers a test for the consensus engines. With `--long`, it runs on every engine. Otherwise it runs on one, and
+ * successive tests rotate through the engines.
+ */
 export function testOnEngines(
   title: string,
   body: (engine: EngineName, context: TestContext) => Promise<void>,
@@ -63,25 +66,31 @@ export function testOnEngines(
 }
 
 export interface ClusterOptions {
-  /** Default: three. */
+  /** The names of the founding nodes. Default: `n1`, `n2` and `n3`. */
   readonly names?: readonly NodeName[];
   /** The protocol that replicates the store. Default: `QUORATE_TEST_ENGINE`, or `raft`. */
   readonly engine?: EngineName;
-  /** Default: `etcd,serf`. */
+  /** The services that the nodes run. Default: `etcd,serf`, or only `etcd` if the cluster is proxied. */
   readonly services?: string;
   /** Further flags of `quorate serve`, for every node. */
   readonly flags?: readonly string[];
   /** Returns flags that differ from node to node. Nodes that are added later get them, too. */
   readonly flagsOf?: (name: NodeName, cluster: Cluster) => readonly string[];
-  /** Whether the nodes are connected through a {@link Network} only. */
+  /**
+   * Whether all traffic between nodes passes through a {@link Network} of proxies, so that the test can inject network
+   * faults.
+   */
   readonly proxied?: boolean;
-  /** Runs each node on the host with its name, which the caller adds. Such nodes listen on all addresses, without TLS. */
+  /**
+   * Runs each node on the simulated host of the same name, which the caller must add. These nodes listen on all
+   * addresses, without TLS.
+   */
   readonly hosts?: Hosts | undefined;
   /** Whether all connections use TLS with certificates at both ends. */
   readonly tls?: boolean;
-  /** The `quorate` command of the first start; default: that of this checkout. */
+  /** Path of the `quorate` command with which the nodes first start. Defaults to this checkout's command. */
   readonly program?: string;
-  /** Default: a new loopback address. */
+  /** The address on which the nodes listen. Defaults to a new loopback address. */
   readonly host?: string;
   /** The first port of `n1`. */
   readonly portBase?: number;
@@ -89,11 +98,11 @@ export interface ClusterOptions {
   readonly prepare?: (cluster: Cluster) => void;
 }
 
-/** A paused node does not answer. */
+/** Timeout of a status request. It is needed because a paused node never answers. */
 const STATUS_MS = 1000;
 
 export class Cluster extends Servers<NodeName, NodeProcess> {
-  /** The nodes that found the cluster. */
+  /** The founding nodes of the cluster. */
   readonly names: readonly NodeName[];
   /** The certificates, in a cluster with TLS. */
   readonly security: Security | undefined;
@@ -110,7 +119,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
   private readonly nameTables = new Map<NodeName, NameTable>();
   private readonly proxies: Network<NodeName> | undefined;
 
-  /** Starts no node. */
+  /** Sets up the cluster without starting any node. */
   constructor(options: ClusterOptions) {
     super(options.host);
     this.portBase = options.portBase ?? PORT_BASE;
@@ -119,7 +128,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     this.hosts = options.hosts;
     this.flagsOf = options.flagsOf;
     this.program = options.program ?? COMMAND;
-    // The variable contains the name of one of them.
+    // The cast relies on the environment variable naming one of the engines.
     this.engine =
       engine ?? (process.env["QUORATE_TEST_ENGINE"] as EngineName | undefined) ?? "raft";
     const served = services ?? (proxied ? "etcd" : "etcd,serf");
@@ -140,7 +149,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     return this.hosts?.clientAddress(name) ?? this.host;
   }
 
-  /** `host:port` of a port of the node. */
+  /** Returns the `host:port` of a node's HTTP port. */
   http(name: NodeName): string {
     return `${this.hostOf(name)}:${this.base(name)}`;
   }
@@ -153,7 +162,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     return `${this.hostOf(name)}:${this.base(name) + 2}`;
   }
 
-  /** The etcd ports of all nodes, that of `name` first. */
+  /** Returns the etcd endpoints of all nodes, starting with the node `name`. */
   endpoints(name: NodeName = "n1"): readonly string[] {
     return [name, ...this.names.filter((other) => other !== name)].map((each) => this.etcd(each));
   }
@@ -173,8 +182,8 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
   }
 
   /**
-   * Sets the clock of a node ahead of the machine's, or behind it, within a tenth of a second. The first call for a node takes effect
-   * at its next start.
+   * Shifts a node's clock by `aheadMs` relative to the machine's; a negative value sets it behind. The first call for a
+   * node takes effect at its next start, and later calls within a tenth of a second.
    */
   setClock(name: NodeName, aheadMs: number): void {
     const file = `${this.dataDir(name)}.clock`;
@@ -193,13 +202,16 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     return this.add(name, this.launchAside(name, flags));
   }
 
-  /** Starts a second process for a node. */
+  /** Starts a second process for a node, without replacing the process that the cluster has on record. */
   launchAside(name: NodeName, flags: Flags = {}): NodeProcess {
     const cluster = this.names.map((each) => `${each}=${this.peer(each)}`).join(",");
     return this.serve(name, { "--cluster": cluster, ...flags }, this.flags);
   }
 
-  /** Starts a node that is no founder, with default settings. With `contact`, the peer address of a member, it joins. */
+  /**
+   * Starts a node that is not a founding member, with default settings. If `contact` (a member's peer address) is
+   * given, the node joins through it.
+   */
   launchAdded(name: NodeName, contact?: string): void {
     const settings = { "--port-base": String(this.base(name)), "--join": contact };
     this.add(name, this.serve(name, settings, []));
@@ -229,9 +241,12 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     });
   }
 
-  /** @throws Error if the node does not answer. */
+  /**
+   * Fetches a node's `/status`.
+   * @throws Error if the node does not answer.
+   */
   async status(name: NodeName): Promise<NodeStatus> {
-    // The format of the response is tested with the `status` command.
+    // The cast is safe because the tests of the `status` command check the response's format.
     const status = (await this.ask(this.http(name))) as Omit<NodeStatus, "group">;
     return { ...status, group: status.groups[0]! };
   }

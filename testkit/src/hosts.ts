@@ -32,9 +32,11 @@ export function inOwnNamespaces(command: readonly string[]): readonly string[] |
 
 export class Hosts {
   readonly nameServer: NameServer = new NameServer();
-  /** The last byte of each host's address for clients. */
+  /** For each host, the last byte of the address at which clients reach it. */
   private readonly numbers = new Map<string, number>();
-  /** The address that each host has now for the other hosts. The name server may still give an earlier one. */
+  /**
+   * Each host's current address on the network between the hosts. The name server may still return an earlier address.
+   */
   private readonly peerAddresses = new Map<string, string>();
 
   /**
@@ -53,7 +55,8 @@ export class Hosts {
     ip("link set lo up");
     for (const bridge of ["clients", "peers"]) ip(`link add ${bridge} up type bridge`);
     ip(`address add ${CLIENT_SUBNET}.1/24 dev clients`);
-    // Commands of operators, which the test runs, also reach members by their names.
+    // Give the test an address on the peer network too, because the operator commands that it runs reach members by
+    // their DNS names.
     ip(`address add ${PEER_SUBNET}.1/24 dev peers`);
     await this.nameServer.listen(`${CLIENT_SUBNET}.1`);
   }
@@ -83,12 +86,15 @@ export class Hosts {
     return `${CLIENT_SUBNET}.${this.numbers.get(host)}`;
   }
 
-  /** The words to put before a command, so that it runs on a host. They start no further process. */
+  /** Returns the command prefix that runs a program on a host. The prefix adds no wrapper process. */
   runOn(host: string): readonly string[] {
     return ["ip", "netns", "exec", host];
   }
 
-  /** Gives each of these hosts the address of the next. The name server learns it only from {@link publishAddresses}. */
+  /**
+   * Rotates the peer addresses, so that each of these hosts gets the next one's. The name server keeps returning the
+   * old addresses until {@link publishAddresses} is called.
+   */
   swapAddresses(hosts: readonly string[]): void {
     const addresses = hosts.map((host) => this.peerAddresses.get(host)!);
     hosts.forEach((host, at) => this.setPeerAddress(host, addresses[(at + 1) % hosts.length]!));
@@ -114,7 +120,7 @@ export class Hosts {
     ip(`link set ${host}-peers mtu 1400`);
   }
 
-  /** Ends {@link isolate} and {@link dropLargePackets} for all hosts. */
+  /** Undoes {@link isolate} and {@link dropLargePackets} for all hosts. */
   repair(): void {
     for (const host of this.numbers.keys()) {
       ip(`link set ${host}-peers master peers mtu ${MTU}`);

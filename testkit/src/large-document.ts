@@ -1,4 +1,4 @@
-/** Work for documents that cannot be cut into steps, and that takes much memory. */
+/** Builds and stores a large Yjs update. Applying it takes a node much memory, and cannot be split into steps. */
 
 import { once } from "node:events";
 
@@ -9,20 +9,20 @@ const KEYS = Array.from({ length: 10 }, (_, key) => `k${key}`);
 const CLIENT = 1_000_000;
 
 /**
- * An update in the format of Yjs with an array of this many maps of ten numbers. 45,000 of them have some 7 MB, and take
- * 200 MB when open.
+ * Builds a Yjs update with an array of `count` maps, each with ten numbers. 45,000 maps take about 7 MB encoded, and
+ * 200 MB in an open document.
  */
 export function manyMaps(count: number): Uint8Array {
   const structs = 1 + KEYS.length;
   const parts = [encoded([1, count * structs, CLIENT, 0])];
   for (let clock = 0; clock < count * structs; clock += structs) {
-    // A map: the first in the root, or after the one before.
+    // Encode one map. The first is inserted into the root array, and each later one after its predecessor.
     if (clock === 0) parts.push(encoded([0x07, 1, "rows", 1]));
     else parts.push(Uint8Array.of(0x87), encoded([CLIENT, clock - structs, 1]));
-    // Its entries, each with one integer.
+    // Encode the map's entries, each of which holds one integer.
     parts.push(encoded(KEYS.flatMap((key) => [0x28, 0, CLIENT, clock, key, 1, 125, 42])));
   }
-  // No deletions.
+  // The update ends with an empty delete set.
   return Buffer.concat([...parts, Uint8Array.of(0)]);
 }
 

@@ -1,13 +1,13 @@
-/** The memory that objects keep, for tests of the estimates on which quotas rely. */
+/** Measures how much memory objects retain. Tests use it to check the size estimates on which quotas rely. */
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
 setFlagsFromString("--expose-gc");
-// The flag defines this function in contexts that are created afterwards.
+// The flag only defines `gc` in contexts that are created afterwards, so get the function from a new context.
 const collect = runInNewContext("gc") as () => void;
 
-/** Bytes of the heap and of byte arrays by which `fill` leaves the process larger. */
+/** Runs `fill`, and returns by how many bytes it has grown the heap and the byte arrays. */
 export function retainedBy(fill: () => void): number {
   const before = usedBytes();
   fill();
@@ -16,7 +16,7 @@ export function retainedBy(fill: () => void): number {
 
 /** Bytes of the heap and of byte arrays that are in use, after collecting the garbage. */
 export function usedBytes(): number {
-  // The contents of byte arrays are freed one collection later.
+  // Collect twice, because the contents of byte arrays are freed one collection later.
   collect();
   collect();
   const { heapUsed, arrayBuffers } = process.memoryUsage();

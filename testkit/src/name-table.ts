@@ -2,9 +2,9 @@
 
 import fs from "node:fs";
 
-/** The names end in `.test`; all others go to the system. */
+/** The DNS answers for host names that end in `.test`. All other names go to the system's resolver. */
 export interface NameAnswers {
-  /** A name without an entry does not resolve. */
+  /** The IP addresses of each host name. A name without an entry does not resolve. */
   readonly addresses: Readonly<Record<string, readonly string[]>>;
   /** Time that each look-up takes, as when the first name server in `resolv.conf` is dead. Default 0. */
   readonly delayMs?: number;

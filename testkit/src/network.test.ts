@@ -14,7 +14,7 @@ void test("the connections of a throttled link share its speed, and lose nothing
   await once(server.listen(0, "127.0.0.1"), "listening");
   const network = new Network(["a", "b"]);
   t.after(() => Promise.all([network.close(), close(server)]));
-  // The server listens on TCP.
+  // The cast is safe because the server listens on TCP.
   await network.open(() => ({ host: "127.0.0.1", port: (server.address() as AddressInfo).port }));
   network.throttle({ bitsPerSecond: 8e6, delayMs: 50 });
 

@@ -13,7 +13,11 @@ export class Network<Name extends string | number> {
     for (const from of names) for (const to of names) this.wires.set(`${from} ${to}`, new Wire());
   }
 
-  /** @param addressOf - The address for peers of each node. */
+  /**
+   * Starts the proxies.
+   *
+   * @param addressOf - Returns the address at which a node listens for its peers.
+   */
   async open(addressOf: (name: Name) => Address): Promise<void> {
     for (const from of this.names) {
       for (const to of this.names) {
@@ -34,7 +38,7 @@ export class Network<Name extends string | number> {
     for (const wire of this.wires.values()) wire.speed = speed;
   }
 
-  /** The direction from one node to another, with its speed and the bytes that it has carried. */
+  /** Returns the one-way link from one node to another, which holds its speed and counts the bytes it has carried. */
   wire(from: Name, to: Name): Wire {
     return this.wires.get(`${from} ${to}`)!;
   }
@@ -55,7 +59,7 @@ export class Network<Name extends string | number> {
     for (const other of this.names) if (other !== name) this.part(name, other);
   }
 
-  /** See {@link TcpProxy.repair}. */
+  /** Ends all partitions. The bytes that were held back arrive late or are lost; see {@link TcpProxy.repair}. */
   repair(bytes: "late" | "lost"): void {
     for (const proxy of this.proxies.values()) proxy.repair(bytes);
   }

@@ -21,18 +21,24 @@ export function quorate(...args: readonly string[]): Promise<Ran> {
 }
 
 export interface NodeProcessOptions {
-  /** Default: {@link COMMAND}. */
+  /** Path of the `quorate` command to run. Default: {@link COMMAND}. */
   readonly program?: string;
   readonly arguments: readonly string[];
   /** File to which standard error is appended. */
   readonly log: string;
-  /** File with the milliseconds by which the node's clock is ahead. Default: the clock is that of the machine. */
+  /**
+   * A file that holds the milliseconds by which the node's clock runs ahead. By default, the node uses the machine's
+   * clock.
+   */
   readonly clockFile?: string | undefined;
   /** The file of a `NameTable`, in which the node looks up names that end in `.test`. */
   readonly namesFile?: string | undefined;
-  /** Where connections of the node go instead: `host:port` → `host:port`. */
+  /**
+   * Redirects the node's outgoing connections: maps the `host:port` that it dials to the `host:port` that it really
+   * reaches.
+   */
   readonly redirects?: Readonly<Record<string, string>> | undefined;
-  /** Words before the command that make it run elsewhere, such as in a network namespace. */
+  /** A command prefix that runs the node elsewhere, such as in a network namespace. */
   readonly runner?: readonly string[] | undefined;
 }
 

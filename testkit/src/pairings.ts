@@ -1,4 +1,7 @@
-/** Work for the EVM that cannot be cut into steps: the precompiled contract that checks pairings on BN254 (EIP-197). */
+/**
+ * Gives the EVM long work that cannot be split into steps, by calling the precompiled contract that checks pairings on
+ * BN254 (EIP-197).
+ */
 
 export const PAIRING_CONTRACT: `0x${string}` = `0x${"8".padStart(40, "0")}`;
 
@@ -14,7 +17,7 @@ const PAIR = [
   .map((word) => word.padStart(64, "0"))
   .join("");
 
-/** The input for this many pairings. Each takes some 10 ms and 34,000 gas. */
+/** Builds the contract's input for `count` pairings. Each pairing takes about 10 ms and 34,000 gas. */
 export function pairingInput(count: number): `0x${string}` {
   return `0x${PAIR.repeat(count)}`;
 }

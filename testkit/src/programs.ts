@@ -10,7 +10,7 @@ export interface Ran {
   readonly stderr: string;
 }
 
-/** Variables of a program by name; undefined removes one. */
+/** Environment variables for a program. The value undefined removes an inherited variable. */
 export type Variables = Readonly<Record<string, string | undefined>>;
 
 /** Flags with their values; undefined omits one. */
@@ -18,7 +18,10 @@ export type Flags = Readonly<Record<string, string | undefined>>;
 
 export type ProgramOptions = Pick<SpawnOptions, "cwd" | "stdio">;
 
-/** A node would read the first kind as its settings, and the second makes Node report to the test runner. */
+/**
+ * Environment variables that children do not inherit. A node would read `QUORATE_*` as its settings, and
+ * `NODE_TEST_CONTEXT` would make Node report to the test runner.
+ */
 const NOT_INHERITED = /^(QUORATE_|NODE_TEST_CONTEXT)/;
 
 /** Running programs. All are killed when this process ends. */
@@ -48,7 +51,7 @@ export class Program {
     running.add(this);
     child.stdout?.setEncoding("utf8").on("data", (text: string) => (this.stdout += text));
     child.stderr?.setEncoding("utf8").on("data", (text: string) => (this.stderr += text));
-    // The program may close its input first.
+    // Ignore write errors, because the program may close its input before we have finished writing.
     child.stdin?.on("error", () => {});
     this.exited = new Promise<number | null>((resolve, reject) => {
       child.once("close", resolve);
@@ -79,7 +82,7 @@ export class Program {
     this.child.stdin!.end();
   }
 
-  /** As {@link until}, but fails as soon as the program has ended. */
+  /** Waits for a condition like {@link until}, but fails as soon as the program has exited. */
   until<T>(what: string, attempt: Attempt<T>, deadlineMs?: number): Promise<T> {
     return until(what, attempt, deadlineMs, () => {
       if (!this.isEnded) return undefined;
@@ -94,7 +97,7 @@ export class Program {
     return this.until(`the program writes ${pattern}`, match, deadlineMs);
   }
 
-  /** The exit status, once the program has ended by itself. */
+  /** Waits for the program to exit by itself, and resolves to its exit status. */
   ended(deadlineMs?: number): Promise<number | null> {
     return within(`${this.child.spawnargs.join(" ")} ends`, this.exited, deadlineMs);
   }

@@ -11,10 +11,13 @@ export interface Address {
   readonly port: number;
 }
 
-/** Takes the place of forwarding a request. */
+/** An injected fault. It runs instead of the normal forwarding of a request. */
 type Fault = (request: Buffer, client: Socket, server: Socket) => void;
 
-/** A fault with a `text` happens once, at the next request that contains the text. */
+/**
+ * Forwards TCP connections to a target, and injects faults. Methods that take a `text` trigger their fault once, on the
+ * next request that contains that text.
+ */
 export class TcpProxy {
   /** Number of connections since the start. */
   accepted = 0;
@@ -22,12 +25,16 @@ export class TcpProxy {
   private readonly sockets = new Set<Socket>();
   /** Sockets from which neither bytes nor the end of the connection are forwarded. */
   private readonly muted = new WeakSet<Socket>();
-  /** Sockets with bytes that wait for their wire, or for the receiver. */
+  /** Sockets that are paused because their bytes are waiting for the throttled wire or for the receiver. */
   private readonly waiting = new WeakSet<Socket>();
   private isCut = false;
   private next: { readonly text: string; readonly fault: Fault } | undefined;
 
-  /** @param there - Carries the requests, at its speed; `back` carries the replies. */
+  /**
+   * Starts a proxy to `target`.
+   *
+   * @param there - The simulated link that carries the requests. `back` carries the replies.
+   */
   static async open(
     target: Address,
     there: Wire = new Wire(),
@@ -49,11 +56,11 @@ export class TcpProxy {
 
   /** `host:port` for clients. */
   get address(): string {
-    // The proxy listens on TCP.
+    // The cast is safe because the proxy listens on TCP.
     return `127.0.0.1:${(this.listener.address() as AddressInfo).port}`;
   }
 
-  /** Holds back all bytes, also those of later connections. */
+  /** Simulates a partition: holds back all bytes until {@link repair}, including those of connections opened later. */
   cut(): void {
     this.isCut = true;
     for (const socket of this.sockets) socket.pause();
@@ -66,12 +73,12 @@ export class TcpProxy {
     else for (const socket of this.sockets) if (!this.waiting.has(socket)) socket.resume();
   }
 
-  /** Closes the open connections. Later ones work. */
+  /** Closes all open connections. New connections still work. */
   disconnect(): void {
     for (const socket of this.sockets) socket.destroy();
   }
 
-  /** Drops all further bytes of the open connections, which stay open. Later ones work. */
+  /** Silently drops all further bytes on the open connections, without closing them. New connections still work. */
   hang(): void {
     for (const socket of this.sockets) this.muted.add(socket);
   }
@@ -97,7 +104,10 @@ export class TcpProxy {
     });
   }
 
-  /** As {@link loseRequest}. Resolves to a function that delivers the request after all, and awaits the reply. */
+  /**
+   * Holds back a request, as {@link loseRequest} does. Resolves to a function that delivers the request late and waits
+   * for the reply.
+   */
   delayRequest(text: string): Promise<() => Promise<unknown>> {
     return new Promise((resolve) => {
       this.at(text, (request, client, server) => {
@@ -136,7 +146,7 @@ export class TcpProxy {
     intercepts: (bytes: Buffer) => boolean,
   ): void {
     this.sockets.add(from);
-    /** The end of the connection, while its last bytes wait. */
+    /** The deferred close of the connection, which has to wait until its last bytes have been forwarded. */
     let end: (() => void) | undefined;
     const endWith = (last: () => void): void => {
       if (this.muted.has(from)) return;

@@ -1,6 +1,8 @@
 /**
- * Loaded before a program with `--import`: its connections to some addresses go to others, as by a NAT. `REDIRECTS` is a JSON
- * object from `host:port` to `host:port`. So nodes behind proxies can have the same `--cluster`, on which etcd's ids depend.
+ * Redirects a program's outgoing connections, like a NAT. Preload it with `--import`. The `REDIRECTS` variable is a
+ * JSON object that maps `host:port` to `host:port`.
+ *
+ * This lets nodes behind proxies all have the same `--cluster` flag, from which etcd's ids are derived.
  */
 
 import { Socket, type TcpSocketConnectOpts } from "node:net";

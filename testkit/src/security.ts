@@ -1,4 +1,4 @@
-/** Certificates for a cluster that uses TLS on all ports, in files, as operators have them. */
+/** Issues the certificates for a cluster that uses TLS on all ports, and writes them to files as an operator would. */
 
 import fs from "node:fs";
 import https from "node:https";
@@ -42,7 +42,7 @@ export class Security {
     }).flat();
   }
 
-  /** Those of the operator, for the npm package `etcd3`. */
+  /** The operator's credentials, in the form that the npm package `etcd3` expects. */
   get credentials(): Readonly<Record<"rootCertificate" | "certChain" | "privateKey", Buffer>> {
     return {
       rootCertificate: Buffer.from(this.authority.pem),
@@ -51,7 +51,7 @@ export class Security {
     };
   }
 
-  /** Flags that name a new certificate and its key. */
+  /** Issues a certificate, and returns the two flags, named `cert` and `key`, that point to its files. */
   shown(cert: string, key: string, issue: Issue, authority: Authority = this.authority): Flags {
     const identity = authority.issue(issue);
     return { [cert]: this.write(identity.cert), [key]: this.write(identity.key) };

@@ -21,7 +21,7 @@ export class Servers<Name extends string | number, Process extends Program = Pro
     this.host = host;
   }
 
-  /** In the order in which the servers were first started. */
+  /** The servers' process ids, in the order in which the servers were first started. */
   get pids(): readonly number[] {
     return Array.from(this.processes.values(), ({ pid }) => pid);
   }
@@ -40,7 +40,7 @@ export class Servers<Name extends string | number, Process extends Program = Pro
     return fs.readFileSync(this.logFile(name), "utf8");
   }
 
-  /** Sends SIGKILL and waits for the end. The data stays. */
+  /** Kills a server with SIGKILL and waits for it to exit. Its data is kept. */
   kill(name: Name): Promise<void> {
     return this.process(name).killed();
   }
@@ -80,7 +80,7 @@ export class Servers<Name extends string | number, Process extends Program = Pro
     return process;
   }
 
-  /** Starts a program in the directory, with its output in the log of a server. */
+  /** Starts a program in the temporary directory, and appends its output to the named server's log. */
   protected spawn(name: Name, command: readonly string[], variables: Variables = {}): Program {
     const log = fs.openSync(this.logFile(name), "a");
     try {

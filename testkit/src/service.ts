@@ -1,6 +1,6 @@
 /**
- * A service on a real node in this process, for tests that look into its parts or replace one, such as its clock. Tests
- * that only use its ports take a `Cluster`.
+ * Runs a service on a real node inside the test's process. Use it for tests that inspect the service's parts or replace
+ * one, such as its clock. Tests that only talk to its ports should use a `Cluster`.
  */
 
 import fs from "node:fs";
@@ -16,20 +16,26 @@ export const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
 
 /** What a fixture creates on a node. */
 export interface Parts {
-  /** For an HTTP port, if the service needs one. */
+  /** The options of the HTTP port, if the service needs one. */
   readonly http?: ConstructorParameters<typeof HttpPort>[0];
   /** Called before the node stops. */
   readonly close: () => unknown;
 }
 
 export interface ServiceOptions {
-  /** Default: `n1`. */
+  /** The node's name. Default: `n1`. */
   readonly name?: string;
-  /** Shared by the nodes of a cluster. Each replaces its {@link ANY_PORT} when it listens. Default: this node alone. */
+  /**
+   * The members' addresses, in a map that all nodes of a cluster share. Each node replaces its own {@link ANY_PORT}
+   * entry once it listens. By default, the node is the only member.
+   */
   readonly members?: Map<string, Address>;
-  /** Stays after the node has stopped. Default: a temporary directory, which does not. */
+  /**
+   * A data directory that is kept after the node has stopped. By default, the node gets a temporary directory that is
+   * removed.
+   */
   readonly dataDir?: string;
-  /** Default: throws the error, which fails the test. */
+  /** Handles a fatal error of the node. The default rethrows the error, which fails the test. */
   readonly onFatal?: (error: unknown) => void;
 }
 
@@ -38,7 +44,7 @@ export interface StartedService {
   readonly dataDir: string;
   /** `host:port` of the HTTP port; "" without one. */
   readonly endpoint: string;
-  /** Safe to call twice. */
+  /** Stops the service and its node. It is safe to call twice. */
   readonly stop: () => Promise<void>;
 }
 
@@ -47,8 +53,10 @@ const ALONE = { electionMs: 100, heartbeatMs: 20 };
 const WITH_OTHERS = { electionMs: 1000, heartbeatMs: 100 };
 
 /**
- * @param service - Gives the group its id, name and engine.
- * @param prepare - Creates the parts, before the node starts.
+ * Starts a node with one service.
+ *
+ * @param service - Supplies the consensus group's id, name and engine.
+ * @param prepare - Creates the service's parts before the node starts.
  */
 export async function startService<P extends Parts>(
   service: Pick<Service, "name" | "groupId" | "engines">,
@@ -74,7 +82,7 @@ export async function startService<P extends Parts>(
   return { ...parts, node, dataDir, endpoint, stop: () => (stopping ??= stop()) };
 }
 
-/** For callbacks of errors that no test expects. */
+/** An error callback for errors that no test expects. It fails the test by rethrowing. */
 export function rethrow(error: unknown): never {
   throw error;
 }

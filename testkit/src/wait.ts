@@ -2,12 +2,15 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 
-/** Enough for a machine with two busy cores. No test depends on the duration of a step within this limit. */
+/**
+ * The default deadline, long enough for a machine with two busy cores. Within this limit, no test depends on how long a
+ * step takes.
+ */
 export const DEADLINE_MS = 30_000;
-/** The pause between attempts doubles up to this. */
+/** The longest pause between attempts. The pause doubles until it reaches this value. */
 const POLL_MS = 40;
 
-/** Fails by throwing, or by returning undefined or false. */
+/** One check of a condition. It reports failure by throwing, or by returning undefined or false. */
 export type Attempt<T> = () => Promise<T | undefined | false> | T | undefined | false;
 
 /**
@@ -51,7 +54,7 @@ export async function until<T>(
   }
 }
 
-/** Waits for a promise, with the same deadline and error. */
+/** Waits for a promise, and throws an error that names `what` if it has not settled by the deadline. */
 export async function within<T>(
   what: string,
   promise: Promise<T>,

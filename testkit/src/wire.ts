@@ -1,24 +1,30 @@
-/** One direction of a link of limited speed. Its connections take turns, as TCP connections share a real link. */
+/**
+ * Simulates one direction of a link with limited speed. Connections take turns on it, as TCP connections share a real
+ * link.
+ */
 
 export interface Speed {
-  /** In each direction. Default: no limit. */
+  /** The bandwidth in each direction. Default: no limit. */
   readonly bitsPerSecond?: number;
-  /** In each direction: a round trip takes twice as long. Default 0. */
+  /** The one-way delay, so a round trip takes twice as long. Default 0. */
   readonly delayMs?: number;
 }
 
-/** A connection sends so much in one turn. */
+/** The most that a connection sends before the other connections get their turn. */
 const SEGMENT_BYTES = 8 << 10;
-/** A connection may reserve the link so far ahead, since timers are late. */
+/** How far in advance a connection may reserve the link. Timers fire late, so the link would otherwise sit idle. */
 const AHEAD_MS = 50;
 
 export class Wire {
-  /** All bytes so far. */
+  /** Total bytes sent over this wire so far. */
   bytes = 0;
   speed: Speed = {};
-  /** A larger write never arrives, nor does anything after it on its connection, as when a router drops large packets. */
+  /**
+   * The largest write that gets through. A larger write never arrives, nor does anything after it on its connection, as
+   * when a router drops large packets.
+   */
   mtu: number = Infinity;
-  /** When the last segment has left. */
+  /** The time at which the last queued segment will have been sent, and the link is free again. */
   private freeAt = 0;
   private readonly travelling: { readonly arrivesAt: number; readonly arrive: () => void }[] = [];
 
@@ -35,7 +41,7 @@ export class Wire {
     at(this.freeAt - AHEAD_MS, rest.length > 0 ? () => this.send(rest, arrive, sent) : sent);
   }
 
-  /** Calls `arrive` after all segments so far. */
+  /** Calls `arrive` once all segments that were sent so far have arrived. */
   follow(arrive: () => void): void {
     const arrivesAt = Math.max(this.freeAt, performance.now()) + (this.speed.delayMs ?? 0);
     if (this.travelling.push({ arrivesAt, arrive }) === 1) this.deliver();

@@ -15,7 +15,7 @@ import { until } from "./wait.ts";
 export interface EnsembleOptions {
   /** A version of Apache ZooKeeper; 3.8 is Debian's. Default: the servers are `quorate zookeeper`. */
   readonly apache?: "3.8" | "3.9";
-  /** Default: three. They are numbered from 1, and a single one is standalone. */
+  /** Number of servers, by default three. They are numbered from 1. A single server runs standalone. */
   readonly size?: number;
   /** Whether each server has an AdminServer. Default false. */
   readonly hasAdmin?: boolean;
@@ -29,7 +29,10 @@ const ADMIN_JARS = [
   ...["annotations", "core", "databind"].map((part) => `jackson-${part}`),
   "servlet-api",
 ].map((name) => `${DEBIAN_JARS}/${name}.jar`);
-/** While Apache ZooKeeper starts, it leaves some connections open after its answer to a four-letter word. */
+/**
+ * Timeout for the reply to a four-letter word. While Apache ZooKeeper starts, it leaves some connections open after it
+ * has replied.
+ */
 const APACHE_ANSWER_MS = 1000;
 
 const FAULTS = ["kill", "cut off", "pause"] as const;
@@ -40,12 +43,12 @@ const CALM_MS = 1000;
 export class Ensemble extends Servers<number> {
   /** The servers that found the ensemble. */
   readonly ids: readonly number[];
-  /** The program of the next starts. */
+  /** The version of Apache ZooKeeper that servers run when they are next started, or undefined for Quorate. */
   apache: EnsembleOptions["apache"];
   private readonly hasAdmin: boolean;
   private network: Network<number> | undefined;
 
-  /** Starts no server. */
+  /** Sets up the ensemble without starting any server. */
   constructor({ apache, size = 3, hasAdmin = false }: EnsembleOptions = {}) {
     super();
     this.apache = apache;
@@ -130,7 +133,11 @@ export class Ensemble extends Servers<number> {
     return path.join(this.directory, `${id}.cfg`);
   }
 
-  /** @param jvmFlags - As `zkServer.sh` has them in `SERVER_JVMFLAGS`. */
+  /**
+   * Starts a server without waiting until it serves.
+   *
+   * @param jvmFlags - The flags that `zkServer.sh` would take from `SERVER_JVMFLAGS`.
+   */
   launch(id: number, jvmFlags: readonly string[] = []): void {
     const command = [...commandOf(this.apache, jvmFlags), this.file(id)];
     this.add(id, this.spawn(id, command, { SERVER_JVMFLAGS: jvmFlags.join(" ") }));
@@ -144,8 +151,8 @@ export class Ensemble extends Servers<number> {
   }
 
   /**
-   * Kills, cuts off and pauses one server after the other, every second time the leader, until `work` has ended. Needs
-   * {@link startProxied}.
+   * Injects faults until `work` has settled. It kills, partitions or pauses one server at a time, and every second
+   * fault hits the leader. The ensemble must have been started with {@link startProxied}.
    */
   async disturbDuring<T>(work: Promise<T>): Promise<T> {
     const state: { isDone: boolean } = { isDone: false };
@@ -209,7 +216,7 @@ export class Ensemble extends Servers<number> {
   }
 }
 
-/** What starts a server, before the path of its zoo.cfg. */
+/** Returns the command that starts a server. The caller appends the path of its zoo.cfg. */
 function commandOf(
   apache: EnsembleOptions["apache"],
   jvmFlags: readonly string[],

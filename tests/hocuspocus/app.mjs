@@ -1,4 +1,5 @@
-// What the two servers in the guide's "From Hocuspocus" take from the application: its database, users and webhook.
+// The application code that both servers in the guide's "From Hocuspocus" section import: a database, users and a
+// webhook.
 
 import pg from "pg";
 

@@ -19,11 +19,14 @@ import { lockPorts } from "./lock-systems.ts";
 
 const SESSIONS = Number(process.env["QUORATE_BENCH_SESSIONS"] ?? 10_000);
 const MEASURED_MS = 28_000;
-/** Two KeepAlives of each client. */
+/** Long enough for each client to send two KeepAlives before the measurement starts. */
 const SETTLED_MS = 14_000;
 const TOGETHER = 200;
 
-/** Begins a session and keeps it until the signal aborts. On a busy machine the master may change, which ends these simple clients. */
+/**
+ * Begins a session and keeps it alive until the signal aborts. On a busy machine the master may change. This simple
+ * client does not fail over, so it then loses its session.
+ */
 async function keep(port: number, signal: AbortSignal, onLost: () => void): Promise<void> {
   const client = await LockClient.open(port);
   const { status, body } = await client.ask("begin", {});
@@ -39,7 +42,7 @@ async function keep(port: number, signal: AbortSignal, onLost: () => void): Prom
   renew().catch(onLost);
 }
 
-/** The cores that some processes use while all sessions are kept. */
+/** Measures how many CPU cores each group of processes uses while all sessions are kept alive. */
 async function measure(port: number, groups: readonly (readonly number[])[]) {
   const controller = new AbortController();
   setMaxListeners(0, controller.signal);
@@ -56,7 +59,7 @@ async function measure(port: number, groups: readonly (readonly number[])[]) {
   return { kept, cores };
 }
 
-/** Resolves to its port. */
+/** Starts a `quorate lock proxy` process and waits until it prints its port. */
 async function startProxy(endpoint: string) {
   const args = [COMMAND, "lock", "proxy", "--endpoints", endpoint, "--listen", `${HOST}:0`];
   const child = new Program(process.execPath, args);

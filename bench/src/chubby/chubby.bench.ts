@@ -14,7 +14,7 @@ import { serverKinds, ZooKeeperServers } from "../zookeeper/zookeeper-servers.ts
 import { etcdPairs, quoratePairs, zooKeeperPairs } from "./lock-systems.ts";
 
 const ROUNDS = 3;
-/** Less than the lease of a session, 12 s: these clients send no KeepAlives. */
+/** A round must be shorter than a session's lease (12 s), because these clients send no KeepAlives. */
 const ROUND_MS = Math.min(8000, Number(process.env["QUORATE_BENCH_MS"] ?? 4000));
 const CLIENTS = 64;
 
@@ -50,7 +50,7 @@ async function start(): Promise<readonly System[]> {
   return systems;
 }
 
-/** On a busy machine the leader may change, which ends a round: it is repeated. */
+/** Runs one round, and retries it if it fails. On a busy machine, a change of leader can abort a round. */
 async function settledRound({ pairs }: System): Promise<number> {
   for (let left = 5; ; left--) {
     try {

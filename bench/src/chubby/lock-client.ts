@@ -1,4 +1,4 @@
-/** A WebSocket connection to the lock service, as cheap as it can be. */
+/** A minimal WebSocket client for the lock service, written to use as little CPU time as possible. */
 
 import net from "node:net";
 
@@ -20,7 +20,7 @@ const UPGRADE = [
 
 export class LockClient {
   private readonly socket: net.Socket;
-  /** Calls without an answer, by number. */
+  /** Calls that are waiting for a response, keyed by call number. */
   private readonly pending = new Map<number, Pending>();
   private last = 0;
   private received: Buffer = Buffer.alloc(0);
@@ -49,12 +49,12 @@ export class LockClient {
     const number = ++this.last;
     const payload = `[${number},"${name}",${body}]`;
     const size = payload.length < 126 ? [0x80 | payload.length] : [0xfe, payload.length >> 8, payload.length & 255];
-    // The requests of a turn leave in one write, as those to etcd do.
+    // Batch all requests of this event loop iteration into one write, as the benchmark's etcd client does.
     if (this.socket.writableCorked === 0) {
       this.socket.cork();
       setImmediate(() => this.socket.uncork());
     }
-    // The mask consists of zeros.
+    // The frame's masking key is all zeros, so the payload can be sent unchanged.
     this.socket.write(`${String.fromCharCode(0x81, ...size, 0, 0, 0, 0)}${payload}`, "latin1");
     return new Promise((resolve, reject) => {
       this.pending.set(number, { resolve, reject });
@@ -98,7 +98,7 @@ interface Pending {
   readonly reject: (error: Error) => void;
 }
 
-/** Begins a session at the current master. Resolves to the index of its port, too. */
+/** Begins a session at the current master. `master` in the result is the index of the master's port in `ports`. */
 export async function beginSession(
   ports: readonly number[],
 ): Promise<{ readonly client: LockClient; readonly session: string; readonly master: number }> {

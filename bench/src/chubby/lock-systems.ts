@@ -16,13 +16,14 @@ export function lockPorts({ ports }: Cluster): readonly number[] {
   return ports.map((port) => port - 2);
 }
 
-/** Clients of one process share a connection, as those of etcd do here. */
+/** Number of clients that share one connection, as the benchmark's etcd clients also do. */
 const CLIENTS_PER_CONNECTION = 32;
 
 /**
- * Resolves to pairs of calls per second.
+ * Measures how many times per second the clients acquire and release a Quorate lock.
  *
- * @param usesOnce - Each use of a lock opens its file and closes it, as `cell.lock` does, and not only the first one.
+ * @param usesOnce - Open and close the lock's file for every acquisition, as `cell.lock` does, instead of opening it
+ *   once.
  */
 export async function quoratePairs(
   cluster: Cluster,
@@ -64,7 +65,10 @@ export async function quoratePairs(
   return rate;
 }
 
-/** The calls of etcd's lock service. They share a few connections. */
+/**
+ * Measures how many times per second the clients lock and unlock with etcd's lock service. They share a few
+ * connections.
+ */
 export async function etcdPairs(cluster: Cluster, clients: number, ms: number): Promise<number> {
   const port = cluster.ports[await cluster.leader()]!;
   const lease = await grantLease(port);
@@ -81,7 +85,7 @@ export async function etcdPairs(cluster: Cluster, clients: number, ms: number): 
   return calls / seconds / 2;
 }
 
-/** A lease for locks, as other clients get it from the JSON gateway. */
+/** Gets an etcd lease for the locks through the JSON gateway, and returns its id. */
 export async function grantLease(port: number): Promise<bigint> {
   const body = JSON.stringify({ TTL: 600 });
   const response = await fetch(`http://${HOST}:${port}/v3/lease/grant`, { method: "POST", body });
@@ -89,7 +93,7 @@ export async function grantLease(port: number): Promise<bigint> {
   return BigInt(ID);
 }
 
-/** ZooKeeper's lock recipe: an ephemeral node with a number, and a look at the others. */
+/** Measures ZooKeeper's lock recipe, in which a client creates an ephemeral sequential node and lists its siblings. */
 export async function zooKeeperPairs(
   { host, ports }: ZooKeeperServers,
   clients: number,
@@ -109,7 +113,7 @@ export async function zooKeeperPairs(
   return repeated(await Promise.all(pairs), ms);
 }
 
-/** Repeats each of them, and returns how many ended per second. */
+/** Runs each acquire-and-release pair in a loop for `ms`, and returns the number of completed pairs per second. */
 async function repeated(pairs: readonly Pair[], ms: number): Promise<number> {
   const began = performance.now();
   let count = 0;

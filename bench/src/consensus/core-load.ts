@@ -7,9 +7,9 @@ import { Simulation } from "@quorate/lab";
 
 import { ENGINE_NAMES } from "./engine-costs.ts";
 
-/** Proposals per millisecond. */
+/** The load levels to measure, in proposals per millisecond. */
 export const PACES: readonly number[] = [1, 10, 50];
-/** Of each run, so that all take about as long. */
+/** Number of commits in each run. It is the same at every load level, so that all runs take about as long. */
 const COMMITS = 50_000;
 const ROUNDS = 3;
 const NODES = ["a", "b", "c"];

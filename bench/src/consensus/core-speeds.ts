@@ -1,4 +1,7 @@
-/** Measures the engines of the checkout in its argument, in the simulator of this one. Prints {@link CoreSpeed}s as JSON. */
+/**
+ * Loads the consensus engines of the checkout named on the command line, and measures them in this checkout's
+ * simulator. Prints {@link CoreSpeed}s as JSON.
+ */
 
 import path from "node:path";
 import { pathToFileURL } from "node:url";
@@ -14,7 +17,7 @@ export interface CoreSpeed {
 }
 
 const host = path.join(process.argv[2] ?? "", "runtime/host/dist/index.js");
-// All commits since the engines exist have this module.
+// This module exists in every commit that has the engines, so older checkouts can be measured too.
 const { engines } = (await import(pathToFileURL(host).href)) as typeof Host;
 const speeds = PACES.flatMap((perMs): CoreSpeed[] =>
   [...bestOfAll(engines, perMs)].map(([engine, { commits, seconds }]) => {

@@ -9,7 +9,7 @@ for (const load of everyLoad()) {
   test(`${engine} has the theoretical cost for ${outstanding} commands, ${pace}, ${nodes} nodes`, () => {
     const { bytes, ...counts } = costOf(load);
     const { bytes: most, ...expected } = theoryOf(load);
-    // Lower counts would be errors, too: a follower, a disk write or a response would be missing.
+    // The counts must match exactly. A lower count would mean that a follower, a disk write or a response was skipped.
     assert.deepEqual(counts, expected);
     assert.ok(bytes <= most, `${bytes} bytes, at most ${most}`);
   });

@@ -19,7 +19,7 @@ const SYNC_MS = 1;
 const REST_MS = 20 * LINK_MS;
 const NEVER = -1;
 const ROUNDS = 50;
-/** Number of batches before the counted ones, which fill the pipeline. */
+/** Number of batches that are proposed to fill the pipeline before counting starts. */
 const FILLING = 6;
 /** Interval between batches, so that three are in the pipeline. */
 const PIPELINE_MS = (2 * LINK_MS + SYNC_MS) / 3;
@@ -41,7 +41,7 @@ export interface Load {
 export type Pace = "at rest" | "pipelined";
 
 /** Names of the engines, in the order of their table. */
-// The type of `Object.keys` is too general.
+// The cast is needed because `Object.keys` is typed as returning plain strings.
 export const ENGINE_NAMES = Object.keys(engines) as readonly EngineName[];
 
 /** All measured loads, grouped by load so that engines can be compared. */

@@ -16,7 +16,10 @@ import { percentile, report } from "../report.ts";
 import { ENGINE_NAMES } from "./engine-costs.ts";
 
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 20);
-/** Time before the signal, random relative to the leader's heartbeat. */
+/**
+ * How long the cluster runs before the leader gets the signal. A random delay is added, so that the signal falls
+ * anywhere between two heartbeats.
+ */
 const STEADY_MS = 1000;
 const HEARTBEAT_MS = 100;
 /** Time for which a client writes before and after the signal. */

@@ -13,14 +13,14 @@ import { COMMAND_BYTES, type Cost, type Load, type Pace } from "./engine-costs.t
 const MESSAGES: Readonly<Record<EngineName, Readonly<Record<Pace, number>>>> = {
   // The commit index is sent in an empty append, which is not answered.
   raft: { "at rest": 3, pipelined: 2 },
-  // `chosen`, which is not answered.
+  // Followers learn of the commit from a `chosen` message, which they do not answer.
   paxos: { "at rest": 3, pipelined: 2 },
-  // COMMIT, which is not answered. In the paper it is sent for every proposal, so there are always
-  // three.
+  // Followers learn of the commit from a COMMIT message, which they do not answer. The paper sends a COMMIT for every
+  // proposal, so its count is always three.
   zab: { "at rest": 3, pipelined: 2 },
 };
 
-/** Additional bytes of an encoded command, and of a message without its commands. */
+/** Encoding overhead in bytes: for each command, and for each message apart from its commands. */
 const ENTRY_BYTES = 4;
 const MESSAGE_BYTES = 16;
 

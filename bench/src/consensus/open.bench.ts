@@ -26,7 +26,7 @@ interface Status {
 
 const NAMES = ["a", "b", "c"];
 const SCALE = process.argv.includes("--quick") ? 0.1 : 1;
-/** The busiest load comes first, because it also warms up the compiler. */
+/** The busiest load comes first, because it also warms up the JIT compiler. */
 const LOADS = [
   { callers: 1024, commands: 100_000 },
   { callers: 64, commands: 40_000 },

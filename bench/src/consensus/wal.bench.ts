@@ -29,7 +29,7 @@ function figures(records: number, elapsedMs: number, latencies: number[]): Figur
   return { perSecond: (records * 1000) / elapsedMs, p50: at(0.5), p99: at(0.99) };
 }
 
-/** One record at a time, written into a preallocated file and synced. */
+/** The baseline: writes one record at a time into a preallocated file, and syncs after each record. */
 function floor(directory: string): Promise<Figures> {
   const fd = fs.openSync(path.join(directory, "floor"), "w");
   const size = 8 * 1024 * 1024;
@@ -60,7 +60,9 @@ function floor(directory: string): Promise<Figures> {
   });
 }
 
-/** This many clients, each of which appends its next record when the last one is durable. */
+/**
+ * Measures the log with `inFlight` clients. Each client appends its next record as soon as its previous one is durable.
+ */
 async function groupCommit(directory: string, inFlight: number): Promise<Figures> {
   const record = new Uint8Array(RECORD_BYTES).fill(1);
   const latencies: number[] = [];

@@ -30,7 +30,7 @@ export interface Result {
   /** CPU milliseconds of the best run and of the first. */
   readonly ms?: number;
   readonly firstMs?: number;
-  /** The completed share if the time limit was reached. */
+  /** The fraction of the work that was completed, if the measurement hit its time limit. */
   readonly done?: number;
   readonly bytes?: number;
   readonly touchMs?: number;

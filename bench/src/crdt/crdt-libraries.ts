@@ -9,7 +9,7 @@ export interface Replica {
   splice(at: number, deleted: number, inserted: string): void;
   /** Ends a transaction. */
   commit(): void;
-  /** Makes a range bold, or not. */
+  /** Turns bold formatting on or off for a range of the text. */
   format?(at: number, count: number, bold: boolean): void;
   apply(update: Uint8Array): void;
   applyAll(updates: readonly Uint8Array[]): void;
@@ -253,7 +253,7 @@ const automerge: Library = {
   },
 };
 
-/** A text of this many words, every other one bold, as an update that Yjs reads, too. */
+/** Builds a text of `words` words in which every other word is bold. Returns it as an update that Yjs can also read. */
 export function formattedText(words: number): Uint8Array {
   const doc = new Doc({ client: 7 });
   const runs = Array.from({ length: words }, (_, i) =>

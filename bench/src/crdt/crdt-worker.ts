@@ -18,8 +18,8 @@ function cpuMs(): number {
 }
 
 /**
- * Creates an object and runs `count` operations on it, or fewer if the time limit is reached. Repeated if it is fast:
- * the first run includes compilation, the best one almost none.
+ * Creates an object and times `count` operations on it, or fewer if the time limit is reached. A fast measurement is
+ * repeated, because the first run includes JIT compilation and the best run includes almost none.
  */
 function run<T>(count: number, capMs: number, make: () => T, one: (made: T, i: number) => void): Result {
   let best: Result = {};
@@ -42,7 +42,7 @@ function run<T>(count: number, capMs: number, make: () => T, one: (made: T, i: n
   return best;
 }
 
-/** The median of the second half of many runs. */
+/** Times a function many times, and returns the median of the second half of the runs, when the code is warm. */
 function warm(one: () => void): number {
   const times: number[] = [];
   globalThis.gc?.();
@@ -171,7 +171,7 @@ function pastClients(library: Library, job: Job): Result {
 }
 
 const FORMATTED_WORDS = 32_000;
-/** Edits of formatted text: few enough that the text stays about as long. */
+/** Number of edits to the formatted text. It is small enough that the text's length hardly changes. */
 const FORMATTED_EDITS = 500;
 
 /** Typing, or formatting, near the end of a text with 32,000 formatted runs. */
@@ -183,7 +183,7 @@ function formatted(library: Library, job: Job, isTyping: boolean): Result {
     return replica;
   };
   return run(FORMATTED_EDITS, job.capMs, make, (replica, i) => {
-    // Not always the same place: positions next to the last edit are faster to find.
+    // Vary the position, because a position next to the previous edit is faster to find.
     const at = replica.length - 10 - 5 * (i % 40);
     if (isTyping) replica.splice(at, 0, "x");
     else replica.format!(at, 2, i % 80 < 40);
@@ -191,7 +191,7 @@ function formatted(library: Library, job: Job, isTyping: boolean): Result {
   });
 }
 
-/** The same formatting, received from another replica. */
+/** Measures applying formatting changes to a long formatted text when they arrive from another replica. */
 function remoteFormatting(library: Library, job: Job): Result {
   const bytes = formattedText(FORMATTED_WORDS);
   const updates: Uint8Array[] = [];

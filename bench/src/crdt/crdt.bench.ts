@@ -117,7 +117,10 @@ function figure(value: number | undefined, unit: "ms" | "kB"): string {
  */
 const shortened = new Set<string>();
 
-/** The ratio of a library, marked as a lower bound if it reached the limit or had only a part of the trace. */
+/**
+ * Formats another library's time as a ratio to Yjs. The ratio is marked as a lower bound if the library hit the time
+ * limit or replayed only part of the trace.
+ */
 function peer(library: string, measure: Measure, trace: string, yjs: number | undefined): string {
   const { ms, done } = work(library, measure, trace);
   const isCut = (done !== undefined && done < 1) || shortened.has(`${trace} ${library}`);

@@ -21,7 +21,10 @@ const peer = createRequire(peerFile("libraries", "package.json"));
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 7);
 const ELEMENTS = 2000;
 
-/** Prepares work, which is then measured. All contestants of a row must return the same number. */
+/**
+ * One library's entry in a comparison. The outer function does the setup, and the function it returns is timed. All
+ * contestants in a row must return the same number.
+ */
 type Contestant = () => () => number;
 
 function row(work: string, count: number, contestants: Readonly<Record<string, Contestant>>): Row {
@@ -48,7 +51,7 @@ function clockRows(actors: number): readonly Row[] {
     const entries = Array.from({ length: actors }, (_, i) => [`node-${i}`, i === ahead ? 9 : 5]);
     return JSON.parse(JSON.stringify(Object.fromEntries(entries)));
   };
-  // Ordered clocks need a comparison of all entries, and concurrent ones a new clock.
+  // Comparing ordered clocks has to visit every entry, and merging concurrent clocks has to build a new clock.
   const [old, left, right] = [clock(-1), clock(0), clock(actors - 1)];
   const [ourOld, ourLeft, ourRight] = [old, left, right].map((each) => VersionVector.fromJSON(each));
   const count = Math.ceil(200_000 / actors);
@@ -119,7 +122,7 @@ function collabsSets(): Contestant {
   };
 }
 
-/** The floor: a plain set, which cannot remove. */
+/** The baseline: merging plain sets, which do not support removal. */
 function plainSets(): Contestant {
   const there = JSON.stringify(elementsOf("b"));
   return () => {

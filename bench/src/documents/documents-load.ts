@@ -6,7 +6,7 @@ import * as Y from "yjs";
 import { GENERATED, readTrace } from "../crdt/crdt-traces.ts";
 import { WebSocketClient } from "./websocket.ts";
 
-/** The beginnings of messages of y-protocols. */
+/** The type codes with which y-protocols messages begin. */
 const SYNC = 0;
 const AWARENESS = 1;
 const AUTH = 2;
@@ -17,35 +17,35 @@ const UPDATE = 2;
 const AT_ONCE = 50;
 const WRITERS = 10;
 const STEP_MS = 10;
-/** Edits of a client, for keys. */
+/** Upper bound on a client's number of edits. An edit is identified by the key `client * CLOCKS + clock`. */
 const CLOCKS = 2 ** 21;
-/** A struct with text that has neighbours on both sides. */
+/** The info byte of a Yjs struct that holds text and has both a left and a right neighbour. */
 const LETTER = 0xc4;
 const NO_DELETIONS = 0;
 
 export interface LoadSettings {
   readonly documents: number;
   readonly peoplePerDocument: number;
-  /** Letters of each person in a second. */
+  /** Number of letters that each person types per second. */
   readonly lettersPerSecond: number;
   readonly content: Content;
   /** The protocol of the connections. */
   readonly provider: "y-websocket" | "hocuspocus";
-  /** Whether each letter is followed by the new place of its cursor. */
+  /** Whether each letter is followed by an update of the typist's cursor position. */
   readonly hasCursors?: boolean;
-  /** Time after typing in which a server stores the documents. */
+  /** How long a server needs after the typing has stopped to store the documents. */
   readonly storeMs?: number;
 }
 
 /** The ids of the letters on both sides of a cursor, all by one client. */
 type Cursor = readonly [left: number, right: number];
 
-/** What each document contains before. */
+/** The content of each document before people start typing. */
 export interface Content {
-  /** The client that has written it. */
+  /** The id of the Yjs client that wrote the initial content. */
   readonly client: number;
   readonly update: Uint8Array;
-  /** Where people type. */
+  /** The positions in the text at which people type. */
   readonly places: readonly Cursor[];
 }
 
@@ -54,7 +54,7 @@ class Person {
   /** Resolves when the document has been received. */
   readonly opened: Promise<void>;
   private readonly client: number;
-  /** Begins each message of hocuspocus. */
+  /** The prefix that addresses the document in every Hocuspocus message. */
   private readonly address: Uint8Array;
   private clock = 0;
 
@@ -73,7 +73,7 @@ class Person {
     });
     const received = new Promise<void>((resolve) => (onDocument = resolve));
     this.opened = this.socket.opened.then(() => {
-      // An empty token.
+      // Authenticate with an empty token.
       if (isHocuspocus) this.send([AUTH, 0], Buffer.of());
       this.send([SYNC, STEP_1], Buffer.of(0));
       return received;
@@ -120,7 +120,9 @@ function keysOf(update: Uint8Array): readonly number[] {
   return Y.decodeUpdate(update).structs.map(({ id }) => id.client * CLOCKS + id.clock);
 }
 
-/** A text as one person writes it, with corrections, and a place in it for each of the others. */
+/**
+ * Generates a text as one author would write it, with corrections, and picks a cursor position in it for each person.
+ */
 export function writtenText(people: number, edits: number): Content {
   const doc = new Y.Doc();
   const client = 0;
@@ -170,19 +172,19 @@ export async function timeToOpen(url: string, document: number, settings: LoadSe
 export class DocumentLoad {
   private readonly settings: LoadSettings;
   private readonly people: readonly Person[];
-  /** Updates that were sent, and have not reached all others. */
+  /** Updates that were sent but have not yet reached everyone who has the document open. */
   private readonly pending = new Map<number, { readonly sentMs: number; left: number }>();
   private readonly delays: number[] = [];
-  /** Letters so far, by which people take turns. */
+  /** Number of letters typed so far. It decides who types next, round-robin. */
   private typed = 0;
 
-  /** @param urls - Of the documents' servers, which the people are spread over. */
+  /** @param urls - The URLs of the document servers. The people are spread over them. */
   static async open(urls: readonly string[], settings: LoadSettings): Promise<DocumentLoad> {
     const people: Person[] = [];
     const load = new DocumentLoad(settings, people);
     const { documents, peoplePerDocument } = settings;
     for (let index = 0; index < documents * peoplePerDocument; index++) {
-      // The people of a document are at different servers.
+      // Connect the people who edit the same document to different servers.
       const url = urls[index % urls.length]!;
       const person = new Person(url, index % documents, index + 1, settings, (key) => load.onUpdate(key));
       if (people.push(person) % AT_ONCE === 0) await person.opened;
@@ -196,7 +198,10 @@ export class DocumentLoad {
     this.people = people;
   }
 
-  /** Lets all type for a while. Returns the number of letters, and the delays until all others had them. */
+  /**
+   * Lets everyone type for `ms`. Returns the number of letters typed, and how long each letter took to reach all other
+   * editors.
+   */
   async type(ms: number): Promise<{ readonly letters: number; readonly delays: Float64Array }> {
     const perMs = (this.people.length * this.settings.lettersPerSecond) / 1000;
     this.delays.length = 0;
@@ -228,7 +233,7 @@ export class DocumentLoad {
     this.pending.set(key, { sentMs, left: peoplePerDocument });
   }
 
-  /** All servers send an update to its writer, too. */
+  /** Counts one delivery of an update. Every server that we measure also echoes an update to its author. */
   private onUpdate(key: number): void {
     const pending = this.pending.get(key);
     if (pending === undefined || --pending.left > 0) return;

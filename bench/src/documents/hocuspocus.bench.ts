@@ -37,12 +37,15 @@ const SETTINGS: LoadSettings = {
   hasCursors: true,
   storeMs: 2500,
 };
-/** Time in which nodes close their idle documents. */
+/** How long to wait for the nodes to close their idle documents. */
 const CLOSING_MS = 45_000;
-/** Documents that are opened one after another. */
+/** Number of documents that are opened one after another to measure the time to open. */
 const OPENED = 200;
 
-/** With the default settings, except that editors may be silent while those of other servers type. */
+/**
+ * Source of the Hocuspocus server. It has the default settings, except that it tolerates silent editors, because they
+ * stay idle while the other servers are measured.
+ */
 const HOCUSPOCUS = `
 const { createRequire } = require("node:module");
 const [folder, connectionString, address, port] = process.argv.slice(1);
@@ -58,7 +61,7 @@ const server = new (peer("@hocuspocus/server").Server)({ address, port: Number(p
 pool.query("CREATE TABLE documents (name text PRIMARY KEY, data bytea)").then(() => server.listen()).then(() => console.log("listens"));
 `;
 
-/** A node in a program's own thread and HTTP server, as Hocuspocus is. */
+/** Source of a program that embeds a Quorate node in its own thread and HTTP server, the way Hocuspocus is run. */
 const EMBEDDED = `
 const [entry, dataDir, address, port] = process.argv.slice(1);
 import(entry).then(async ({ Documents }) => {
@@ -95,7 +98,7 @@ async function startHocuspocus(): Promise<Server> {
   return { name: "Hocuspocus", urls: [`ws://${HOST}:${port}`], pids: [child.pid], stop };
 }
 
-/** Opens each of some documents at each server in turn. */
+/** Measures the time to open a document. Each sampled document is opened on every server in turn. */
 async function measureOpening(servers: readonly Server[]): Promise<readonly Row[]> {
   const times = servers.map(() => new Float64Array(OPENED));
   const before = servers.map(({ pids }) => cpuSeconds(pids));
@@ -110,7 +113,7 @@ async function measureOpening(servers: readonly Server[]): Promise<readonly Row[
   }));
 }
 
-// Nodes are started with the program of this process.
+// Nodes are spawned with `process.execPath`, so replacing it makes them run on Node 22.
 process.execPath = peerFile("node-22", "env/bin/node");
 const servers: Server[] = [];
 try {

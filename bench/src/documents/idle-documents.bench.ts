@@ -25,9 +25,9 @@ const PARAGRAPHS = 20;
 const AT_ONCE = 50;
 /** Time for a checkpoint and for the garbage collector, after the node has closed all documents. */
 const SETTLE_MS = 30_000;
-/** No open document is as small. */
+/** Size threshold in bytes that identifies closed documents: an open document is always larger. */
 const CLOSED_BYTES = 1000;
-/** Messages of y-protocols: a question for the whole document, and the beginning of an update. */
+/** Two y-protocols messages: a SyncStep1 that requests the whole document, and the header of an update. */
 const ASK = Buffer.of(0, 0, 1, 0);
 const UPDATE = Buffer.of(0, 2);
 
@@ -36,7 +36,7 @@ for (let i = 0; i < PARAGRAPHS; i++) doc.getText("text").insert(0, randomBytes(7
 const update = Y.encodeStateAsUpdate(doc);
 const edit = Buffer.concat([UPDATE, encode(bytes, update)]);
 
-/** Sends a message to a document, and waits for one with all of its text. */
+/** Sends a message to a document, and waits for a reply that is large enough to contain the document's whole text. */
 async function exchange(url: string, message: Uint8Array): Promise<void> {
   let onText = (): void => {};
   const socket = new WebSocketClient(url, ({ length }) => length >= update.length && onText());

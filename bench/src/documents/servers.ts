@@ -21,9 +21,9 @@ export interface Measured {
   readonly name: string;
   /** Edits per second of processor time, of all processes together. */
   readonly rate: number;
-  /** Of the largest process. */
+  /** Memory of the server's largest process. */
   readonly megabytes: number;
-  /** Milliseconds until all others have an edit. */
+  /** Median time in milliseconds until an edit has reached all other editors. */
   readonly p50: number;
   readonly p99: number;
 }
@@ -46,7 +46,7 @@ export async function measureTyping(
   const loads: DocumentLoad[] = [];
   try {
     loads.push(...(await Promise.all(servers.map(({ urls }) => DocumentLoad.open(urls, settings)))));
-    // To warm up.
+    // Warm up the servers before measuring.
     await Promise.all(loads.map((load) => load.type(roundMs / 2)));
     const rounds = servers.map(() => ({ letters: 0, cpu: 0, p50: [] as number[], p99: [] as number[] }));
     await pause(settings.storeMs ?? 0);

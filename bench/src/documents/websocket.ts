@@ -1,4 +1,4 @@
-/** A WebSocket client (RFC 6455) without the costs of a library, which would be those of a benchmark. */
+/** A minimal WebSocket client (RFC 6455). A library's overhead would distort the benchmark's results. */
 
 import net from "node:net";
 
@@ -7,7 +7,7 @@ const CLOSE = 8;
 const PING = 9;
 const PONG = 10;
 const FINAL = 0x80;
-/** The same for all frames: it must only differ from 0, so that servers have the work of removing it. */
+/** The masking key of all frames. It only has to be nonzero, so that servers do the work of unmasking. */
 const MASK = Buffer.of(1, 2, 3, 4);
 const HEAD_END = "\r\n\r\n";
 

@@ -53,7 +53,7 @@ async function loadDuring(port: number, work: Promise<unknown>): Promise<readonl
     while (state.isRunning) {
       const result = await runLoad({ ...LOAD, host: HOST, port, durationMs: INTERVAL_MS });
       if (result.errors > 0) throw new Error(`${result.errors} puts have failed`);
-      // The copy releases the large buffer of the load.
+      // Copy the latencies, so that the load generator's large buffer can be freed.
       results.push({ ...result, latencies: result.latencies.slice() });
     }
   };

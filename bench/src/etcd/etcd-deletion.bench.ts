@@ -18,7 +18,7 @@ const KEYS = Number(process.env["QUORATE_BENCH_KEYS"] ?? 600_000);
 const ALL = { key: Buffer.from("/registry/"), rangeEnd: Buffer.from("/registry0") };
 const OPTIONS = { timeoutMs: 120_000 };
 const RENEW_EVERY_MS = 10;
-/** Decoding the events would delay the renewals here. */
+/** The watch method without response decoding. Decoding the events in this process would delay the lease renewals. */
 const UNDECODED_WATCH = { ...METHODS.watch, response: { ...METHODS.watch.response, decode: () => ({}) as WatchResponse } };
 
 async function measure(cluster: Cluster): Promise<Row> {
@@ -38,7 +38,7 @@ async function measure(cluster: Cluster): Promise<Row> {
     const sent = performance.now();
     renewals.send({ id });
     const answer = await renewals.responses.next();
-    // etcd was seen to end the stream.
+    // Reopen the stream if the server has closed it, which we have seen etcd do.
     if (answer.done === true) renewals = client.stream(METHODS.leaseKeepAlive);
     else term = answer.value.header!.raftTerm;
     slowestMs = Math.max(slowestMs, performance.now() - sent);

@@ -40,7 +40,8 @@ export async function measure(
   const result: LoadResult = await runLoad(load);
   const syncs = (await cluster.syncs()) - syncsBefore;
   const cpu = cpuSeconds(cluster.pids()) - before;
-  // A store that has reached its quota rejects puts much faster than it executes them.
+  // Count only successful calls, because a store that has reached its quota rejects puts much faster than it executes
+  // them.
   const succeeded = result.calls - result.errors;
   return {
     perSecond: succeeded / result.seconds,
@@ -52,7 +53,9 @@ export async function measure(
   };
 }
 
-/** The measurement with the median throughput; of two the better one. */
+/**
+ * Returns the round with the median throughput. With an even number of rounds, it picks the faster of the middle two.
+ */
 export function typical(rounds: readonly Measured[]): Measured {
   return rounds.toSorted((a, b) => a.perSecond - b.perSecond)[rounds.length >> 1]!;
 }

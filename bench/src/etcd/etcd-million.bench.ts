@@ -19,7 +19,7 @@ const KEYS = Number(process.env["QUORATE_BENCH_KEYS"] ?? 1_000_000);
 const VALUE_BYTES = 100;
 const SETTLE_MS = 5000;
 
-/** Milliseconds until each member has answered a linearizable read. */
+/** Restarts the cluster, and returns the milliseconds until every member has answered a linearizable read. */
 async function restart(cluster: Cluster): Promise<number> {
   await cluster.restart();
   const began = performance.now();
@@ -36,7 +36,7 @@ async function answers(cluster: Cluster, node: number): Promise<void> {
       connection.close();
       if (response?.count === 1) return;
     } catch {
-      // It does not listen yet.
+      // The member is not listening yet, so try again.
     }
     await pause(20);
   }

@@ -33,15 +33,15 @@ export class SoakLoad {
   private readonly connections: readonly GrpcConnection[];
   private readonly loops: Promise<void>[] = [];
   private isStopping = false;
-  /** Number of calls so far, which chooses the member of the next one. */
+  /** Number of calls so far. It picks the member for the next call, round-robin. */
   private turn = 0;
 
-  /** @param connections - One for each member. */
+  /** @param connections - One connection to each member. */
   constructor(connections: readonly GrpcConnection[]) {
     this.connections = connections;
   }
 
-  /** @param perSecond - Requests for keys, of all clients together. */
+  /** @param perSecond - The total rate of key requests over all clients. */
   start(perSecond: number): void {
     for (let i = 0; i < WATCHERS; i++) void this.watch(`soak/${i % WRITERS}/`);
     for (let i = 0; i < WRITERS; i++) this.repeat((1000 * WRITERS) / perSecond, () => this.useKey(i));
@@ -72,7 +72,10 @@ export class SoakLoad {
     if (!this.isStopping) this.errors++;
   }
 
-  /** Runs a step at a mean interval. After slow steps the next ones follow at once, to make up for at most a second. */
+  /**
+   * Runs a step repeatedly, `intervalMs` apart on average. After slow steps it catches up by running the next ones
+   * immediately, but it makes up for at most one second.
+   */
   private repeat(intervalMs: number, step: () => Promise<void>): void {
     const loop = async (): Promise<void> => {
       let dueMs = performance.now();
@@ -111,7 +114,7 @@ export class SoakLoad {
     if (Math.random() < 0.5) await this.call(METHODS.leaseRevoke, { id });
   }
 
-  /** The lock of npm etcd3: one key with a lease, and no queue. */
+  /** Tries to take a lock the way the npm package etcd3 does: with a single leased key and no queue of waiters. */
   private async tryLock(): Promise<void> {
     const { id } = await this.call(METHODS.leaseGrant, METHODS.leaseGrant.request.create({ ttl: 10 }));
     const key = bytesOf("soak-lock");

@@ -31,7 +31,7 @@ async function peaksOfMinute(cluster: Cluster): Promise<readonly number[]> {
   return peaks;
 }
 
-/** Returns the columns of one server for each minute. */
+/** Runs the load against one cluster, and returns a row of results for each minute. */
 async function soak(cluster: Cluster): Promise<readonly Row[]> {
   const { name, ports } = cluster;
   const load = new SoakLoad(await Promise.all(ports.map((_, node) => connect(cluster, node))));

@@ -30,7 +30,7 @@ class Watchers {
   private left = 0;
   private onLast = (): void => {};
 
-  /** Resolves when all have been created. */
+  /** Opens the watchers, and resolves when the server has created all of them. */
   async open(cluster: Cluster, connections: number, targetOf: (i: number) => Partial<WatchCreateRequest>): Promise<this> {
     const leader = await cluster.leader();
     const each = WATCHERS / connections;
@@ -45,7 +45,7 @@ class Watchers {
     return this;
   }
 
-  /** Resolves when each has received an event. */
+  /** Resolves when every watcher has received an event. */
   expect(): Promise<void> {
     this.left = WATCHERS;
     return new Promise((resolve) => (this.onLast = resolve));
@@ -76,7 +76,7 @@ function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }
 
-/** Microseconds of the leader's processor time for a put of one of 64 clients. */
+/** Measures the leader's CPU time per put, in microseconds, under a load of 64 clients. */
 async function putCost(cluster: Cluster): Promise<number> {
   const leader = await cluster.leader();
   const pids = [cluster.pids()[leader]!];
@@ -95,7 +95,7 @@ async function besideOthers(cluster: Cluster): Promise<Row> {
     const watchers = await new Watchers().open(cluster, 10, prefixOf);
     beside.push(await putCost(cluster));
     watchers.close();
-    // The server removes them during this load.
+    // Run an unmeasured load to give the server time to remove the closed watchers.
     await putCost(cluster);
   }
   return {

@@ -15,7 +15,7 @@ export interface Call {
   readonly request: Uint8Array;
 }
 
-/** One call, or those that each client repeats, one after the other. */
+/** What the clients send: either one call for all of them, or a sequence of calls that each client repeats. */
 type Calls = Call | { readonly callsOf: (client: number) => readonly Call[] };
 
 export type LoadOptions = Calls & {
@@ -32,7 +32,7 @@ export interface LoadResult {
   readonly calls: number;
   readonly errors: number;
   readonly seconds: number;
-  /** In milliseconds, unordered. */
+  /** The calls' latencies in milliseconds, unsorted. */
   readonly latencies: Float64Array;
 }
 
@@ -55,7 +55,7 @@ const EMPTY = new Uint8Array(0);
 const METHOD_AND_SCHEME = Buffer.of(0x83, 0x86);
 const LITERAL_PATH = Buffer.of(0x04);
 const LITERAL_TO_INDEX = Buffer.of(0x40);
-/** The three entries of the dynamic table, oldest first. */
+/** HPACK references to the three entries of the dynamic table, oldest first. */
 const INDEXED_FIELDS = Buffer.of(0xc0, 0xbf, 0xbe);
 
 /** Runs one load to its end. */
@@ -132,7 +132,7 @@ class Connection {
   private readonly open = new Map<number, { client: number; at: number; answered: boolean }>();
   private rest: Buffer = Buffer.alloc(0);
   private readonly out = new Writer();
-  /** When the last chunk has arrived, which also starts the next calls. */
+  /** The arrival time of the latest chunk. It also serves as the start time of the calls that are sent in response. */
   private nowMs = 0;
 
   static async open(

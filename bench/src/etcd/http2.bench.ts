@@ -20,7 +20,7 @@ const host = "127.0.0.1";
 const path = "/bench.Echo/Call";
 const RESPONSE = Buffer.alloc(12);
 
-/** Each resolves to its port. */
+/** Functions that start each kind of server and resolve to its port. */
 const SERVERS: Readonly<Record<string, () => Promise<number>>> = {
   async "@quorate/grpc"() {
     const server = new GrpcServer({});
@@ -30,7 +30,7 @@ const SERVERS: Readonly<Record<string, () => Promise<number>>> = {
   async "node:http2"() {
     const framed = Buffer.concat([Buffer.of(0, 0, 0, 0, RESPONSE.length), RESPONSE]);
     const server = http2.createServer().on("stream", (stream: http2.ServerHttp2Stream) => {
-      // The load ends by closing its connections.
+      // Ignore stream errors, because the load generator stops by closing its connections.
       stream.on("error", () => {});
       stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
       stream.respond({ "content-type": "application/grpc" }, { waitForTrailers: true });

@@ -47,20 +47,20 @@ function compare<T extends object>(codec: MessageCodec<T>, values: Partial<T>, c
 }
 
 function schemaOf(codec: { readonly name: string }): library.DescMessage {
-  // Only the fields of the codec are read.
+  // The cast is safe because `describe` only reads the codec's field definitions.
   const request = codec as DescribedMethod["request"];
   const method = { path: "/bench.Any/Call", request, response: request, clientStreams: false, serverStreams: false };
   const { files } = describe([method], names);
   const file = (name: string) => {
     const decoded = library.fromBinary(FileDescriptorProtoSchema, files.get(name)!);
-    // A compiler of .proto files would add these names.
+    // Fill in the JSON names, which a .proto compiler would normally add.
     for (const field of decoded.messageType.flatMap((each) => each.field)) field.jsonName = field.name;
     return decoded;
   };
   return library.createFileRegistry(file("etcdserverpb.proto"), file).getMessage(codec.name)!;
 }
 
-/** The fastest of five rounds. */
+/** Returns the CPU time of `work` in microseconds, from the fastest of five rounds. */
 function microseconds(work: () => unknown, count: number): number {
   const rounds = Array.from({ length: 5 }, () => {
     const start = process.cpuUsage();

@@ -25,7 +25,7 @@ const LOADS = [
 
 type Endpoints = Readonly<Record<"leader" | "follower", string>>;
 
-/** Returns the term of the response, or undefined for an error. */
+/** Puts a value of the given size. Returns the Raft term in the response, or undefined if the put failed. */
 async function put(endpoint: string, bytes: number): Promise<number | undefined> {
   const body = JSON.stringify({ key: btoa("key"), value: "AAAA".repeat(Math.ceil(bytes / 3)) });
   const response = await fetch(`http://${endpoint}/v3/kv/put`, { method: "POST", body });
@@ -78,7 +78,10 @@ class RoutedEtcd extends EtcdCluster {
     await this.network.close();
   }
 
-  /** Requests without a sender are probes and questions about the version. */
+  /**
+   * Routes a peer connection through its sender's link. Probes and version requests name no sender, so they use the
+   * first other member's link.
+   */
   private route(client: net.Socket, head: Buffer, to: string): void {
     const port = Number(/^x-peerurls:.*:(\d+)/im.exec(head.toString("latin1"))?.[1]);
     const others = this.names.filter((name) => name !== to);

@@ -20,14 +20,14 @@ import { report, type Row } from "../report.ts";
 const BLOCKS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 300);
 const WRITES = 1000;
 const READS = 300;
-/** Of a full branch, a sparse one, and the leaf of an account. */
+/** Sizes of three typical trie nodes: a full branch, a sparse branch, and an account's leaf. */
 const NODE_BYTES = [532, 147, 110];
 
 type Node = readonly [key: string, value: Uint8Array];
 
 interface Database {
   get(key: string): unknown;
-  /** Durable when it resolves. */
+  /** Writes a batch of trie nodes, and resolves when they are durable. */
   write(nodes: readonly Node[]): Promise<unknown>;
   close(): Promise<void>;
 }

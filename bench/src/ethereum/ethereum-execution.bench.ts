@@ -14,9 +14,12 @@ import { report, type Row } from "../report.ts";
 import { type EthereumNode, startNodes } from "./ethereum-nodes.ts";
 import { signTransfers, tokenDeployment } from "./ethereum-transactions.ts";
 
-/** 100 calls of 36 bytes. Without a deployed Multicall3 the results are returned as code, which has at most 24 KiB. */
+/**
+ * Size of one multicall batch: 100 calls of 36 bytes. Without a deployed Multicall3, the results are returned as
+ * contract code, which is limited to 24 KiB.
+ */
 const BATCH_BYTES = 3600;
-/** Counts down from 190,000, for 26 gas a pass. */
+/** EVM bytecode of a loop that counts down from 190,000 and costs 26 gas per iteration. */
 const LOOP = "0x6202e6305b600190038060045700";
 
 const [deployment] = await signTransfers(1, 0, tokenDeployment());

@@ -26,7 +26,7 @@ function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Without the files of the database, which the system maps into the memory. */
+/** Measures the processes' anonymous memory, which excludes the memory-mapped database files. */
 function ownMegabytes(pids: readonly number[]): number {
   const sizes = pids.map((pid) => {
     const [, kilobytes] = /RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))!;
@@ -40,7 +40,7 @@ async function serves(node: EthereumNode, least: number): Promise<void> {
   while ((await height().catch(() => -1)) < least) await pause(POLL_MS / 5);
 }
 
-/** Sends transfers at the rate, and returns the milliseconds after which each was final. */
+/** Sends `RATE` transfers per second, and returns the milliseconds that each transfer took to become final. */
 async function load(nodes: readonly EthereumNode[], onSecond: (second: number) => void) {
   const perBatch = RATE / BATCHES;
   const times = new Float64Array(RATE * SECONDS);
@@ -67,7 +67,7 @@ async function load(nodes: readonly EthereumNode[], onSecond: (second: number) =
       const own = transfers.slice(batch * perBatch, (batch + 1) * perBatch);
       times.fill(performance.now(), sent, (sent += perBatch));
       await nodes[batch % nodes.length]!.callAll("eth_sendRawTransaction", own.map(({ raw }) => [raw]));
-      // A few at a time, so that this process observes the chain meanwhile.
+      // Sign only a few transfers at a time, so that this process can keep observing the chain in between.
       next.push(...(await signTransfers(perBatch, (second + 1) * RATE + batch * perBatch)));
     }
     transfers = next;
@@ -86,7 +86,10 @@ function slowestSeconds(times: Float64Array): string {
   return slowest.map(({ second, ms }) => `${second}: ${Math.round(ms)}`).join(", ");
 }
 
-/** How often a height needed another round, since the nodes started: each time, no block was decided before a timeout. */
+/**
+ * Returns the number of extra consensus rounds since the nodes started. An extra round begins when no block is decided
+ * before a timeout.
+ */
 async function furtherRounds(port: number): Promise<number> {
   const text = await (await fetch(`http://${HOST}:${port}/metrics`)).text();
   return Number(/_events_total\{group="ethereum",type="round"\} (\d+)/.exec(text)?.[1] ?? 0);

@@ -1,4 +1,4 @@
-/** Nodes for development, each a process. */
+/** Starts Ethereum development nodes for the benchmarks, each in its own process. */
 
 import { EthereumPeer } from "@quorate/testkit/peers/ethereum";
 import { hasPeer } from "@quorate/testkit/peers/installed";
@@ -40,7 +40,11 @@ export class EthereumNode {
   }
 }
 
-/** This project's node, that of `--beside`, and Hardhat's if it is installed. @param intervalMs - Between blocks; default: a block for each transaction. */
+/**
+ * Starts this project's node, the node of the `--beside` checkout, and Hardhat's node if it is installed.
+ *
+ * @param intervalMs - Time between blocks. By default, each transaction gets its own block.
+ */
 export async function startNodes(intervalMs?: number): Promise<readonly EthereumNode[]> {
   const nodes = [await ours("quorate", intervalMs)];
   if (OTHER_CHECKOUT !== undefined) nodes.push(await ours("beside", intervalMs, OTHER_CHECKOUT));

@@ -20,7 +20,7 @@ export const CHAIN_ID = 31_337;
 /** The first funded account of Hardhat and of this project. */
 const wallet = new Wallet("0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80");
 const RECIPIENT = "0x00000000000000000000000000000000000000aa";
-/** transfer(address,uint256) */
+/** The function selector of `transfer(address,uint256)`. */
 const TRANSFER = "0xa9059cbb";
 const TOKEN = new URL("../../../services/ethereum/dist/clients/token.fixture.js", import.meta.url);
 
@@ -40,7 +40,7 @@ export async function signTransfers(
   return signed;
 }
 
-/** The token of the service's tests. */
+/** Returns the fields of a transaction that deploys the token contract from the Ethereum service's tests. */
 export function tokenDeployment(): Fields & { readonly value: bigint } {
   const [bytecode = ""] = /0x60[0-9a-f]{500,}/.exec(readFileSync(TOKEN, "utf8")) ?? [];
   return { to: null, data: bytecode + word(10n ** 18n), gasLimit: 2_000_000, value: 0n };

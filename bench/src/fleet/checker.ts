@@ -3,13 +3,13 @@
 import { ownKey, SHARED_KEY } from "./protocol.ts";
 
 export class FleetChecker {
-  /** A sentence for each loss. */
+  /** A description of each lease, session or event that was lost. */
   readonly losses: string[] = [];
   private onFailed!: () => void;
-  /** Resolves at the first loss of a client. */
+  /** Resolves as soon as any client loses something. */
   readonly failed: Promise<void> = new Promise((resolve) => (this.onFailed = resolve));
   private readonly reportsEachVersion: boolean;
-  /** For each client, the latest version that it has of each of its keys. */
+  /** For each client, the latest version it has seen of each key that it watches. */
   private readonly seen: readonly Map<string, number>[];
   /** The version of each key after its last acknowledged change. */
   private readonly written = new Map<string, number>();
@@ -38,7 +38,7 @@ export class FleetChecker {
     this.onFailed();
   }
 
-  /** The first client that lacks an acknowledged change, as a sentence. */
+  /** Describes the first client that has not yet seen an acknowledged change, or is undefined if all are up to date. */
   get lagging(): string | undefined {
     for (const [client, seen] of this.seen.entries()) {
       for (const [key, version] of seen) {

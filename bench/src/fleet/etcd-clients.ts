@@ -42,7 +42,10 @@ export const etcd: Protocol = {
 class EtcdClient implements Client {
   private readonly options: ClientOptions;
   private readonly link: Link<GrpcConnection>;
-  /** The revision after the last event of each key. Empty until the first watchers exist. */
+  /**
+   * For each key, the revision at which its watcher resumes after a reconnect. Empty until the first watchers are
+   * created.
+   */
   private readonly next = new Map<string, number>();
 
   constructor(options: ClientOptions) {

@@ -26,7 +26,7 @@ const { values } = parseArgs({ options, strict: false });
 const clients = Number(values.clients);
 if (!Number.isInteger(clients) || clients < 1) throw new Error("--clients needs a whole number");
 
-/** The processor time of all phases, and the most memory after one of them. */
+/** Sums up a run: the total CPU time of all phases, and the highest memory at the end of any phase. */
 function totalOf({ phases }: FleetResult) {
   return {
     name: "all",
@@ -64,7 +64,7 @@ for (const [service, systems] of Object.entries(SYSTEMS)) {
     rows.push(...rowsOf(server, result, original));
     const { losses } = result;
     if (losses.length > 0) console.error(`${server}: ${losses.length} losses, first ${losses[0]}`);
-    // A run that has ended early is no basis for ratios.
+    // A run with losses ends early, so it cannot serve as the baseline for ratios.
     if (server === "original") original = losses.length === 0 ? result : undefined;
     else if (losses.length > 0) process.exitCode = 1;
   }

@@ -1,6 +1,7 @@
 /**
- * A fleet of clients on connections of their own, each with a lease or session, a registration, a watch of its own and
- * one that all share. Keys change while the clients of a killed member reconnect, and then all must get the changes.
+ * A load test with many clients. Each client has its own connection, a lease or session, a registration, a watch on its
+ * own key and a watch on a shared key. The keys change while the clients of a killed member reconnect, and every client
+ * must still receive the changes.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -14,14 +15,14 @@ import type { System } from "./systems.ts";
 
 export interface FleetOptions {
   readonly clients: number;
-  /** Of each lease or session; whole seconds. */
+  /** Time to live of each lease or session. It must be a whole number of seconds. */
   readonly ttlMs: number;
 }
 
 export interface Phase {
   readonly name: string;
   readonly seconds: number;
-  /** Of all members together. */
+  /** CPU time of all members together during the phase. */
   readonly cpuSeconds: number;
   /** Resident memory of all members together at the end of the phase. */
   readonly megabytes: number;
@@ -29,18 +30,18 @@ export interface Phase {
 
 export interface FleetResult {
   readonly phases: readonly Phase[];
-  /** A sentence for each lost lease, session or event. */
+  /** A description of each lost lease, session or event. */
   readonly losses: readonly string[];
 }
 
 const MEMBERS = [0, 1, 2];
-/** Clients that join at the same time, and changes in flight. */
+/** Limit on concurrency: how many clients join at once, and how many changes are in flight. */
 const AT_ONCE = 250;
-/** A change that a client lacks after this time is lost. */
+/** A change counts as lost if a client has not received it within this time. */
 const EVENT_MS = 90_000;
 const PHASE_MS = 600_000;
 const POLL_MS = 100;
-/** A lease or session that is not renewed ends at most so much later than its time to live. */
+/** The longest time for which a lease or session that is not renewed may outlive its time to live. */
 const EXPIRY_MS = 3000;
 
 export class Fleet {
@@ -72,7 +73,7 @@ export class Fleet {
     );
   }
 
-  /** Ends with the first phase that has a loss. */
+  /** Runs the phases in order, and stops after the first phase in which a client loses something. */
   async run(): Promise<FleetResult> {
     const { system, operator, clients, checker } = this;
     try {
@@ -115,7 +116,7 @@ export class Fleet {
     }
   }
 
-  /** Kills a member, changes all keys, and starts it again. */
+  /** Kills a member, changes all keys while it is down, and restarts it. */
   private async changeWithout(member: number): Promise<void> {
     const process = this.system.process(member);
     this.killedSeconds += cpuSeconds([process.pid]);
@@ -131,7 +132,10 @@ export class Fleet {
     await this.changeWithout(follower);
   }
 
-  /** Waits until a lease or session without renewals would have ended, and counts the registrations. */
+  /**
+   * Waits long enough for any lease or session that was not renewed to expire, then checks that no registration is
+   * missing.
+   */
   private async outlive(): Promise<void> {
     await pause(this.ttlMs + EXPIRY_MS);
     const missing = this.clients.length - (await this.operator.registered());

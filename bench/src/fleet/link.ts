@@ -1,4 +1,4 @@
-/** A client's connection to one of the members, which is replaced when it ends. */
+/** A client's connection to one of the members. When the connection closes, the link reconnects to another member. */
 
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -7,7 +7,7 @@ interface Connection {
   close(): void;
 }
 
-/** As in Java's client of ZooKeeper, the pause before another attempt is random, up to this. */
+/** Upper bound of the random delay before a reconnect, as in ZooKeeper's Java client. */
 const RETRY_MS = 1000;
 
 export class Link<C extends Connection> {
@@ -57,7 +57,7 @@ export class Link<C extends Connection> {
   }
 }
 
-/** Does not keep the process alive. */
+/** Sleeps without keeping the process alive. */
 export function pause(ms: number): Promise<void> {
   return sleep(ms, undefined, { ref: false });
 }

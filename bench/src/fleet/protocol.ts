@@ -1,9 +1,12 @@
-/** What a fleet does with a coordination service, whatever its protocol. */
+/**
+ * The operations that the fleet benchmark needs from a coordination service. They are implemented for etcd and for
+ * ZooKeeper.
+ */
 
 export const SHARED_KEY = "/shared";
 /** The parent of all registrations. */
 export const REGISTRY = "/registry";
-/** Stands for a client's address and labels, and for a configuration. */
+/** A dummy value that stands in for a client's address and labels, or for a configuration. */
 export const VALUE: string = "x".repeat(100);
 /** Timeout of a handshake or a call. */
 export const CALL_MS = 15_000;
@@ -16,7 +19,7 @@ export function ownKey(client: number): string {
 export interface ClientOptions {
   readonly endpoints: readonly string[];
   readonly number: number;
-  /** Of the lease or session. */
+  /** Time to live of the client's lease or session. */
   readonly ttlMs: number;
   /** Reports the version of a watched key: the number of its changes. */
   readonly onVersion: (key: string, version: number) => void;
@@ -24,18 +27,18 @@ export interface ClientOptions {
   readonly onLoss: (what: string) => void;
 }
 
-/** Has one connection at a time, and renews its lease or session until it is closed. */
+/** One client of the fleet. It has one connection at a time, and renews its lease or session until it is closed. */
 export interface Client {
   /** Registers the client below {@link REGISTRY}, and watches its own key and the shared one. */
   join(): Promise<void>;
   close(): void;
 }
 
-/** Its calls are repeated until they succeed. */
+/** The administrator that changes the keys which the fleet watches. It retries each call until the call succeeds. */
 export interface Operator {
   /** Creates what the clients need. */
   prepare(): Promise<void>;
-  /** Resolves to the new version of the key. */
+  /** Writes to a key, and resolves to the key's new version. */
   change(key: string): Promise<number>;
   /** The number of registrations. */
   registered(): Promise<number>;

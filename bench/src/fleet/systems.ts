@@ -1,4 +1,7 @@
-/** Three members of etcd or ZooKeeper, ours or the original's, behind one interface. Members are numbered from 0. */
+/**
+ * A common interface for three-member etcd and ZooKeeper clusters, run either by Quorate or by the original server.
+ * Members are numbered from 0.
+ */
 
 import { Cluster } from "@quorate/testkit/cluster";
 import { EtcdCluster } from "@quorate/testkit/peers/etcd";
@@ -14,7 +17,7 @@ export interface System {
   readonly endpoints: readonly string[];
   process(member: number): Program;
   leader(): Promise<number>;
-  /** Starts a member that has ended, and waits until it serves. */
+  /** Restarts a member whose process has exited, and waits until it serves. */
   start(member: number): Promise<void>;
   keepLogs(): string;
   stop(): Promise<void>;

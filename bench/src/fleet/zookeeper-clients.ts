@@ -45,7 +45,7 @@ class ZooKeeperClient implements Client {
   private readonly link: Link<zk.ClientConnection>;
   private session: zk.SessionKey | undefined;
   private lastZxid = 0;
-  /** Receives the next event of each path. */
+  /** For each path, the callback for its next watch event. */
   private readonly listeners = new Map<string, () => void>();
   /** The paths with a watch that has not fired. */
   private readonly watched = new Set<string>();
@@ -102,7 +102,7 @@ class ZooKeeperClient implements Client {
     }
   }
 
-  /** Resolves after the first read, and reads again after each event. */
+  /** Watches a path: reads it, and reads it again after each event. Resolves after the first read. */
   private async watch(path: string): Promise<void> {
     const fired = new Promise<void>((resolve) => this.listeners.set(path, resolve));
     const { body } = await this.call(zk.read("getData", path, true));
@@ -121,7 +121,7 @@ class ZooKeeperClient implements Client {
   }
 }
 
-/** @throws Error for any code but that of a creation that was repeated */
+/** @throws Error for every error code except `nodeExists`, which a retried create can return */
 async function request(connection: zk.ClientConnection, operation: zk.Operation): Promise<zk.Reply> {
   const reply = await connection.request(operation);
   if (reply.code !== zk.Code.ok && reply.code !== zk.Code.nodeExists) throw new Error(`code ${reply.code}`);

@@ -21,7 +21,7 @@ interface State {
   readonly decided: "nothing" | "commit" | "abort";
 }
 
-/** Gray and Lamport's TwoPhase, action by action. */
+/** The successors of a state in Gray and Lamport's TwoPhase specification, one for each enabled action. */
 function* successors(s: State): Iterable<State> {
   if (s.manager === "init") {
     yield { ...s, manager: "aborted", decided: "abort" };
@@ -67,7 +67,7 @@ function overObjects(): number {
   return seen.size;
 }
 
-// Bits: two for each resource manager, then the received votes, the sent votes, and the decision.
+// Bit layout of a state: two bits for each resource manager, then the received votes, the sent votes, and the decision.
 const KNOWN = 2 * RESOURCES;
 const SAID = 3 * RESOURCES;
 const DECISION = 2 ** (4 * RESOURCES);

@@ -34,7 +34,10 @@ class Gossip implements Process<GossipVocabulary> {
 
 const NEIGHBOURS = 20;
 
-/** A cluster in which one node has a higher number than the others: the size of the cluster. */
+/**
+ * Creates a simulated gossip cluster. One node starts with the highest number, which equals `size`, and spreads it to
+ * the others.
+ */
 export function crowd(size: number): Simulation<GossipVocabulary, Gossip> {
   const nodes = Array.from({ length: size }, (_, i) => `n${i}`);
   const random = new Random(7);

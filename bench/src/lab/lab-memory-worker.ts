@@ -21,7 +21,7 @@ import { subjectNamed } from "@quorate/specs";
 import { crowd } from "./gossip-crowd.ts";
 import type { MemoryJob, Workload } from "./lab-memory.ts";
 
-/** Longer than any measurement. */
+/** A simulated duration that no measurement reaches, so the run is effectively endless. */
 const WITHOUT_END_MS = 1e12;
 
 class Samples {
@@ -34,7 +34,7 @@ class Samples {
     this.next = events[0]!;
   }
 
-  /** Called with the number of events so far. */
+  /** Samples the memory if the next measuring point has been reached. `steps` is the number of events so far. */
   after(steps: number): void {
     if (steps < this.next) return;
     globalThis.gc!();
@@ -100,7 +100,7 @@ type TestVocabulary = SyncVocabulary<number, ValueOf<typeof board>>;
 const REPLICAS: readonly NodeId[] = ["a", "b", "c", "d"];
 const CONFIG = { ...SYNC_DEFAULTS, gossipMs: 100, recentBytes: 1_500 };
 
-/** Frozen, like all editors, so that copies of a process share it. */
+/** The editor is frozen, like all editors, so that copies of a process share it instead of cloning it. */
 const editor = Object.freeze({
   apply({ votes, names }: Board, command: number): void {
     votes.increment(command);

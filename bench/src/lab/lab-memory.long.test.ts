@@ -5,7 +5,10 @@ import { memoryOf, type Workload } from "./lab-memory.ts";
 
 const EVENTS = 100_000;
 const TIMES = 8;
-/** Before memory was bounded, the same runs grew by 20 MiB and more. */
+/**
+ * The most by which a run's memory may grow. Before the simulator bounded its memory, these runs grew by 20 MiB or
+ * more.
+ */
 const MOST_BYTES = 6 << 20;
 
 function subject(name: string, settings: { readonly [name: string]: number }): Workload {

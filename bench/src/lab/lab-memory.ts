@@ -6,10 +6,10 @@ import { fileURLToPath } from "node:url";
 
 import { catalogue } from "@quorate/specs";
 
-/** A run without an end. */
+/** An endless simulation whose memory is measured. */
 export type Workload =
   | {
-      /** A subject in {@link catalogue}. */
+      /** A protocol under test (a "subject") from the lab's {@link catalogue}. */
       readonly type: "subject";
       readonly subject: string;
       readonly scenario: string;
@@ -27,7 +27,9 @@ export interface MemoryJob {
   readonly events: readonly number[];
 }
 
-/** Lower limits for protocols with a high bound on their own state, such as ten thousand sessions. */
+/**
+ * Settings that lower a protocol's limits on its own state where the default is high, such as ten thousand sessions.
+ */
 const SETTINGS: { readonly [subject: string]: { readonly [name: string]: number } } = {
   replica: { nodes: 5, sessions: 100 },
 };
@@ -66,7 +68,8 @@ export function workloadText(workload: Workload): string {
 }
 
 /**
- * Bytes in use after each of the job's numbers of events, after a garbage collection.
+ * Runs the job in a separate process. Returns the bytes in use at each of the job's event counts, measured after a
+ * garbage collection.
  * @throws Error with the output of the process if it failed.
  */
 export function memoryOf(job: MemoryJob): readonly number[] {

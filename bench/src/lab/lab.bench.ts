@@ -29,7 +29,7 @@ function measure(work: () => { readonly events: number; readonly simulatedMs: nu
   return { ...done, seconds: (user + system) / 1e6 };
 }
 
-/** Runs seeds of one scenario until there were enough events. */
+/** Runs one scenario with seed after seed, until the runs total at least `enough` events. */
 function fleet(scenario: string, nodes: number, enough: number): Measured {
   const subject: Subject = raft;
   return measure(() => {
@@ -53,7 +53,7 @@ function gossip(size: number): Measured {
   });
 }
 
-/** Time in seconds for this many events in a heap that holds a hundred at a time. */
+/** The baseline: the seconds needed to push and pop `events` items in a binary heap that holds a hundred at a time. */
 function floor(events: number): number {
   const heap: number[] = [];
   const random = new Random(1);

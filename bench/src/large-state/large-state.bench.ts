@@ -55,7 +55,7 @@ async function measure(server: Server, shape: Shape): Promise<Figures> {
   return { ...figures, "restart, CPU s": restart, "new member, CPU s of both": join };
 }
 
-/** In calls of the process, whatever reaches the disk. */
+/** Returns the bytes that the process has passed to write calls, whether or not they reached the disk. */
 function writtenBytes(pid: number): number {
   return Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, "utf8"))![1]);
 }

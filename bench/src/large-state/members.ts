@@ -11,16 +11,16 @@ import { HOST, nextPortBase } from "../clusters.ts";
 const QUOTA = String(2 ** 35);
 
 export interface Server {
-  /** `host:port` for clients, of the first and the second member. */
+  /** The client addresses (`host:port`) of the first and the second member. */
   readonly endpoints: readonly [string, string];
-  /** Starts the first member, with the data that it has. */
+  /** Starts the first member, keeping any data from an earlier start. */
   readonly launch: () => Program;
-  /** Adds and starts the second one, as a learner. */
+  /** Adds the second member as a learner, and starts it. */
   readonly join: () => Promise<Program>;
   readonly stop: () => Promise<void>;
 }
 
-/** @param checkout - Of the program, if it is not this one. */
+/** @param checkout - Another checkout of this repository whose `quorate` command runs instead of ours. */
 export function quorateServer(checkout?: string): Server {
   const nodes = new Cluster({
     names: ["n1"],
@@ -46,7 +46,8 @@ export function quorateServer(checkout?: string): Server {
 
 export function etcdServer(): Server {
   const place = { host: HOST, portBase: nextPortBase() };
-  // With the default of 100,000, the entries in memory alone would take a gigabyte.
+  // Lower etcd's snapshot count, because with the default of 100,000 its in-memory log entries alone would take a
+  // gigabyte.
   const flags = ["--snapshot-count", "10000", "--quota-backend-bytes", QUOTA, "--log-level", "error"];
   const first = new EtcdCluster({ ...place, flags });
   const joining = [...flags, "--initial-cluster-state", "existing"];

@@ -10,9 +10,9 @@ import { until } from "@quorate/testkit/wait";
 
 import { keyOf } from "../etcd/etcd-fill.ts";
 
-/** Of the values in one request. */
+/** Total size of the values in one request. */
 const REQUEST_BYTES = 10_000;
-/** Each poll opens a connection, which counts as work of the server that is measured. So polls are rare. */
+/** Polls are rare, because each poll opens a connection and so adds work for the server under measurement. */
 const POLL_MS = 250;
 const CALLS_AT_ONCE = 16;
 const CALL = { timeoutMs: 1_800_000 };
@@ -23,7 +23,7 @@ export interface Shape {
 }
 
 export class Work {
-  /** Of the last write. */
+  /** The revision of the last write. */
   revision = 0;
   private readonly endpoint: string;
   private readonly shape: Shape;

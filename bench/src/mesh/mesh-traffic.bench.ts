@@ -11,7 +11,10 @@ import { MeshCrowd } from "@quorate/specs/mesh";
 import { report } from "../report.ts";
 
 const CHANGES = 30;
-/** Time between changes: each has spread, and the digests have been compared, before the next one. */
+/**
+ * Time between changes. It is long enough for a change to spread, and for members to compare digests, before the next
+ * change.
+ */
 const GAP_MS = 2000;
 const IDLE_MS = 120_000;
 
@@ -26,7 +29,10 @@ function settled(size: number, elements: number): MeshCrowd {
   return crowd;
 }
 
-/** SWIM does not carry changes, and its rare exchanges of all members would only add noise. */
+/**
+ * Sums the bytes sent, except for SWIM's. SWIM carries no changes, and its occasional exchanges of the whole member
+ * list would only add noise.
+ */
 function withoutSwim(sent: ReadonlyMap<string, number>): number {
   return [...sent].reduce((sum, [type, bytes]) => sum + (type === "swim" ? 0 : bytes), 0);
 }

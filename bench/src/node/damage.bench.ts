@@ -1,6 +1,7 @@
 /**
- * What damage and its prevention cost: the bytes that cross the network to repair one value, for stores of two sizes, and
- * the rate of puts while the scrub reads without a pause between its passes, beside a cluster without a scrub.
+ * Measures what it costs to repair and to detect damaged data. For repair, it counts the bytes that cross the network
+ * to restore one value, in stores of two sizes. For detection, it compares the rate of puts while the background scrub
+ * runs continuously with that of a cluster without a scrub.
  *
  *     npm run bench -w bench -- damage [--quick]
  */
@@ -53,7 +54,10 @@ function flipBit(dataDir: string): void {
   }
 }
 
-/** Counts all that the damaged member receives from the others during the get, heartbeats included. */
+/**
+ * Damages a value on one member and reads it there. Counts every byte that the member receives from the others during
+ * the read, including heartbeats.
+ */
 async function repair(megabytes: number): Promise<Row> {
   const { nodes, cluster } = await filled(megabytes, 0);
   const { put, range } = METHODS;
@@ -62,7 +66,7 @@ async function repair(megabytes: number): Promise<Row> {
     let connection = await GrpcConnection.open(nodes.etcd("n1"), CALL);
     await connection.unary(put, put.request.create({ key: KEY, value }), CALL);
     connection.close();
-    // After a checkpoint, the restart does not write the value again from the log.
+    // Force a checkpoint, so that the restart does not undo the damage by replaying the value from the log.
     await quorate("consensus", "defrag", "etcd", "--endpoints", nodes.http("n1"));
     await nodes.process("n1").terminate();
     flipBit(nodes.dataDir("n1"));
@@ -82,7 +86,10 @@ async function repair(megabytes: number): Promise<Row> {
   }
 }
 
-/** The clusters take turns, and the one that waits is stopped, so that its scrub takes no processor time from the other. */
+/**
+ * Measures puts with and without the scrub. The two clusters take turns, and the idle one is paused so that its scrub
+ * takes no CPU time from the other.
+ */
 async function scrub(): Promise<readonly Row[]> {
   const both = [await filled(SCRUBBED_MB, 0), await filled(SCRUBBED_MB, 1)];
   const signal = (index: number, name: NodeJS.Signals): void => {

@@ -1,7 +1,7 @@
 /**
- * The longest turn of the event loop that runs consensus, and the elections, while other services of three nodes do work that
- * cannot be cut into steps. A client asks each node for `/health` all the time; a turn is the processor time of the node's main
- * thread between two answers. Needs Linux.
+ * Measures how long the event loop that runs consensus is blocked, and how many elections occur, while other services
+ * on three nodes do work that cannot be split into steps. A client polls each node's `/health` continuously. A "turn"
+ * is the CPU time that the node's main thread uses between two responses. Needs Linux.
  *
  *     npm run bench -w bench -- longest-turn [--beside CHECKOUT]
  */
@@ -21,7 +21,7 @@ import { OTHER_CHECKOUT } from "../beside.ts";
 import { report, type Row } from "../report.ts";
 
 const PHRASE = `${"test ".repeat(11)}junk`;
-/** Time for the other members to do the same work. */
+/** How long to keep measuring after the work has returned, because the other members still have to do the same work. */
 const SETTLE_MS = 6000;
 const ASK_MS = 20;
 const DEADLINE_MS = 300_000;
@@ -42,13 +42,16 @@ const WORK: Readonly<Record<string, (cluster: Cluster) => Promise<unknown>>> = {
   "document with 45,000 maps": (cluster) => storeUpdate(cluster.http("n1"), "large", document),
 };
 
-/** The most processor time, in ms, that the main thread of a node takes between two answers. */
+/**
+ * Polls a node's `/health` until `end` aborts. Returns the most CPU time, in ms, that its main thread used between two
+ * responses.
+ */
 async function longestTurnMs(cluster: Cluster, name: NodeName, end: AbortSignal): Promise<number> {
   const { pid } = cluster.process(name).child;
   const usedMs = (): number => parseInt(readFileSync(`/proc/${pid}/schedstat`, "utf8")) / 1e6;
   let longestMs = 0;
   for (let lastMs = usedMs(); !end.aborted; await pause(ASK_MS)) {
-    // A node that was busy for long closes connections that it takes for idle.
+    // Ignore errors: a node that was blocked for a long time closes connections that it mistakes for idle ones.
     await fetch(`http://${cluster.http(name)}/health?serializable=true`).then(
       (response) => response.text(),
       () => {},
@@ -60,7 +63,7 @@ async function longestTurnMs(cluster: Cluster, name: NodeName, end: AbortSignal)
 }
 
 async function measure(checkout: string, cluster: Cluster): Promise<Row[]> {
-  /** The sum of the terms of all groups, once all nodes serve. */
+  /** Waits until all nodes serve, then sums the terms of all groups. A higher sum means that there were elections. */
   const terms = async (): Promise<number> => {
     const all = async () => {
       const statuses = await Promise.all(NAMES.map((name) => cluster.status(name)));
@@ -75,7 +78,7 @@ async function measure(checkout: string, cluster: Cluster): Promise<Row[]> {
     const before = await terms();
     const end = new AbortController();
     const turns = Promise.all(NAMES.map((name) => longestTurnMs(cluster, name, end.signal)));
-    // A busy machine may fail the work; its turns count nevertheless.
+    // The work may fail on a busy machine, but the time for which it blocked the event loop still counts.
     const outcome = await run(cluster).then(() => "done", () => "failed");
     await pause(SETTLE_MS);
     end.abort();

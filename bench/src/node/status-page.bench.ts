@@ -28,7 +28,9 @@ const VIEWS: readonly (readonly [title: string, view: string, body: object])[] =
   ["znodes: a search of locks without a result", "zookeeper/locks", { filter: "none" }],
 ];
 
-/** Calls `write` for each `PART` of the numbers below `count`, ten calls at a time. */
+/**
+ * Splits the numbers below `count` into batches of `PART`, and calls `write` for each batch, with ten calls in flight.
+ */
 async function inParts(count: number, write: (numbers: readonly number[]) => Promise<void>): Promise<void> {
   let next = 0;
   const work = async (): Promise<void> => {
@@ -56,7 +58,7 @@ async function fillKeys(cluster: Cluster, size: number): Promise<void> {
   connection.close();
 }
 
-/** The locks last as long as the returned connection. */
+/** Creates the znodes and locks. The locks are held until the returned connection closes. */
 async function fillZnodes(cluster: Cluster, size: number): Promise<ClientConnection> {
   const options = { ...OPTIONS, sessionMs: 40_000, lastZxid: 0, onEvent: () => {}, onClose: () => {} };
   const { connection } = await ClientConnection.open(`${HOST}:${cluster.ports[0]! + 1}`, options);

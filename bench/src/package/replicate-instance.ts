@@ -11,13 +11,16 @@ export type Command =
   | { readonly type: "scribble"; readonly bytes: number };
 
 export type Order =
-  /** Each caller repeats the command for that time. The answer is the number of commands. */
+  /** Each caller repeats the command for `ms`. The reply is the number of commands executed. */
   | { readonly type: "repeat"; readonly command: Command; readonly callers: number; readonly ms: number }
-  /** The command is repeated until it succeeds. */
+  /** Executes the command, and retries until it succeeds. */
   | { readonly type: "execute"; readonly command: Command }
-  /** The answer is 1 if this instance leads the machine's group. */
+  /** The reply is 1 if this instance is the leader of the state machine's group. */
   | { readonly type: "leads" }
-  /** The answer is the longest turn since the last such order, in ms of the main thread's processor time or of the clock. */
+  /**
+   * The reply is the longest event loop turn since the previous `pause` order, in ms of either the main thread's CPU
+   * time or wall-clock time.
+   */
   | { readonly type: "pause"; readonly by: "processor" | "clock" };
 
 interface State {
@@ -38,7 +41,7 @@ interface Library {
   };
 }
 
-/** About 100 bytes as JSON. */
+/** Creates a sample record of about 100 bytes as JSON. */
 const recordOf = (id: number) => ({ id, name: `customer number ${id}`, tags: ["new", "europe"], note: "pays by invoice" });
 
 function apply(state: State, command: Command): void {
@@ -62,7 +65,7 @@ const { Node } = (await import(pathToFileURL(`${checkout}/package/dist/node/inde
 const members = JSON.parse(cluster) as Readonly<Record<string, string>>;
 const flags = { host: members[name]!.split(":")[0], httpPort: 0, etcdPort: 0, logLevel: "fatal" };
 
-// A node loads modules when it starts. Another one does that first, so that those turns are not measured.
+// A node loads modules when it starts. Start a throwaway node first, so that module loading is not measured as a pause.
 const scratch = new Node({ name, dataDir: `${dataDir}.${process.pid}`, flags: { logLevel: "fatal" } });
 await scratch.start();
 await scratch.stop();

@@ -40,7 +40,7 @@ class Instances {
     this.checkout = checkout;
   }
 
-  /** Resolves when the instance has executed a command. */
+  /** Starts an instance, and resolves when it has executed a command. */
   async start(name: string): Promise<void> {
     const program = fileURLToPath(new URL("replicate-instance.js", import.meta.url));
     const child = fork(program, [this.checkout, name, path.join(this.directory, name), JSON.stringify(this.cluster)]);
@@ -56,7 +56,7 @@ class Instances {
     return ((await once(child, "message")) as [number])[0];
   }
 
-  /** The names with that of the leader first. */
+  /** Returns the instances' names, with the leader first. */
   async byRole(): Promise<readonly string[]> {
     const leads = await Promise.all(NAMES.map((name) => this.ask(name, { type: "leads" })));
     return NAMES.toSorted((a, b) => leads[NAMES.indexOf(b)]! - leads[NAMES.indexOf(a)]!);
@@ -80,7 +80,10 @@ class Instances {
   }
 }
 
-/** The median of each measurement. They take turns, so that a change of the machine's load affects all alike. */
+/**
+ * Returns the median result of each measurement. The measurements take turns, so that changes in the machine's load
+ * affect all equally.
+ */
 async function medians(...measurements: readonly (() => Promise<number>)[]): Promise<number[]> {
   const samples = measurements.map((): number[] => []);
   for (let round = 0; round < ROUNDS; round++) {
@@ -90,7 +93,7 @@ async function medians(...measurements: readonly (() => Promise<number>)[]): Pro
 }
 
 async function measureCallers(instances: Instances): Promise<Row> {
-  // The compiler needs some thousand commands.
+  // Warm up first, because the JIT compiler needs a few thousand commands.
   await instances.rate(NAMES, 1, COUNT, 4 * ROUND_MS);
   const [leader = "", follower = ""] = await instances.byRole();
   const [onLeader = 0, onFollower = 0, spread = 0] = await medians(
@@ -129,7 +132,8 @@ async function measurePause(instances: Instances): Promise<Row> {
   const whileFilling = await longestMs("processor");
   await longestMs("clock");
   await instances.kill(last);
-  // A checkpoint is due when the log has grown by the size of the state, and the log before it is then deleted.
+  // Write enough to force a checkpoint. One is due when the log has grown by the size of the state, and it deletes the
+  // earlier log.
   for (let part = 0; part < STATE_MB * 10; part++) {
     await instances.ask(leader, { type: "execute", command: { type: "scribble", bytes: 250_000 } });
   }

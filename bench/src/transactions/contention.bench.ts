@@ -79,7 +79,8 @@ async function measure(
 
 async function measureAll(title: string, endpoints?: readonly string[]): Promise<void> {
   const sameRows = (tx: Transaction) => update(tx, 0);
-  // A deciding PostgreSQL would not prepare.
+  // Without a cluster, let MariaDB decide, because PostgreSQL would skip its prepare step if it were the deciding
+  // database.
   const options = endpoints === undefined ? { decidedBy: "stock" } : {};
   report(title, [
     ...(await measure(postgres.url, endpoints, {

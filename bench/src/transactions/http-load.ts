@@ -1,4 +1,4 @@
-/** Posts JSON over a few connections, one request after the other on each, as cheaply as it can be. */
+/** A minimal HTTP load generator. It posts JSON over a few connections, with one request in flight on each. */
 
 import net from "node:net";
 
@@ -10,7 +10,7 @@ export interface HttpLoadOptions {
   readonly durationMs: number;
   /** The body of a request, by its number. */
   readonly body: (index: number) => string;
-  /** What the answer to a success contains. */
+  /** Text that a response contains if the request succeeded. */
   readonly success: string;
 }
 
@@ -31,7 +31,7 @@ export async function loadHttp(options: HttpLoadOptions): Promise<number> {
         socket.write(`${head}Content-Length: ${text.length}\r\n\r\n${text}`);
       };
       socket.once("connect", send).once("error", reject);
-      // Answers are small enough for one packet.
+      // Each chunk is treated as one response, because responses are small enough for one packet.
       socket.on("data", (chunk) => {
         if (chunk.includes(success)) {
           count.succeeded++;

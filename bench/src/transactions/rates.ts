@@ -18,7 +18,7 @@ export async function compare(loads: Readonly<Record<string, (ms: number) => Pro
   return best;
 }
 
-/** The ratios are to the last load. */
+/** Formats the rates as table rows, each with its ratio to the last load's rate. */
 export function rows(clients: number, best: ReadonlyMap<string, number>): readonly Row[] {
   const floor = [...best.values()].at(-1)!;
   return Array.from(best, ([what, rate]) => {
@@ -26,7 +26,7 @@ export function rows(clients: number, best: ReadonlyMap<string, number>): readon
   });
 }
 
-/** Repeats `work` on behalf of some clients. Resolves to its rate per second. */
+/** Runs `work` in `clients` concurrent loops for `ms`, and resolves to the completed calls per second. */
 export async function repeat(clients: number, ms: number, work: () => Promise<unknown>): Promise<number> {
   const startedAt = performance.now();
   let done = 0;

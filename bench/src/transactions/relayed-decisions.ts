@@ -1,4 +1,7 @@
-/** Writes the decisions of transactions to the relay. As in the client for Node, a request waits for those being prepared. */
+/**
+ * Writes transactions' commit decisions to the relay. Like the Node client, it batches them: a request briefly waits
+ * for other transactions that are still being prepared.
+ */
 
 import type { Relay } from "../zookeeper/relay.ts";
 import { setData, ZooKeeperSession } from "../zookeeper/zookeeper-session.ts";

@@ -66,7 +66,7 @@ async function databases(cluster: Cluster, clients: number): Promise<readonly Ro
     if (orders?.type !== "postgres" || stock?.type !== "mariadb") throw new Error("wrong types");
     const table = "CREATE TABLE items (amount int)";
     await Promise.all([orders.rows(table), stock.rows(table)]);
-    // A branch that only read would not prepare.
+    // Write to both databases, because a read-only branch would skip the prepare step.
     const query = "INSERT INTO items VALUES (1)";
     const work = async (tx: Transaction): Promise<void> => {
       await Promise.all([tx.postgres("orders").query(query), tx.mariadb("stock").query(query)]);
@@ -96,7 +96,10 @@ async function databases(cluster: Cluster, clients: number): Promise<readonly Ro
   }
 }
 
-/** The leader of the ledger, to which clients send their requests. A new cluster has one after a moment. */
+/**
+ * Finds the ledger's leader, to which clients send their requests. It retries, because a new cluster needs a moment to
+ * elect one.
+ */
 async function leaderOf(
   cluster: Cluster,
 ): Promise<{ readonly port: number; readonly ledger: string }> {

@@ -12,7 +12,7 @@ import { int, PacketReader } from "./zookeeper-session.ts";
 
 /** The log is preallocated, and overwritten from its start when it is full. */
 const LOG_BYTES = 64 << 20;
-/** A reply of ZooKeeper to setData with the code 0. */
+/** A canned ZooKeeper reply to setData, with the code 0 (success). */
 const REPLY = Buffer.alloc(88);
 REPLY.writeInt32BE(REPLY.length - 4);
 
@@ -52,7 +52,7 @@ class Log {
   }
 }
 
-/** Returns the handler of the leader's connection. */
+/** Runs a follower. Returns the handler for the connection from the leader. */
 function follow(file: string): (leader: Socket) => void {
   return (leader) => {
     const log = new Log(file, (batches) => leader.write(int(batches)));
@@ -64,9 +64,9 @@ function follow(file: string): (leader: Socket) => void {
   };
 }
 
-/** Returns the handler of a client's connection. */
+/** Runs the leader. Returns the handler for a client's connection. */
 function lead(file: string, ports: readonly number[]): (client: Socket) => void {
-  /** Number of batches on each disk, the own one first. */
+  /** Number of batches that each member has synced, starting with the leader itself. */
   const durable = [0, ...ports.map(() => 0)];
   /** For each uncommitted batch, the number of requests of each client. */
   const uncommitted: Map<Socket, number>[] = [];

@@ -1,7 +1,7 @@
 /**
- * Replicated writes without a service, to show in its benchmark what the machine allows. Three processes copy
- * each request to their disks, and the first one replies when two have synced it. There are no elections, checksums or
- * state, and all clients connect to the leader. Requests and replies have ZooKeeper's framing.
+ * The relay is a baseline for benchmarks: bare replicated writes, which show the best rate that the machine allows.
+ * Three processes copy each request to their disks, and the first one replies when two have synced it. There are no
+ * elections, checksums or state, and all clients connect to the leader. Requests and replies use ZooKeeper's framing.
  */
 
 import { type ChildProcess, fork } from "node:child_process";
@@ -36,7 +36,7 @@ export async function startRelay(): Promise<Relay> {
     ports: [port],
     pids: children.map(({ pid }) => pid!),
     stop: async () => {
-      // The leader first, which would fail without its followers.
+      // Stop the leader first, because it would fail if its followers went away.
       for (const child of children.toReversed()) {
         if (child.kill()) await once(child, "exit");
       }

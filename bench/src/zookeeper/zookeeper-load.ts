@@ -6,7 +6,7 @@ import { cpuSeconds } from "../clusters.ts";
 import { percentile } from "../report.ts";
 import { codeAt, create, getData, PacketReader, setData, ZooKeeperSession } from "./zookeeper-session.ts";
 
-/** The most replies that are read at once. */
+/** Size of a connection's read buffer, which limits how many replies are read at once. */
 const BUFFER_BYTES = 64 << 10;
 
 export interface LoadOptions {
@@ -21,23 +21,23 @@ export interface LoadOptions {
 
 export interface ZooKeeperMeasured {
   readonly perSecond: number;
-  /** Per second of processor time that the servers used. */
+  /** Requests per second of CPU time that the servers used. */
   readonly perCpuSecond: number;
   readonly p50: number;
   readonly p99: number;
   readonly errors: number;
 }
 
-/** Repeats one request on a node of its own. */
+/** A connection that repeats one request on its own znode. */
 class LoadConnection {
-  /** Milliseconds of each request. */
+  /** The latency of each request in milliseconds. */
   readonly latencies: number[] = [];
   errors = 0;
   private readonly socket: net.Socket;
-  /** As many requests as are ever sent in one write. */
+  /** Copies of the encoded request, enough for the largest single write. */
   private readonly requests: Buffer;
   private readonly requestBytes: number;
-  /** When the requests in flight were sent, in a ring. */
+  /** Ring buffer with the send times of the requests in flight. */
   private readonly sent: Float64Array;
   private answered = 0;
   private readonly packets = new PacketReader();
@@ -62,7 +62,7 @@ class LoadConnection {
     this.socket.destroy();
   }
 
-  /** All requests that a chunk of replies leads to leave in one write. */
+  /** Handles a chunk of replies, and sends all of the follow-up requests in one write. */
   private onData(chunk: Buffer): void {
     this.now = performance.now();
     this.replies = 0;

@@ -16,7 +16,10 @@ export interface ServerKind extends EnsembleOptions {
 
 const KINDS: readonly ServerKind[] = [{ name: "quorate" }, { name: "zookeeper", apache: "3.8" }];
 
-/** Both kinds, or ours alone where Debian's package is missing. */
+/**
+ * Returns the servers to measure: Quorate and Apache ZooKeeper, or only Quorate if Debian's `zookeeper` package is
+ * missing.
+ */
 export function serverKinds(): readonly ServerKind[] {
   if (existsSync("/usr/share/java/zookeeper.jar")) return KINDS;
   console.error("Debian's package zookeeper is not installed: no peer to compare with");
@@ -26,7 +29,7 @@ export function serverKinds(): readonly ServerKind[] {
 export class ZooKeeperServers extends Ensemble {
   readonly name: string;
   readonly ports: readonly number[] = this.ids.map((id) => this.port(id));
-  /** Milliseconds from the start of the processes to the first node that a client has created. */
+  /** Milliseconds from starting the processes until a client has created the first znode. */
   firstWriteMs = 0;
 
   /** Resolves when all servers accept clients. */
@@ -48,7 +51,7 @@ export class ZooKeeperServers extends Ensemble {
     }
   }
 
-  /** Tries until a server has created a node. */
+  /** Retries until the server at `port` has created a znode. */
   private async write(port: number): Promise<void> {
     for (;;) {
       try {

@@ -1,12 +1,15 @@
-/** Packets of ZooKeeper's protocol and a session that sends them: no client library, so that its cost is not measured. */
+/**
+ * A minimal ZooKeeper client: the protocol's packets, and a session that sends them. It uses no client library, so that
+ * a library's overhead is not measured.
+ */
 
 import net from "node:net";
 
 const Op = { create: 1, delete: 2, getData: 4, setData: 5, getChildren: 8, multi: 14 } as const;
-/** Of a reply: the zxid precedes the code. */
+/** Offset of the error code in a reply, after the length, the xid and the zxid. */
 const CODE_AT = 16;
 const NOTIFICATION_XID = -1;
-/** Of a node that ends with its session, and has a number at the end of its name. */
+/** Create mode of a znode that is deleted with its session and gets a sequence number appended to its name. */
 const EPHEMERAL_SEQUENTIAL = 3;
 const SESSION_MS = 30_000;
 const OPEN_ACL = Buffer.concat([int(1), int(31), text("world"), text("anyone")]);
@@ -29,7 +32,7 @@ export function setData(path: string, dataBytes: number): Buffer {
   return packet(Op.setData, text(path), bytes(dataBytes), int(-1));
 }
 
-/** Creates a node as the lock recipe does. Its name gets a number. */
+/** Builds a request for an ephemeral sequential znode, as the lock recipe uses. */
 export function createTicket(path: string): Buffer {
   return packet(Op.create, creation(path, 0, EPHEMERAL_SEQUENTIAL));
 }
@@ -47,7 +50,7 @@ export function codeAt(data: Buffer, at: number): number {
   return data.readInt32BE(at + CODE_AT);
 }
 
-/** Cuts a stream into packets. A chunk may be overwritten after {@link push} has returned. */
+/** Splits a byte stream into packets. The caller may reuse a chunk's memory once {@link push} has returned. */
 export class PacketReader {
   private left: Buffer = Buffer.alloc(0);
 
@@ -70,7 +73,7 @@ export class ZooKeeperSession {
   /** Called for each event of a watch. */
   onEvent: () => void = () => {};
   readonly socket: net.Socket;
-  /** Receives the input instead of this session, if it is set. */
+  /** If set, this callback receives the incoming bytes, and the session does not parse them. */
   onChunk: ((chunk: Buffer) => void) | undefined;
   private readonly packets = new PacketReader();
   private readonly waiting: ((data: Buffer, at: number) => void)[] = [];
@@ -97,7 +100,7 @@ export class ZooKeeperSession {
   }
 
   private constructor(host: string, port: number, bufferBytes: number) {
-    // One buffer for all that arrives: much cheaper than a stream.
+    // Read into one reused buffer, which is much cheaper than a stream.
     const callback = (length: number, buffer: Uint8Array): boolean => {
       this.onData((buffer as Buffer).subarray(0, length));
       return true;
@@ -143,7 +146,9 @@ function creation(path: string, dataBytes: number, flags = 0): Buffer {
   return Buffer.concat([text(path), bytes(dataBytes), OPEN_ACL, int(flags)]);
 }
 
-/** Precedes each operation of a transaction; the type -1 ends it. */
+/**
+ * Encodes the header that precedes each operation in a `multi` transaction. A header with type -1 ends the transaction.
+ */
 function multiHeader(type: number): Buffer {
   return Buffer.concat([int(type), Buffer.from([type < 0 ? 1 : 0]), int(-1)]);
 }
@@ -156,7 +161,7 @@ function framed(body: Buffer): Buffer {
   return Buffer.concat([int(body.length), body]);
 }
 
-/** Four bytes, the highest first. */
+/** Encodes a 32-bit big-endian integer. */
 export function int(value: number): Buffer {
   const buffer = Buffer.alloc(4);
   buffer.writeInt32BE(value);

@@ -26,7 +26,7 @@ async function openAll({ host, ports }: ZooKeeperServers): Promise<readonly ZooK
   return sessions;
 }
 
-/** Milliseconds until all sessions have received the event. */
+/** Changes the watched znode, and returns the milliseconds until all sessions have received the event. */
 async function change(
   writer: ZooKeeperSession,
   watchers: readonly ZooKeeperSession[],

@@ -13,7 +13,10 @@ import { serverKinds, ZooKeeperServers } from "./zookeeper-servers.ts";
 
 const ROUNDS = 2;
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 4000);
-/** A JVM compiles its hot code for much longer than Node, and would be slower in the first rows. */
+/**
+ * The warm-up is long because a JVM takes much longer than Node to compile its hot code, and would otherwise look
+ * slower in the first rows.
+ */
 const WARM_UP_MS = 10 * ROUND_MS;
 
 type Load = Omit<LoadOptions, "host" | "durationMs">;

@@ -8,7 +8,10 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { until } from "../wait.ts";
 
-/** Database servers refuse to run as root, so root starts them as the user of their package. */
+/**
+ * The user and group under which a server runs. Database servers refuse to run as root, so root starts them as their
+ * package's user.
+ */
 interface Identity {
   readonly uid?: number;
   readonly gid?: number;
@@ -75,7 +78,7 @@ export class DatabaseProcess {
     return children;
   }
 
-  /** Ends the server and waits until all its processes have ended. */
+  /** Sends the server a signal, and waits until all of its processes have exited. */
   async end(signal: NodeJS.Signals): Promise<void> {
     const { child } = this;
     if (child === undefined) return;
@@ -90,13 +93,17 @@ export class DatabaseProcess {
     running.delete(this);
   }
 
-  /** Ends the server and removes its data. */
+  /** Kills the server and removes its data. */
   async remove(): Promise<void> {
     await this.end("SIGKILL");
     fs.rmSync(this.directory, { recursive: true, force: true });
   }
 
-  /** Repeats an attempt until it succeeds. @throws Error with the log if the server has ended, or after two minutes */
+  /**
+   * Waits until the server is ready, by retrying `attempt` until it succeeds.
+   *
+   * @throws Error with the server's log if it has exited, or after two minutes
+   */
   async serving(attempt: () => Promise<void>): Promise<void> {
     const ended = () => (this.isAlive ? undefined : `it has ended:\n${this.log}`);
     await until("the server serves", () => attempt().then(() => true), START_MS, ended);
@@ -113,7 +120,7 @@ function childrenOf(pid: number): readonly number[] {
   }
 }
 
-/** Returns whether the process exists. */
+/** Sends a signal to a process, and returns whether the process exists. */
 function send(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, signal);

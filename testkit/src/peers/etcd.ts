@@ -8,13 +8,13 @@ import { until } from "../wait.ts";
 import { etcdProgram } from "./installed.ts";
 
 export interface EtcdOptions {
-  /** Default: one. They are named `n1`, `n2` and so on. */
+  /** Number of members, by default one. They are named `n1`, `n2` and so on. */
   readonly members?: number;
   /** Further flags of every member. */
   readonly flags?: readonly string[];
-  /** A file with the data with which the members begin. */
+  /** A snapshot file from which the members' data is restored before they start. */
   readonly snapshot?: string;
-  /** Default: a new loopback address. */
+  /** The address on which the members listen. Defaults to a new loopback address. */
   readonly host?: string;
   /** The client port of the first member. Default: 2379. */
   readonly portBase?: number;
@@ -25,7 +25,7 @@ interface Status {
   readonly header: { readonly member_id: string };
 }
 
-/** A paused member does not answer. */
+/** Timeout of a status request. It is needed because a paused member never answers. */
 const STATUS_MS = 1000;
 
 export class EtcdCluster extends Servers<string> {
@@ -41,7 +41,7 @@ export class EtcdCluster extends Servers<string> {
     return cluster;
   }
 
-  /** Starts no member. */
+  /** Sets up the cluster without starting any member. */
   constructor(options: EtcdOptions) {
     super(options.host);
     this.options = options;
@@ -58,8 +58,10 @@ export class EtcdCluster extends Servers<string> {
   }
 
   /**
-   * Starts a member with the data that it has. Does not wait until it serves.
-   * @param peerPort - At which it listens, if a proxy has the port that the others dial.
+   * Starts a member, keeping any existing data. Does not wait until it serves.
+   *
+   * @param peerPort - The port on which the member listens for peers. Set it if a proxy occupies the port that the
+   *   others dial.
    */
   launch(name: string, peerPort: number = this.port(name) + 1): void {
     const client = `http://${this.endpoint(name)}`;
@@ -96,7 +98,9 @@ export class EtcdCluster extends Servers<string> {
     assert.equal(status, 0, stderr);
   }
 
-  /** Unlike that of etcdctl, this check needs no user. */
+  /**
+   * Checks a member's `/health`. Unlike etcdctl's health check, this works without a user when authentication is on.
+   */
   private async isHealthy(name: string): Promise<boolean> {
     return (await fetch(`http://${this.endpoint(name)}/health`)).ok;
   }

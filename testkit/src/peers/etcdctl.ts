@@ -1,4 +1,4 @@
-/** etcd's own command line, for given endpoints. */
+/** Runs `etcdctl`, etcd's own command-line client, against the given endpoints. */
 
 import assert from "node:assert/strict";
 
@@ -13,7 +13,7 @@ export class Etcdctl {
     this.endpoints = endpoints.join(",");
   }
 
-  /** As {@link Etcdctl}, with further flags. */
+  /** Returns a new {@link Etcdctl} that adds these flags to every command. */
   with(flags: readonly string[]): Etcdctl {
     const other = new Etcdctl(this.endpoints);
     other.flags = [...this.flags, ...flags];

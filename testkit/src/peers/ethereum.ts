@@ -8,24 +8,31 @@ import { peerFile } from "./installed.ts";
 
 const PORT = "8545";
 
-/** The path of a program of Foundry. Its script in `.bin` exits with 0 after a failure, and leaves it running when killed. */
+/**
+ * Returns the path of a Foundry binary. We bypass the wrapper script in `.bin`, because it exits with 0 after a failure
+ * and leaves the binary running when it is killed.
+ */
 export function foundryProgram(peer: string, name: "anvil" | "cast" | "forge"): string {
   const platform = `${process.platform}-${process.arch.replace("x64", "amd64")}`;
   return peerFile(peer, `node_modules/@foundry-rs/${name}-${platform}/bin/${name}`);
 }
 
 export class EthereumPeer extends Servers<"node"> {
-  /** For JSON-RPC over HTTP. */
+  /** The node's URL for JSON-RPC over HTTP. */
   readonly url: string = `http://${this.host}:${PORT}`;
 
-  /** Resolves when the node serves. */
+  /** Starts anvil, and resolves when it serves. */
   static anvil(flags: readonly string[] = []): Promise<EthereumPeer> {
     const program = foundryProgram("anvil", "anvil");
     const peer = new EthereumPeer();
     return peer.start([program, "--host", peer.host, ...flags]);
   }
 
-  /** Resolves when the node serves. @param network - `networks.hardhat` of its configuration. */
+  /**
+   * Starts Hardhat's node, and resolves when it serves.
+   *
+   * @param network - The `networks.hardhat` section of its configuration.
+   */
   static hardhat(network: Readonly<Record<string, unknown>> = {}): Promise<EthereumPeer> {
     const packages = peerFile("hardhat", "node_modules");
     const peer = new EthereumPeer();

@@ -1,4 +1,7 @@
-/** Where `npm run peers` installs the programs that are not among the system's packages. */
+/**
+ * Locates the "peers": third-party servers and clients that tests use, and that `npm run peers` installs outside the
+ * system's packages.
+ */
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -6,16 +9,20 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** Root starts MySQL as another user, which cannot read root's home directory. */
+/** Root uses /var/cache, because it starts MySQL as another user, who cannot read root's home directory. */
 const CACHE = process.getuid?.() === 0 ? "/var/cache" : path.join(os.homedir(), ".cache");
 
-/** Has a folder for each peer. All clones share it. */
+/** The directory with a folder for each installed peer. All clones of the repository share it. */
 export const PEERS: string = process.env["QUORATE_PEERS"] ?? path.join(CACHE, "quorate-peers");
 
 /** Debian's package `chromium-headless-shell`. */
 export const CHROMIUM = "/usr/bin/chromium-headless-shell";
 
-/** @param peer - Its name in `tools/peers.sh`. */
+/**
+ * Returns whether a third-party program is installed.
+ *
+ * @param peer - The program's name in `tools/peers.sh`.
+ */
 export function hasPeer(peer: string): boolean {
   return fs.existsSync(path.join(PEERS, peer, ".installed"));
 }
@@ -31,7 +38,7 @@ export function etcdProgram(name: "etcd" | "etcdctl" | "etcdutl"): string {
   return peerFile("etcd", `usr/bin/${name}`);
 }
 
-/** Installs one of the large peers, which `npm run peers` omits, unless it is there. */
+/** Installs one of the large peers that `npm run peers` omits by default. Does nothing if it is already installed. */
 export function installPeer(peer: string): void {
   const script = fileURLToPath(new URL("../../../tools/peers.sh", import.meta.url));
   execFileSync(script, [peer], { stdio: ["ignore", "ignore", "inherit"] });

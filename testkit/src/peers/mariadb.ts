@@ -51,13 +51,16 @@ export class MariaDbServer {
     }
   }
 
-  /** Flags for the directories. A server that starts deletes temporary tables, so each has its own `tmpdir`. */
+  /**
+   * The flags that set the server's directories. Each server gets its own `tmpdir`, because a starting server deletes
+   * the temporary tables that it finds there.
+   */
   private get place(): readonly string[] {
     const { directory } = this.process;
     return ["--no-defaults", `--datadir=${path.join(directory, "data")}`, `--tmpdir=${directory}`];
   }
 
-  /** The authority of the certificate that MySQL has made for itself, as PEM. */
+  /** The CA certificate, in PEM, that MySQL has generated for its own TLS certificate. */
   get authority(): string {
     return fs.readFileSync(path.join(this.process.directory, "data", "ca.pem"), "utf8");
   }
@@ -72,7 +75,7 @@ export class MariaDbServer {
       `--bind-address=${this.host}`,
       `--port=${PORT}`,
       "--skip-name-resolve",
-      // MySQL would open a second port on all addresses.
+      // Turn off the X Plugin, for which MySQL would open a second port on all addresses.
       "--loose-mysqlx=OFF",
       ...settings,
     ]);

@@ -8,7 +8,7 @@ import { until } from "../wait.ts";
 import { DatabaseProcess } from "./database-process.ts";
 
 const SERVERS = "/usr/lib/postgresql";
-/** For the first start and for a fail-over, which waits until the lease of the old primary expires. */
+/** Deadline for the first start and for a failover, which has to wait until the old primary's lease expires. */
 const LONG_MS = 90_000;
 
 export interface Member {
@@ -59,7 +59,7 @@ export class Replica {
     this.process.start("patroni", [this.config]);
   }
 
-  /** Empty once the server has been removed. */
+  /** Patroni's log, or an empty string once the server has been removed. */
   get log(): string {
     return fs.existsSync(this.process.directory) ? this.process.log : "";
   }
@@ -76,7 +76,7 @@ export class Replica {
   }
 }
 
-/** Resolves to the members when `holds` is true. */
+/** Polls `patronictl list` until `holds` is true of the members, and resolves to that list. */
 export function members(
   { config }: Replica,
   what: string,
@@ -94,7 +94,10 @@ export function primaryOf(list: readonly Member[]): string | undefined {
   return list.find(({ Role, State }) => Role === "Leader" && State === "running")?.Member;
 }
 
-/** Later releases of Patroni list a connected replica as "streaming". */
+/**
+ * Whether there is a primary and both servers are running. Newer releases of Patroni list a connected replica as
+ * "streaming".
+ */
 export function bothRun(list: readonly Member[]): boolean {
   const running = list.filter(({ State }) => ["running", "streaming"].includes(State));
   return primaryOf(list) !== undefined && running.length === 2;

@@ -1,4 +1,4 @@
-/** The launchers start the versions that they name. */
+/** Checks that each launcher of a third-party server starts the version that it claims to. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-/** PgBouncer from Debian's package, in transaction mode before a PostgreSQL server. */
+/** Runs PgBouncer from Debian's package, in transaction mode, in front of a PostgreSQL server. */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -25,7 +25,7 @@ export class PgBouncer {
   }
 
   /**
-   * Starts it and waits until it serves.
+   * Starts PgBouncer and waits until it serves.
    * @param poolSize - Connections to each database. The default is PgBouncer's.
    */
   async start(poolSize = 20): Promise<void> {

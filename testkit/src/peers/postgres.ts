@@ -65,7 +65,10 @@ export class PostgresServer {
     });
   }
 
-  /** Copies the data of the stopped server, as an asynchronous replica has it that receives nothing later. */
+  /**
+   * Saves a copy of the stopped server's data. The copy stands for an asynchronous replica that misses all later
+   * writes.
+   */
   copyData(): void {
     this.process.run("cp", ["-a", "data", "copy"]);
   }

@@ -10,7 +10,7 @@ import { COMMAND } from "../node-process.ts";
 import { Program, type Ran, run } from "../programs.ts";
 import { until, DEADLINE_MS } from "../wait.ts";
 
-/** The program of an agent: HashiCorp's `serf` (r) or `quorate` (q). */
+/** Which program an agent runs: "r" for the real `serf` from HashiCorp, or "q" for `quorate`. */
 export type Kind = "r" | "q";
 
 /** A member in the output of `serf`. */
@@ -28,7 +28,7 @@ export interface StartOptions {
 }
 
 const JOINED = /Join completed/;
-/** Messages of both agents if a join times out. */
+/** Matches the message that either kind of agent prints when a join times out. */
 const LATE = /no address could be joined: .*no answer in time|Failed to join .*i\/o timeout/;
 
 interface Agent {
@@ -111,7 +111,7 @@ export class SerfCluster {
     return process;
   }
 
-  /** Logs user events and queries; responds to queries with the agent's name. */
+  /** Returns an event handler that logs user events and queries, and answers each query with the agent's name. */
   private handler(name: string): string {
     const log = this.eventsFile(name);
     return `user,query=echo "$SERF_EVENT $SERF_USER_EVENT$SERF_QUERY_NAME $(cat)" >> ${log}; test $SERF_EVENT = user || echo -n "this is $SERF_SELF_NAME"`;
@@ -138,7 +138,7 @@ export class SerfCluster {
     return `-config-file=${file}`;
   }
 
-  /** Waits for the end of an agent. */
+  /** Waits for an agent to exit, and resolves to its exit status. */
   ended(name: string): Promise<number | null> {
     return this.agent(name).process.ended();
   }
@@ -157,12 +157,12 @@ export class SerfCluster {
     return agent;
   }
 
-  /** Runs the `serf` command with an agent. */
+  /** Runs a `serf` command against an agent, whatever its exit status. */
   try(name: string, command: string, ...args: readonly string[]): Promise<Ran> {
     return run("serf", [command, `-rpc-addr=${this.rpcAddress(name)}`, ...this.flags, ...args]);
   }
 
-  /** Returns its output. It must succeed. */
+  /** Runs a `serf` command that must succeed, and returns its output. */
   async serf(name: string, command: string, ...args: readonly string[]): Promise<string> {
     const { status, stdout, stderr } = await this.try(name, command, ...args);
     assert.equal(status, 0, `serf ${command} at ${name}: ${stdout}${stderr}`);
@@ -184,7 +184,7 @@ export class SerfCluster {
       .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Waits until the agents have this member list: `a alive, b failed`. */
+  /** Waits until each agent in `by` reports the expected member list, written like `a alive, b failed`. */
   async agree(
     expected: string,
     by: readonly string[] = this.names,

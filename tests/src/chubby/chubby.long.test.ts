@@ -19,7 +19,7 @@ function endpointsOf(cluster: Cluster): readonly string[] {
   return NAMES.map((name) => cluster.http(name));
 }
 
-/** The node with the master, by the status of another node. */
+/** Waits until a node reports a master, and returns the name of the master's node. */
 async function masterOf(cluster: Cluster): Promise<NodeName> {
   let master: NodeName | undefined;
   await until("the cell has a master", async () => {

@@ -17,7 +17,7 @@ export class Dice {
     return values[this.below(values.length)];
   }
 
-  /** Each of the fields, with a probability of one in `odds`. */
+  /** Returns a random subset of the fields. Each field is kept with a probability of one in `odds`. */
   some<T extends object>(odds: number, fields: T): Partial<T> {
     return Object.fromEntries(
       Object.entries(fields).filter(() => this.below(odds) === 0),

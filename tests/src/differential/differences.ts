@@ -1,4 +1,7 @@
-/** Reads `tests/differences.yaml`, the list of all known differences from the originals. */
+/**
+ * Reads `tests/differences.yaml`, which lists every known way in which Quorate differs from the servers that it
+ * replaces.
+ */
 
 import { readFileSync } from "node:fs";
 
@@ -11,11 +14,11 @@ interface Difference {
   readonly source?: string;
   /** A regular expression for the mismatches that the differential test reports. */
   readonly matches?: string;
-  /** The end-to-end tests of etcd that fail because of it, and a regular expression for their output. */
+  /** The end-to-end tests of etcd that fail because of this difference, and a regular expression for their output. */
   readonly e2e?: { readonly tests: readonly string[]; readonly output: string };
 }
 
-/** By service. */
+/** The known differences, keyed by service. */
 export const DIFFERENCES: Readonly<Record<string, readonly Difference[]>> = parse(
   readFileSync(new URL("../../differences.yaml", import.meta.url), "utf8"),
 );

@@ -1,4 +1,7 @@
-/** `QUORATE_SEEDS=1000` runs more seeds. A mismatch is a bug, or a new entry of `tests/differences.yaml`. */
+/**
+ * Sends the same random requests to Quorate and to the original servers. A mismatch is either a bug or needs a new
+ * entry in `tests/differences.yaml`. `QUORATE_SEEDS=1000` runs more seeds.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +19,7 @@ import { ethereum } from "./ethereum.ts";
 import { zookeeper } from "./zookeeper.ts";
 
 const SEEDS = Math.max(30, Number(process.env["QUORATE_SEEDS"] ?? 0));
-/** A test ends after so many failed seeds. */
+/** A test stops after this many seeds have failed. */
 const REPORTS = 8;
 
 async function compare<Request>(

@@ -8,9 +8,12 @@ import { isDeepStrictEqual } from "node:util";
 import { Dice } from "./dice.ts";
 
 export interface Protocol<Request> {
-  /** Any subsequence of the requests must be playable. */
+  /** Generates a test case. Any subsequence of its requests must also be playable, because shrinking drops requests. */
   generate(dice: Dice): readonly Request[];
-  /** Sends the requests from an initial state. Returns an answer for each, without times and ids of the server. */
+  /**
+   * Sends the requests to a server, starting from a clean state. Returns each response, without server-specific times
+   * and ids.
+   */
   play(endpoint: string, requests: readonly Request[]): Promise<readonly unknown[]>;
 }
 
@@ -22,7 +25,10 @@ export interface Comparison<Request> {
   readonly known: readonly RegExp[];
 }
 
-/** Returns a report for an unknown mismatch, with requests of which none can be omitted. */
+/**
+ * Runs one seed against all servers. If it finds an unknown mismatch, it returns a report with the case shrunk until no
+ * request can be omitted.
+ */
 export async function compareSeed<Request>(
   comparison: Comparison<Request>,
   seed: number,

@@ -46,7 +46,7 @@ export const etcd: Protocol<Request> = {
         async ([call, fields]) => {
           const message = encode(fields, base);
           if (call === "watch") return watch(client, message, watches);
-          // A compaction would race with watchers that catch up.
+          // Drain the watchers first, because a compaction would race with watchers that are still catching up.
           if (call === "compact") await drain();
           const sent =
             call === "leaseGrant" || call === "leaseRevoke" || call === "leaseTimeToLive"
@@ -157,7 +157,7 @@ function transaction(dice: Dice, mayNest: boolean): object {
   };
 }
 
-/** Leaves no key and one lease. Returns the revision. */
+/** Resets the server to no keys and one lease. Returns the current revision. */
 async function reset({ kv, leaseClient }: Etcd3): Promise<number> {
   for (const { ID } of (await leaseClient.leaseLeases()).leases)
     await leaseClient.leaseRevoke({ ID });
@@ -165,7 +165,10 @@ async function reset({ kv, leaseClient }: Etcd3): Promise<number> {
   return Number((await kv.deleteRange(ALL)).header.revision);
 }
 
-/** Starts a watch. The function that it adds to `watches` fills the returned list with the events until then. */
+/**
+ * Starts a watch and returns a list for its events. It adds a function to `watches` that, when called, fills the list
+ * with all events so far.
+ */
 async function watch(
   { kv, watchClient }: Etcd3,
   create: { readonly key: Buffer },
@@ -182,7 +185,8 @@ async function watch(
   }
   const events: unknown[] = [];
   watches.push(async () => {
-    // One of the last two changes passes every filter and is after every start revision.
+    // Mark the end of the events with a put and a delete. One of the two passes any filter, and both come after any
+    // start revision.
     const { key } = create;
     for (let i = 0; i < 2; i++) await kv.put({ key });
     const end = Number((await kv.put({ key })).header.revision);
@@ -198,7 +202,10 @@ async function watch(
   return events;
 }
 
-/** The message for any of the calls. */
+/**
+ * Converts generated fields into a request message for any call: byte fields become buffers, and revisions are offset
+ * by `base`.
+ */
 function encode(fields: object, base: number): never {
   return JSON.parse(JSON.stringify(fields), (name, value) => {
     if (BYTES.has(name)) return Buffer.from(value);
@@ -211,7 +218,7 @@ function decode(answers: readonly unknown[], base: number): readonly unknown[] {
     if (value?.type === "Buffer") return Buffer.from(value.data).toString();
     if (name.endsWith("revision")) return Number(value) === 0 ? "none" : value - base;
     if (name === "TTL") return Math.sign(value);
-    // The keys of a lease have no order.
+    // Sort a lease's keys, because servers return them in no particular order.
     if (name === "keys") return (value as string[]).toSorted();
     return OWN.has(name) ? undefined : value;
   });

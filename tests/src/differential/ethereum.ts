@@ -15,17 +15,20 @@ const SENDERS = [
   "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266",
   "0x70997970c51812dc3a010c7d01b50e0d17dc79c8",
 ];
-/** At the addresses from 0x1000 on. The input is a slot and a value. */
+/**
+ * Bytecode of the test contracts, which live at the addresses from 0x1000 on. Each takes a storage slot and a value as
+ * input.
+ */
 const CONTRACTS = [
   // Stores the value, logs both as topics, and returns the previous value.
   "0x5f35545f526020355f35556020355f3560205fa260205ff3",
   // Reverts with the slot.
   "0x5f355f5260205ffd",
-  // CALL and DELEGATECALL of the first.
+  // These two contracts invoke the first one, by CALL and by DELEGATECALL.
   "0x365f5f3760205f365f346110005af160205ff3",
   "0x365f5f3760205f365f6110005af460205ff3",
 ];
-/** Deploys one byte. */
+/** Init code that deploys a contract of one byte. */
 const INIT_CODE = "0x60015ff3";
 const READS = /^eth_(call|get(?!Filter))/;
 const TIMES = /timestamp$/i;
@@ -56,7 +59,7 @@ export const ethereum: Protocol<Request> = {
         }
         if (method === "eth_sendTransaction") {
           results.tx.push(result);
-          // anvil answers before it mines.
+          // Wait for the receipt, because anvil responds before it has mined the transaction.
           await until(
             "a receipt",
             async () => (await send(url, ["eth_getTransactionReceipt", result])) !== null,

@@ -31,9 +31,9 @@ export const OPS = {
   whoAmI: 107,
 };
 
-/** Stands for the node below which a case works. */
+/** Placeholder for the znode under which a test case works. */
 export const ROOT = "~";
-/** The login of the second session, and its identity. */
+/** The second session's credentials, followed by the ACL identity that they give it. */
 export const LOGIN = "ann:secret";
 const USER = "digest:ann:7RJfAeIvrl4zdj6sS2fXrQHDvHM=";
 
@@ -52,7 +52,7 @@ export type Call =
   | readonly ["multi" | "multiRead", readonly Single[]]
   | readonly ["close"];
 
-/** What a case is about: all kinds in one case would make nearly every call fail. */
+/** The feature on which a test case focuses. Mixing all of them in one case would make nearly every call fail. */
 export type Theme = "ordinary" | "paths" | "access" | "modes" | "watches" | "quotas";
 
 const OPEN = { acl: ["31 world:anyone"] };
@@ -61,7 +61,7 @@ const HOUR_MS = 3_600_000;
 
 const MALFORMED = ["/a/", "/a//b", "/a/.", "/a/..", "/a/./b", "//", "/", "/x/y/", "/x/\0", "/a\0"];
 const UNUSUAL = ["/a/.b", "/a/...", "/ ", "/ä", "/\u0001", "/\u007f", "/\uf8ff", "/\uffff", "/😀"];
-/** Other cases share these, so only calls that change nothing get them. */
+/** Paths outside the case's own root. Other cases share them, so they are only used in calls that change nothing. */
 const OUTSIDE = ["", " ", "a", "a/b", "/", "//a", "/zookeeper", "/zookeeper/config"];
 const IDS = [
   "world:anyone",
@@ -113,7 +113,8 @@ export class Calls {
     if (dice.below(6) === 0) return this.ofTheme();
     const part = (): Single =>
       dice.below(4) === 0 ? ["check", this.path(), this.version()] : this.write(true);
-    // ZooKeeper checks each part of a multi against the usage of a quota before the first.
+    // Quota cases use no multi, because ZooKeeper checks every part of a multi against the quota usage from before its
+    // first part.
     const multi: Call = this.theme === "quotas" ? this.write() : ["multi", dice.list(0, 3, part)];
     const [write, read] = [this.write(), this.read()];
     return dice.pick<Call[]>(write, write, write, read, read, this.rare(), multi);
@@ -139,7 +140,7 @@ export class Calls {
       access: [["setAcl", this.path(), this.acl(), this.version()], ["whoAmI"]],
       modes: [
         [dice.pick("unknown", "check"), this.path(), -1],
-        // The records end early.
+        // Truncated requests, whose last fields are missing.
         [dice.pick("create", "delete", "setData", "setAcl", "getData", "addWatch"), this.path()],
         [dice.pick("sync", "getAcl", "setWatches")],
         [
@@ -193,7 +194,8 @@ export class Calls {
     const usual: Single = [plain, ...fields, dice.pick(0, 0, 0, 0, 1, 2, 3)];
     if (this.theme !== "modes") return usual;
     const flags = dice.below(9) - 1;
-    // ZooKeeper rejects other modes only if the time is not negative.
+    // Try a negative TTL only in a multi or with the TTL modes (5 and 6). ZooKeeper rejects other modes only if the TTL
+    // is not negative.
     const invalid = isPart || flags === 5 || flags === 6 ? [0, -1, 2 ** 40] : [0];
     return dice.pick<Single[]>(
       usual,

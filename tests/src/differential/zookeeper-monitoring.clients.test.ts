@@ -15,7 +15,10 @@ import * as zk from "@quorate/zookeeper/client";
 import { knownMismatches } from "./differences.ts";
 import { mismatches } from "./driver.ts";
 
-/** In the order of the questions, since each changes the counters of packets. */
+/**
+ * The four-letter words in the order in which they are sent. The order matters because each one changes the packet
+ * counters.
+ */
 const WORDS =
   "mntr srvr stat cons conf dirs dump envi gtmk isro ruok wchc wchp wchs crst cons srst srvr";
 const COMMANDS =
@@ -30,7 +33,10 @@ const VARYING = new RegExp(
   ].join("|"),
 );
 
-/** The figures of `mntr` that must exist where ZooKeeper has them. Its others describe its queues and its JVM. */
+/**
+ * The `mntr` metrics that Quorate must report wherever ZooKeeper does. ZooKeeper's other metrics describe its own
+ * queues and its JVM.
+ */
 const FIGURES = new RegExp(
   [
     "^(version|server_state|peer_state|uptime|(avg|min|max)_latency|packets_\\w+|\\w+_descriptor_count)$",
@@ -42,12 +48,15 @@ const FIGURES = new RegExp(
   ].join("|"),
 );
 
-/** The session sends no pings during the questions, since they would be counted. */
+/**
+ * The session timeout is so long that the session sends no pings during the test, because pings would change the
+ * counters.
+ */
 const SESSION_MS = 600_000;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Opens a session with nodes and watches of all kinds, of which some have fired. */
+/** Opens a session and creates znodes and watches of all kinds. Some of the watches are triggered. */
 async function work(endpoint: string): Promise<zk.ClientConnection> {
   const times = { sessionMs: SESSION_MS, timeoutMs: SESSION_MS, lastZxid: 0 };
   const options = { ...times, onEvent: () => {}, onClose: () => {} };
@@ -74,7 +83,7 @@ async function work(endpoint: string): Promise<zk.ClientConnection> {
   return connection;
 }
 
-/** The answers of a server, by question. */
+/** Collects a server's responses, keyed by four-letter word or AdminServer command. */
 async function observe(servers: Ensemble, id: number): Promise<Fields> {
   const admin = async (command: string): Promise<string> =>
     (await fetch(`http://${servers.host}:${servers.adminPort(id)}/commands/${command}`)).text();
@@ -83,7 +92,7 @@ async function observe(servers: Ensemble, id: number): Promise<Fields> {
   const connection = await work(`${servers.host}:${servers.port(id)}`);
   const { body } = await connection.request(zk.read("exists", "/zookeeper/config"));
   const configBytes = zk.readStat(body).dataLength;
-  // The ensembles have different addresses, and may have different leaders.
+  // Mask what legitimately differs: the two ensembles have different addresses, and may have different leaders.
   const plain = (text: string): string =>
     text
       .replaceAll(servers.host, "HOST")
@@ -119,7 +128,10 @@ function stable(name: string, value: unknown): unknown {
   return VARYING.test(name) || Number(value) > 2 ** 32 ? typeof value : value;
 }
 
-/** Lines `NAME=VALUE`, `NAME: VALUE` and `NAME\tVALUE` as fields, and all other lines in the field `text`. */
+/**
+ * Parses lines of the form `NAME=VALUE`, `NAME: VALUE` or `NAME\tVALUE` into fields. All other lines go into the field
+ * `text`.
+ */
 function fieldsOf(answer: string): Fields {
   const fields: Record<string, unknown> = {};
   const others: string[] = [];
@@ -141,7 +153,7 @@ function fieldsOf(answer: string): Fields {
   return { ...fields, text: others.toSorted() };
 }
 
-/** The answers of each role. */
+/** Starts an ensemble and collects the monitoring responses of a server in each role. */
 async function answersOf(options: EnsembleOptions): Promise<Fields> {
   const servers = new Ensemble({ ...options, hasAdmin: true });
   await servers.start(
