@@ -1,4 +1,7 @@
-/** Joins a service's clients to a run of the lab, and checks what all services guarantee: equal replicas that never go back in time. */
+/**
+ * Connects a service's simulated clients to a run of the lab, and checks what every service guarantees: replicas are
+ * equal, and never go back in time.
+ */
 
 import { SimulatedValueDisk } from "@quorate/consensus";
 import { BoundedMap, type Broken, invariant, type NodeId, Random } from "@quorate/kernel";
@@ -31,10 +34,13 @@ export const COMMON_MARKS: readonly Mark[] = [
   { name: "restored", text: "a replica installs a snapshot" },
 ];
 
-/** A digest may read the whole state, so only every n-th index is compared. */
+/** Replicas are compared only at every n-th index, because computing a digest may read the whole state. */
 const DIGEST_EVERY = 16;
 
-/** The faults of a replica that cannot apply a command because of a lost value: it needs a snapshot, or waits for a member. */
+/**
+ * Matches the faults of a replica that cannot apply a command because a value is lost. It then needs a snapshot, or
+ * waits for another member.
+ */
 const LACKS_VALUE = /^the state is incomplete|^entry \d+ needs/;
 
 type Setup = Pick<ServiceRun<AnyMachine, unknown, unknown>, "nodes" | "settings" | "bug">;
@@ -48,12 +54,15 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   private readonly view: RunView<NodeVocabulary, ServiceNode>;
   private readonly nodes: readonly NodeId[];
   private readonly connections: Connections;
-  /** The first digest at each index, and the last compared index of each node. */
+  /**
+   * The first digest that any node computed at each index. `compared` has the last index at which each node was
+   * checked.
+   */
   private readonly digests = new BoundedMap<number, number>(1000);
   private readonly compared = new Map<NodeId, number>();
-  /** The highest index at which each node has been ready for local reads, in any of its runs. */
+  /** The highest index at which each node has offered local reads, across all of its restarts. */
   private readonly shown = new Map<NodeId, number>();
-  /** The highest index that any node has applied during the faults. */
+  /** The highest index that any node applied while faults were still being injected. */
   private applied = 0;
 
   constructor(
@@ -94,7 +103,10 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     this.service.operate(op, random, node, words);
   }
 
-  /** Damages a different value on every member at once. Some members scrub their disks then, and others meet the damage later. */
+  /**
+   * At random, damages a different value on every member at once. Some members then scrub their disks right away, and
+   * the others run into the damage later.
+   */
   private mayDamage(): void {
     const { nodes, disks } = this;
     const { random } = disks.get(nodes[0]!)!;
@@ -103,7 +115,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     for (const node of nodes) if (random.chance(1, 4)) this.scrub(node);
   }
 
-  /** Reads all values of a node, as its scrub does. Returns the number of those that wait for their repair. */
+  /** Verifies all values on a node, as its scrub does. Returns how many are still waiting to be repaired. */
   private scrub(node: NodeId): number {
     const values = this.view.process(node)?.replica.machine.values;
     if (values === undefined) return 0;
@@ -130,11 +142,12 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   }
 
   stepped(node: NodeId, { host, replica: { applied, fault } }: ServiceNode): Broken | undefined {
-    // Such a state is not served, and may contain a part of a command. An older copy of a log refers to deleted values.
+    // Skip a state with lost values if damage or a restored disk explains the loss: an older copy of a log refers to
+    // values that were deleted since. Such a state is never served, and may contain half of a command.
     const hasLost = (host.machine.values?.damage ?? "") !== "" || LACKS_VALUE.test(fault);
     if (hasLost && (this.isDamaged || this.view.isRestored(node))) return undefined;
     this.service.stepped?.(host);
-    // The replica would hide the difference by fetching a snapshot.
+    // Report the fault now. Otherwise the replica would hide the divergence by fetching a snapshot.
     if (fault !== "") return { invariant: EQUAL_REPLICAS.name, text: `${node}: ${fault}` };
     const regress = host.group.hasCaughtUp ? this.show(node, applied) : undefined;
     if (regress !== undefined) return regress;
@@ -156,7 +169,7 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
     return { invariant: MONOTONIC_MEMBERS.name, text };
   }
 
-  /** The leader of the latest term first. */
+  /** Returns the nodes that think they are the leader, with the highest term first. */
   leaders(): readonly NodeId[] {
     const log = (node: NodeId) => this.view.process(node)?.replica.log;
     return this.nodes

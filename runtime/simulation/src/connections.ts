@@ -11,32 +11,38 @@ import type { NodeVocabulary, Packet } from "./vocabulary.ts";
 
 interface Connection {
   readonly node: NodeId;
-  /** The start of the node that has accepted the connection. */
+  /** The instance of the node that accepted the connection. After a restart, the node is a different instance. */
   readonly process: unknown;
   readonly handler: LinkHandler<unknown>;
-  /** Arrival of the last packet in each direction. */
+  /** When the last packet arrives in each direction. Later packets must not arrive before it. */
   readonly arrivalMs: { up: number; down: number };
-  /** The client's messages of one moment. The node reads them in one step, like pipelined requests in one segment. */
+  /**
+   * The messages that the client sent at the same moment. The node reads them in one step, like pipelined requests in
+   * one TCP segment.
+   */
   segment: { readonly sentMs: number; readonly messages: unknown[] } | undefined;
-  /** Packets on their way are lost. */
+  /** Whether the connection was reset, so that the packets in flight are lost. */
   isReset: boolean;
 }
 
 const LATENCY_MS = 4;
-/** One of this many packets is delayed for up to `STALL_MS`, and those behind it too. */
+/** One in this many packets is delayed for up to `STALL_MS`, which also delays the packets behind it. */
 const STALL_ODDS = 300;
 const STALL_MS = 1500;
-/** One of this many operations resets a connection. */
+/** One in this many operations resets a connection. */
 const RESET_ODDS = 100;
 
 export class Connections {
   /** Whether connections stall and are reset. */
   hasFaults = true;
   private readonly view: RunView<NodeVocabulary>;
-  /** Those that are open for the client. */
+  /** The connections that are open from the client's point of view. */
   private readonly open = new Map<number, Connection>();
   private random = new Random(0);
-  /** Faults come from random operations, so a run without any has none. */
+  /**
+   * Whether any random operation has run. Connection faults derive from those, so a run without them has no such
+   * faults.
+   */
   private hasOperations = false;
   private count = 0;
 
@@ -44,7 +50,7 @@ export class Connections {
     this.view = view;
   }
 
-  /** An operation begins. Its random numbers decide the delays and faults until the next one. */
+  /** Called when an operation begins. Its random numbers decide the delays and faults until the next operation. */
   onOperation(random: Random): void {
     this.random = random;
     this.hasOperations = true;
@@ -52,7 +58,7 @@ export class Connections {
     const [id, connection] = [...this.open][random.below(this.open.size)]!;
     this.view.mark("reset");
     connection.isReset = true;
-    // The node may notice it after the client has reconnected.
+    // The node may notice the reset only after the client has already reconnected.
     connection.arrivalMs.up = this.view.now + random.below(STALL_MS);
     this.toNode(connection, { type: "close", connection: id });
     this.toClient({ type: "close", connection: id });

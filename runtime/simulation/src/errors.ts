@@ -3,14 +3,14 @@
 import { ValueLost } from "@quorate/consensus";
 
 /**
- * For `onError` of a gateway: an error that production would only log ends the run as a violation. A lost value is a fault of the
- * disk, which the replica handles.
+ * The `onError` handler for a simulated gateway. It rethrows, so an error that production would only log ends the run
+ * as a violation. A lost value is ignored, because it is a disk fault that the replica handles.
  */
 export function rethrow(error: unknown): void {
   if (!(error instanceof ValueLost)) throw error;
 }
 
-/** Runs code of a gateway where a node would catch its errors. */
+/** Runs gateway code whose errors a real node would catch, and passes them to {@link rethrow}. */
 export function guarded(task: () => void): void {
   try {
     task();

@@ -1,4 +1,4 @@
-/** The text of a simulated node's values in traces. */
+/** Formats a simulated node's messages, records and state for traces. */
 
 import {
   type EngineName,

@@ -1,7 +1,7 @@
 /**
- * Connects a replica with its `Group` inside of a simulated node. Messages, records and timers go to the simulator.
- * Responses and outputs call the gateway in the middle of the replica's step, as they do in production, and the requests
- * that they cause wait for its end (K1).
+ * Connects a replica to its `Group` inside a simulated node. Messages, records and timers go to the simulator.
+ * Responses and outputs call the gateway in the middle of the replica's step, as they do in production. Any request
+ * that they cause waits until that step has ended (K1).
  */
 
 import type { ReplicaOutput, ReplicaRequest, ReplicaResponse } from "@quorate/consensus";
@@ -25,7 +25,7 @@ export class GroupDriver extends ForwardingContext<GroupVocabulary> {
   private readonly turn: Turn;
   private readonly onOutput: (output: ReplicaOutput) => void;
   private readonly asked = new Map<RequestId, (response: Response) => void>();
-  /** The running step, and those that wait for it. */
+  /** The step that is running, followed by the steps that are queued behind it. */
   private readonly steps: (() => void)[] = [];
   private readonly held = new HeldEffects<{ position: Position; effect: () => void }>();
   private requests = 0;
@@ -39,7 +39,8 @@ export class GroupDriver extends ForwardingContext<GroupVocabulary> {
     turn: Turn,
     onOutput: (output: ReplicaOutput) => void,
   ) {
-    // The vocabularies differ in responses and outputs, which are not forwarded.
+    // The cast is safe because the two vocabularies differ only in the effects that this class does not forward, such
+    // as responses and outputs.
     super(ctx as unknown as Context<GroupVocabulary>);
     this.replica = replica;
     this.turn = turn;
@@ -53,7 +54,7 @@ export class GroupDriver extends ForwardingContext<GroupVocabulary> {
     return id;
   }
 
-  /** Runs a handler of the replica, and `onIdle` at the end of the turn. */
+  /** Runs one of the replica's handlers, and schedules its `onIdle` for the end of the turn. */
   step(handler: () => void): void {
     if (!this.isIdleDue) {
       this.isIdleDue = true;

@@ -1,4 +1,4 @@
-/** The clock of a gateway, on the timers of its simulated node. */
+/** A gateway's clock in the simulator, built on the timers of its simulated node. */
 
 import type { Context } from "@quorate/kernel";
 import type { Clock } from "@quorate/service";
@@ -54,7 +54,10 @@ export class NodeClock implements Clock {
     return task !== undefined || timer === "turn";
   }
 
-  /** Runs the tasks of {@link soon}. Those that they add wait for another step, so that input can come first. */
+  /**
+   * Runs the tasks from {@link soon}. Any tasks that they add wait for another step, so that input can be handled
+   * first.
+   */
   endTurn(): void {
     const { queued } = this;
     if (queued.size === 0) return;
@@ -72,7 +75,7 @@ export class NodeClock implements Clock {
   }
 }
 
-/** Virtual time has whole milliseconds, and Node's timers last at least one. */
+/** Rounds a delay up, because virtual time counts whole milliseconds and Node's timers last at least one. */
 function wholeMs(ms: number): number {
   return Math.max(1, Math.ceil(ms));
 }

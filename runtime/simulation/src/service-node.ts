@@ -1,8 +1,9 @@
 /**
- * One start of a node: a replica, its `Group`, and a gateway with connections.
+ * A simulated node from one start to the next crash: a replica, its `Group`, and a gateway with its connections.
  *
- * Gateways keep callbacks, so this process is not plain data (K2), and it keeps its context (K1). The simulator allows
- * both, since it copies no process and has one context for each node. The model checker cannot run it.
+ * This process breaks two of the kernel's rules. It is not plain data (K2), because gateways keep callbacks, and it
+ * keeps its context between steps (K1). The simulator allows both, because it never copies a process and has one
+ * context for each node. The model checker cannot run it.
  */
 
 import {
@@ -38,7 +39,7 @@ export interface NodeParts {
 
 export class ServiceNode implements Process<NodeVocabulary> {
   readonly replica: ComparingReplica<VirtualLogVocabulary, unknown>;
-  // These four are set by `onStart`.
+  // `onStart` sets these four fields.
   host!: GatewayHost<AnyMachine>;
   private driver!: GroupDriver;
   private clock!: NodeClock;
@@ -109,7 +110,10 @@ export class ServiceNode implements Process<NodeVocabulary> {
     return this.replica.urgent(message);
   }
 
-  /** Outputs are eager, since a socket does not wait for the disk. */
+  /**
+   * Accepts a client's connection. What the gateway sends on it is output eagerly, because a real socket does not wait
+   * for the disk.
+   */
   private open(ctx: Ctx, connection: number): void {
     const link = { isClosed: false };
     const handler = this.accept({

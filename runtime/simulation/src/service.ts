@@ -1,12 +1,12 @@
 /**
- * The description of a service for the simulator.
+ * Describes a service to the simulator.
  *
  * Each simulated node runs the production state machine, replica, log and gateway. Clients are ordinary objects outside
- * of the nodes, which reach them over connections and check the responses. `Up` is the type of messages to a gateway
- * and `Down` that of messages from it: bytes or plain data, which must not change after they were sent.
+ * the nodes; they reach the nodes over connections and check the responses. `Up` is the type of messages to a gateway,
+ * and `Down` the type of messages from it. Both are bytes or plain data, and must not change after they are sent.
  *
- * A run depends only on its seed. So the simulated code takes time and random numbers from its {@link GatewayHost} or
- * {@link ServiceRun}, and uses no promises, since a run never returns to the event loop.
+ * A run depends only on its seed. So simulated code takes time and random numbers from its {@link GatewayHost} or
+ * {@link ServiceRun}. It must not use promises, because a run never returns to the event loop.
  */
 
 import type { EngineName, StateMachine } from "@quorate/consensus";
@@ -21,14 +21,16 @@ export type AnyMachine = StateMachine<unknown>;
 export interface SimulatedService<Machine extends AnyMachine, Up, Down> {
   /** The name for `quorate simulate`. */
   readonly name: string;
-  /** Must be increased when recorded runs may have other results. */
+  /** The simulation's version. Increase it whenever a change may give recorded runs different results. */
   readonly version: number;
-  /** One line, without a full stop. */
+  /** A one-line description of the service, without a full stop. */
   readonly summary: string;
   readonly engine: EngineName;
-  /** Besides `nodes`, `checkpointBytes`, `batchBytes` and `damagePermille`, which every service has. */
+  /**
+   * The service's own parameters. Every service also has `nodes`, `checkpointBytes`, `batchBytes` and `damagePermille`.
+   */
   readonly parameters?: Parameters;
-  /** The names that {@link ServiceRun.violated} accepts. */
+  /** The guarantees that the service's checkers test. {@link ServiceRun.violated} accepts only their names. */
   readonly guarantees: readonly Guarantee[];
   readonly marks: readonly Mark[];
   readonly bugs: readonly Bug[];
@@ -45,49 +47,51 @@ export interface Guarantee {
 
 /** The nodes and the clients of one run. */
 export interface ServiceWorkload<Machine extends AnyMachine, Up, Down> {
-  /** Creates an empty state machine for a start of a node. */
+  /** Creates an empty state machine. Called each time a node starts. */
   machine(node: NodeId): Machine;
   /** Starts the gateway of a node that has recovered its state. Returns the function that accepts connections. */
   gateway(host: GatewayHost<Machine>): (link: Link<Down>) => LinkHandler<Up>;
   /**
-   * Lets some client do something. Called every few milliseconds, sometimes in bursts, and ten times a second after the
-   * faults.
-   *
-   * @param op - Unique in the run.
-   * @param random - Belongs to this operation, so that it stays the same when a run is shrunk.
-   * @param node - A running node for new connections. After the faults it is one that must serve.
-   * @param words - The operation as the run spells it out, if it does. Such an operation causes no faults of connections.
+   * Makes some client do something. It is called every few milliseconds, sometimes in bursts, and ten times a second
+   * once the faults have ended.
+   * @param op - A number for the operation that is unique in the run.
+   * @param random - This operation's own random numbers, so that it stays the same when a run is shrunk.
+   * @param node - A running node for new connections. Once the faults have ended, it is a node that must be able to
+   *   serve.
+   * @param words - The operation's text, if the run specifies it explicitly. Such an operation causes no connection
+   *   faults.
    */
   operate(op: number, random: Random, node: NodeId, words?: readonly string[]): void;
   /** Called after every step of a node, so it must be fast. */
   stepped?(host: GatewayHost<Machine>): void;
   /**
-   * Called ten times a second once the faults have ended within `core`; other nodes may be cut off for ever. Describes
-   * what has not happened yet. The run ends when nothing is missing, and fails if that takes 30 seconds.
+   * Describes what still has to happen for the service to count as recovered, or returns undefined. It is called ten
+   * times a second once the faults have ended among the `core` nodes; other nodes may stay cut off forever. The run
+   * ends when nothing is missing, and fails if that takes 30 seconds.
    */
   missing?(core: readonly NodeId[]): string | undefined;
   /** Called at the end of a run without a violation, for checks of the whole history. */
   ended?(): void;
 }
 
-/** The parts of one start of a node. Its timers and connections end with a crash. */
+/** What a gateway gets from its simulated node. Its timers and connections last until the node crashes. */
 export interface GatewayHost<Machine extends AnyMachine> {
   readonly node: NodeId;
   readonly machine: Machine;
-  /** Its methods that return promises cannot be used. */
+  /** The node's group. Do not use its methods that return promises. */
   readonly group: Group<ReturnType<Machine["apply"]>>;
-  /** Drifts, jumps, and differs between nodes. Stands still within a step. */
+  /** The node's clock. It drifts, jumps and differs between nodes, but stands still within a step. */
   readonly clock: Clock;
   readonly turn: Turn;
-  /** Gives other numbers on each node and after each start. */
+  /** A source of random numbers, which differ on each node and after each start. */
   readonly random: Random;
 }
 
-/** The functions of a run for clients and checkers. */
+/** What a simulated run offers to a service's clients and checkers. */
 export interface ServiceRun<Machine extends AnyMachine, Up, Down> {
   readonly nodes: readonly NodeId[];
   readonly settings: Settings;
-  /** The name of the planted bug. */
+  /** The name of the bug that this run plants on purpose, if any. */
   readonly bug: string | undefined;
   /** Milliseconds since the start of the run, independent of the nodes' clocks. */
   readonly now: number;
@@ -95,9 +99,12 @@ export interface ServiceRun<Machine extends AnyMachine, Up, Down> {
   after(ms: number, task: () => void): () => void;
   /** Opens a connection, on which messages can be sent at once. If the node is down, `onClose` follows. */
   connect(node: NodeId, handler: LinkHandler<Down>): Link<Up>;
-  /** A running node, for checkers. They must not change it. */
+  /** Returns a node for checkers to inspect, or undefined if it is down. They must not change it. */
   host(node: NodeId): GatewayHost<Machine> | undefined;
-  /** An operation that needs a quorum has succeeded. This must happen at least once after the faults. */
+  /**
+   * Reports that an operation which needs a quorum has succeeded. This must happen at least once after the faults have
+   * ended.
+   */
   served(): void;
   /** Ends the run with a violation. */
   violated(guarantee: string, text: string): void;
@@ -106,14 +113,17 @@ export interface ServiceRun<Machine extends AnyMachine, Up, Down> {
 
 /** One end of a connection. As in TCP, the other end receives a prefix of the messages, in order, after any delay. */
 export interface Link<Message> {
-  /** Has no effect after the connection has closed. */
+  /** Sends a message. It does nothing once the connection has closed. */
   send(message: Message): void;
-  /** The other end gets `onClose` after the messages that were sent. The handler of this end is not called again. */
+  /**
+   * Closes the connection. The other end gets `onClose` after the messages that were already sent, and this end's
+   * handler is not called again.
+   */
   close(): void;
 }
 
 export interface LinkHandler<Message> {
   onMessage(message: Message): void;
-  /** The other end has closed or crashed, or the connection was reset. */
+  /** Called when the other end has closed or crashed, or when the connection was reset. */
   onClose(): void;
 }

@@ -1,4 +1,4 @@
-/** Makes a subject of the lab from the description of a service. */
+/** Turns a service's description into a `Subject`, the form in which the lab's simulator runs a system. */
 
 import { engines, REPLICA_DEFAULTS, virtualLog } from "@quorate/consensus";
 import { bytesText, plainText, Random } from "@quorate/kernel";
@@ -54,7 +54,7 @@ const PARAMETERS: Parameters = {
   },
 };
 
-/** So little log is kept that most nodes need a snapshot after a fault. */
+/** How much log a replica keeps after a checkpoint. It is so little that most nodes need a snapshot after a fault. */
 const KEEP_BYTES = 200;
 const RECOVERY_MS = 30_000;
 
@@ -65,7 +65,7 @@ const DRIFT_PERMILLE = 100;
 export function serviceSubject<Machine extends AnyMachine, Up, Down>(
   description: SimulatedService<Machine, Up, Down>,
 ): Subject {
-  // The service only gets back the machines and messages that it has created.
+  // The cast is safe because the service only gets back the machines and messages that it created itself.
   const service = description as unknown as AnyService;
   const { name, version, summary, engine, bugs } = service;
   const substitute = substitution(engines[engine].placeholderOf);
@@ -102,7 +102,7 @@ function openCluster(
     batchBytes: settings["batchBytes"]!,
     keepBytes: KEEP_BYTES,
   };
-  // Damage counts as one lost node, because it takes one copy of a value.
+  // Damage counts as one lost node, because it destroys one copy of a value.
   const lost = Math.max(0, ((nodes.length - 1) >> 1) - Math.sign(settings["damagePermille"]!));
   let workload: ClusterWorkload;
   let starts = 0;

@@ -1,4 +1,4 @@
-/** The tests of every simulated service. */
+/** The standard tests that every simulated service runs. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,10 +14,10 @@ import {
 } from "@quorate/lab";
 
 /**
- * Tests that random runs keep the guarantees, that a run can be repeated, and that each planted bug is found.
- *
- * @param usual - Number of runs without `QUORATE_SEEDS`. They must reach every mark.
- * @param firstSeeds - Where the search begins, for bugs that are found late from seed 1.
+ * Tests that random runs keep the guarantees, that a run is repeatable, and that each planted bug is found.
+ * @param usual - The number of runs unless `QUORATE_SEEDS` is set. Together, these runs must reach every situation in
+ *   the service's `marks`.
+ * @param firstSeeds - The seed at which to start searching for each bug that takes too long to find from seed 1.
  */
 export function testService(
   subject: Subject,
@@ -43,12 +43,15 @@ export function testService(
   }
 }
 
-/** For a service with large values: it keeps its guarantees, and repairs them, while different ones are damaged on all nodes at once. */
+/**
+ * Tests that a service with large values keeps its guarantees, and repairs the values, while different values are
+ * damaged on all nodes at once.
+ */
 export function testDamagedValues(subject: Subject, usual: number): void {
   testSettings(subject, usual, { damagePermille: 50 });
 }
 
-/** Tests that runs keep the guarantees with settings that seeds do not select. */
+/** Tests that runs keep the guarantees with fixed settings, which random seeds would not choose. */
 export function testSettings(subject: Subject, usual: number, given: Settings): void {
   const seeds = Number(process.env["QUORATE_SEEDS"] ?? usual);
   const text = Object.entries(given).map(([name, value]) => `${name}=${value}`);

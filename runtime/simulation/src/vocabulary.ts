@@ -1,4 +1,4 @@
-/** The values of a simulated node: those of its replica, and the traffic of its clients. */
+/** The types that a simulated node exchanges with the simulator: its replica's, plus its clients' network traffic. */
 
 import type { ReplicaVocabulary, VirtualLogVocabulary } from "@quorate/consensus";
 

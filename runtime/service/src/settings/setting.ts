@@ -1,19 +1,25 @@
-/** One setting of a node: its description for help, and how its value is parsed. */
+/** Describes a setting of a node: its help text, and how its value is parsed. */
 
-/** The value, or the reason why it is invalid; "" if {@link Setting.allowed} is enough. */
+/**
+ * The parsed value, or the reason why the input is invalid. The reason is "" if {@link Setting.allowed} already
+ * explains it.
+ */
 export type Parsed<T> = { readonly value: T } | { readonly reason: string };
 
 export interface Setting<T> {
-  /** Placeholder for the flag's argument; a switch has none. */
+  /** The placeholder for the flag's argument in the help text, such as `<file>`. A switch has none. */
   readonly argument?: string;
   readonly description: string;
-  /** The allowed values; completes the sentence "X must be …". */
+  /** The allowed values, worded to complete the sentence "X must be …". */
   readonly allowed: string;
   /** The default. Without it, the setting is required. */
   readonly fallback?: T;
-  /** Whether each node needs a value of its own, so that `quorate up` has no such flag. */
+  /** Whether each node needs its own value. `quorate up`, which starts several nodes, then has no such flag. */
   readonly isPerNode?: boolean;
-  /** Whether it affects what clients get, so that members report a difference. A secret compares only its `presence`. */
+  /**
+   * Whether members compare this setting and report a difference, because it affects what clients see. For a secret,
+   * use `presence`, which only compares whether it is set.
+   */
   readonly isCompared?: boolean | "presence";
   /** Parses text (from a flag or a variable) or a value of the configuration file. */
   readonly parse: (value: unknown) => Parsed<T>;
@@ -24,7 +30,7 @@ export type SettingTable<T> = { readonly [K in keyof T]: Setting<T[K]> };
 
 type Kind<T> = Pick<Setting<T>, "allowed" | "parse">;
 
-/** Text for which `test` holds. */
+/** A text setting that is valid if `test` returns true. */
 export function text(allowed: string, test: (text: string) => boolean): Kind<string> {
   return {
     allowed,
@@ -43,7 +49,10 @@ export function parsedText<T>(allowed: string, read: (text: string) => T | undef
   };
 }
 
-/** @param unit - Such as "a whole number of bytes". */
+/**
+ * An integer setting between `least` and `most`.
+ * @param unit - Describes the value in messages, such as "a whole number of bytes".
+ */
 export function wholeNumber(unit: string, least: number, most: number): Kind<number> {
   return {
     allowed: `${unit} from ${least} to ${most}`,
@@ -79,13 +88,13 @@ export function toggle(description: string): Setting<boolean> {
   return { description, allowed: "true or false", fallback: false, parse };
 }
 
-/** The path of a file; "" for none. */
+/** A setting that holds the path of a file. The default, "", means no file. */
 export function file(description: string): Setting<string> {
   const kind = text("the path of a file", (path) => path !== "");
   return { argument: "<file>", description, fallback: "", ...kind };
 }
 
-/** Web pages that may use a port. */
+/** A setting that lists the origins of the web pages which may use a port. */
 export const origins: Kind<"*" | readonly string[]> = parsedText(
   "* or a comma-separated list of origins, such as https://a.example",
   (list) => {
@@ -95,9 +104,9 @@ export const origins: Kind<"*" | readonly string[]> = parsedText(
   },
 );
 
-/** The defaults of a table in which each setting has one. */
+/** Returns the default values of a table in which every setting has a default. */
 export function defaultsOf<T>(table: SettingTable<T>): T {
   const settings = Object.entries<Setting<unknown>>(table);
-  // The keys are those of the table.
+  // The cast is safe because the result has exactly the table's keys.
   return Object.fromEntries(settings.map(([name, { fallback }]) => [name, fallback])) as T;
 }

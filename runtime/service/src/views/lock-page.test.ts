@@ -6,7 +6,7 @@ import type { Lock } from "./things.ts";
 
 const held = (name: string): Lock => ({ name, mode: "shared", holders: [], waiters: [], more: 0 });
 
-/** A page of a million locks, and the number of those that were visited for it. */
+/** Returns one page out of a million locks, and how many locks were visited to build it. */
 function pageOf(filter: string, from: number, isVisible: (name: string) => boolean = () => true) {
   let visited = 0;
   function* names(): Iterable<string> {

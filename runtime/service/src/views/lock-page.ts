@@ -1,25 +1,35 @@
-/** One page of a list of locks. Pages are found by position, since a name could be that of a lock which the client may not read. */
+/**
+ * Builds one page of a list of locks. The next page is identified by a position instead of a name, because a name could
+ * reveal a lock that the client may not read.
+ */
 
 import type { Lock, LockListing } from "./things.ts";
 
-/** Entries of a page, and changes of one line of a watch. */
+/** Maximum number of entries on a page, and of changes in one line of a watch. */
 export const PAGE = 50;
 export const LISTED_PARTICIPANTS = 20;
-/** Limits the work for one name, which may have a megabyte. Locks with longer names are not listed, and keys are cut. */
+/**
+ * Locks with longer names are not listed, and longer keys are truncated. This limits the work for one name, which could
+ * be a megabyte long.
+ */
 export const NAME_LENGTH = 1000;
-/** A page ends after this many locks, also if the filter or the client's rights have left none of them. */
+/**
+ * A page ends after this many locks have been examined, even if the filter or the client's permissions have excluded
+ * all of them.
+ */
 const EXAMINED = 10_000;
 
 export interface LockQuery {
-  /** A part of the name. */
+  /** Only locks whose name contains this text are listed. */
   readonly filter: string;
-  /** Number of locks on earlier pages, shown or not. */
+  /** Number of locks that earlier pages have examined, whether they showed them or not. */
   readonly from: number;
 }
 
 /**
- * @param isVisible - Whether the client may read a lock. It is called before the filter is applied, so that the duration of
- *   a search does not depend on whether hidden names match.
+ * Returns the page of locks that `query` selects.
+ * @param isVisible - Whether the client may read a lock. It is called before the filter is applied, so that a search's
+ *   duration does not reveal whether hidden names match.
  */
 export function lockPage(
   names: Iterable<string>,
@@ -42,7 +52,10 @@ export function lockPage(
   return { locks: locks.toSorted((a, b) => (a.name < b.name ? -1 : 1)), next };
 }
 
-/** The `isVisible` of one page, for locks in a tree. A client can find a name only by listing all its ancestors. */
+/**
+ * Creates the `isVisible` function for one page of locks that form a tree. A lock is visible only if all its ancestors
+ * are readable too, because that is the only way a client could find its name.
+ */
 export function withAncestors(mayRead: (path: string) => boolean): (path: string) => boolean {
   const ancestors = new Map([["", mayRead("/")]]);
   const isVisible = (path: string): boolean => {

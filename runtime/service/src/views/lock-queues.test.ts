@@ -4,7 +4,9 @@ import { test } from "node:test";
 import { LISTED_PARTICIPANTS } from "./lock-page.ts";
 import { LockQueues } from "./lock-queues.ts";
 
-/** Entries are a letter and their order; those with an `r` are shared. */
+/**
+ * Builds the queue of one lock. Each entry is a letter followed by its order, and the letter `r` marks a shared entry.
+ */
 function queued(...entries: readonly string[]): LockQueues {
   const locks = new LockQueues();
   for (const entry of entries) locks.enter("job", entry, Number(entry.slice(1)));

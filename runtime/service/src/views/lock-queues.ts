@@ -1,16 +1,17 @@
 /**
- * The locks that clients of a key-value store build from its data: each participant adds an entry to the queue of the
- * lock, and the oldest entry holds it, together with the shared entries that follow a shared one. State machines report
- * these entries, so listing the locks needs no search.
+ * Tracks the locks that clients build out of a key-value store's data. Each participant adds an entry to a lock's
+ * queue, and the oldest entry holds the lock. If that entry is shared, so do the shared entries right behind it.
+ *
+ * The state machines report these entries as they come and go, so listing the locks needs no search.
  */
 
 import { LISTED_PARTICIPANTS } from "./lock-page.ts";
 import type { Lock, Participant } from "./things.ts";
 
 interface Queue {
-  /** Entries with their order: smaller numbers are older. */
+  /** Maps each entry to its order in the queue. Smaller numbers are older. */
   entries: Map<string, number>;
-  /** The highest order so far, while `entries` is sorted; otherwise infinite. */
+  /** The highest order so far if `entries` is sorted, or Infinity if it needs sorting. */
   last: number;
 }
 
@@ -21,7 +22,8 @@ export class LockQueues {
     let queue = this.queues.get(lock);
     if (queue === undefined) this.queues.set(lock, (queue = { entries: new Map(), last: order }));
     queue.entries.set(entry, order);
-    // Snapshots contain the entries in any order, and an entry that gets a new value enters again.
+    // Entries can arrive out of order: snapshots list them in any order, and an entry whose value changes is entered
+    // again.
     queue.last = order < queue.last ? Infinity : order;
   }
 
@@ -32,12 +34,12 @@ export class LockQueues {
     if (queue.entries.size === 0) this.queues.delete(lock);
   }
 
-  /** The held locks. */
+  /** The names of the locks that are currently held. */
   names(): Iterable<string> {
     return this.queues.keys();
   }
 
-  /** One of {@link names}, with its oldest participants. */
+  /** Describes a lock from {@link names}, with its oldest participants. */
   describe(
     name: string,
     isShared: (entry: string) => boolean,

@@ -1,4 +1,4 @@
-/** The responses of views. */
+/** The types of the responses that views send to the status page. */
 
 /** The beginning of a value: as text, or in hexadecimal if it is not text. A large value has neither. */
 export interface Preview {
@@ -10,11 +10,11 @@ export interface Preview {
 /** A key, a znode, or a prefix of many keys. A znode that the client may not read has only its path. */
 export interface Entry {
   readonly path: string;
-  /** Absent for a prefix. */
+  /** A preview of the entry's value. Absent if the entry is a prefix. */
   readonly value?: Preview;
-  /** The revision or zxid of its last change. */
+  /** The revision or zxid of the entry's last change. */
   readonly revision?: string;
-  /** The lease or session with which it ends. */
+  /** The lease or session that owns the entry. The entry is deleted when that ends. */
   readonly owner?: string;
   /** Number of the keys with this prefix, or of the children of this znode. */
   readonly children?: number;
@@ -26,7 +26,7 @@ export interface Listing {
   /** Number of keys or children on all pages. */
   readonly total: number;
   readonly isSorted: boolean;
-  /** The `from` of the next page, if there is one. */
+  /** The value to pass as `from` to get the next page, if there is one. */
   readonly next?: string | undefined;
 }
 
@@ -35,7 +35,7 @@ export interface Details {
   /** Size of the value. */
   readonly bytes: number;
   readonly revision: string;
-  /** Texts by their labels. */
+  /** Further metadata to display, as a map from label to text. */
   readonly fields: Readonly<Record<string, string>>;
 }
 
@@ -55,9 +55,9 @@ export interface Changes {
 
 /** A client that holds a lock or waits for it. */
 export interface Participant {
-  /** The value that it has given; "" without one. */
+  /** The value that the client stored with its entry, or "" if there is none. */
   readonly name: string;
-  /** Its lease or session. */
+  /** The client's lease or session. */
   readonly owner: string;
 }
 
@@ -65,7 +65,7 @@ export interface Lock {
   readonly name: string;
   readonly mode: "exclusive" | "shared";
   readonly holders: readonly Participant[];
-  /** In the order in which they get the lock. */
+  /** The waiting clients, in the order in which they will get the lock. */
   readonly waiters: readonly Participant[];
   /** Number of participants that are not listed. */
   readonly more: number;
@@ -73,6 +73,6 @@ export interface Lock {
 
 export interface LockListing {
   readonly locks: readonly Lock[];
-  /** The `from` of the next page, if there is one. */
+  /** The value to pass as `from` to get the next page, if there is one. */
   readonly next?: string | undefined;
 }

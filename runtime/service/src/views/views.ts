@@ -1,7 +1,7 @@
 /**
- * Views: the requests with which the status page reads the data of a group, as `POST /views/GROUP/NAME` at the HTTP port.
- * The service identifies the client and applies its own permissions, for each request and for each line of a watch. A
- * view shows the state of this node, so it works without a quorum, and may be stale.
+ * A view is a request with which the status page reads a group's data: `POST /views/GROUP/NAME` on the HTTP port. The
+ * service identifies the client and applies its own permissions, for each request and for each line of a watch. A view
+ * shows this node's state, so it works without a quorum but may be stale.
  */
 
 import type { IncomingMessage } from "node:http";
@@ -14,22 +14,28 @@ import type { Changes, Details, Listing, LockListing } from "./things.ts";
 
 export type ViewClient = Pick<IncomingMessage, "socket" | "headers">;
 
-/** As an operation, but for clients of the service, and without an effect. */
+/** A read-only request. It resembles an operation, but is for the service's clients instead of operators. */
 export interface View {
   readonly path: string;
   readonly run: (body: unknown, client: ViewClient) => Promise<OperationOutcome>;
 }
 
-/** @typeParam Reader - The rights of a client. They are valid until the state changes. */
+/**
+ * What a service provides so that the status page can list its locks.
+ * @typeParam Reader - A client's permissions. They are valid only until the state changes.
+ */
 export interface LockSource<Reader> {
-  /** Calls back between two commands; with false if this node serves no client. */
+  /** Calls `onReadable` at a moment between two commands. The argument is false if this node is not serving clients. */
   whenReadable(onReadable: (isReadable: boolean) => void): void;
   readerOf(client: ViewClient): Reader | Refused;
   locks(reader: Reader, query: LockQuery): LockListing;
 }
 
 export interface StoreSource<Reader> extends LockSource<Reader> {
-  /** @param from - The `next` of the page before; "" for the first. */
+  /**
+   * Returns one page of the keys or znodes below `path`.
+   * @param from - The previous page's `next`, or "" for the first page.
+   */
   list(reader: Reader, path: string, from: string): Listing | Refused;
   details(reader: Reader, path: string): Details | Refused;
   value(reader: Reader, path: string): Uint8Array | Refused;
@@ -43,9 +49,15 @@ export interface Watch<Reader> {
   close?(): void;
 }
 
-/** Between two lines of a watch. Empty lines are sent, too: a write shows that the client has left. */
+/**
+ * Interval between two lines of a watch. A line is sent even without changes, because only a write reveals that the
+ * client has left.
+ */
 const WATCH_MS = 500;
-/** Of one store. Each watch of keys examines all changes, and those of znodes take memory from the clients' watches. */
+/**
+ * Maximum number of watches on one store. Each watch of keys examines every change, and watches of znodes use up memory
+ * that the clients' own watches need.
+ */
 const WATCHES = 100;
 
 const text = v.optional(v.string(), "");
@@ -101,7 +113,7 @@ export function storeViews<Reader>(group: string, source: StoreSource<Reader>): 
     view(group, "value", ofValue, ({ path, bytes }, client) => {
       return read(source, client, (reader) => {
         const value = source.value(reader, path);
-        // A copy, since the response may be sent after further commands.
+        // Copy the value, because further commands may change it before the response is sent.
         return isRefused(value)
           ? value
           : { type: "stream" as const, body: Buffer.from(value.subarray(0, bytes)) };
@@ -135,7 +147,7 @@ async function* linesOf<Reader>(
   }
 }
 
-/** Checks the rights and reads in one step. */
+/** Checks the client's permissions and reads the data in one step, so that no command can come between. */
 function read<Reader, T>(
   source: LockSource<Reader>,
   client: ViewClient,
