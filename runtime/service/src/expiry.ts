@@ -35,7 +35,7 @@ export interface ExpiringGroup {
 
 interface Reading<T> {
   item: T;
-  /** When this item's latest renewal was noticed, on the clock that {@link Expiry.now} reads. */
+  /** When this item's latest renewal was noticed, as a value of the `now` getter below. */
   at: number;
 }
 
