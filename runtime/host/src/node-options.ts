@@ -38,7 +38,7 @@ export interface NodeOptions {
    * and a rejected directory is set aside at the start. By default the node stops with an error in both cases.
    */
   readonly rejoin?: boolean | undefined;
-  /** Default: the local disk. */
+  /** The file system to store data on. Default: the local disk. */
   readonly disk?: Disk | undefined;
   /** Maximum size of a file of the log, in bytes. Default 64 MiB. */
   readonly segmentBytes?: number;

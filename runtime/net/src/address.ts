@@ -3,7 +3,7 @@
 export interface Address {
   /** A name or an IP address, without brackets. */
   readonly host: string;
-  /** For a server, 0 stands for any free port. */
+  /** The port number. A server can use 0 to listen on any free port. */
   readonly port: number;
 }
 

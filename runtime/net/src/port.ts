@@ -88,7 +88,7 @@ interface Open {
   readonly network: string;
   /** The timer that closes the connection unless its first message arrives. Undefined after that message. */
   deadline: NodeJS.Timeout | undefined;
-  /** Undefined until the TLS handshake is complete. */
+  /** The connection as the protocol sees it. Undefined until the TLS handshake is complete. */
   incoming: Incoming | undefined;
 }
 
