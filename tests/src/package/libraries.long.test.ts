@@ -76,7 +76,9 @@ test("each class and function of the libraries has an @example that runs", async
       });
   });
   installed.write("all.mjs", files.map((file) => `import ${JSON.stringify(file)};`).join(""));
-  await installed.succeeds("node all.mjs");
+  // The example of `webSocketTransport` needs a global WebSocket, which Node 20 has only behind a flag.
+  const flag = "WebSocket" in globalThis ? "" : "--experimental-websocket";
+  await installed.succeeds(`node ${flag} all.mjs`);
 });
 
 test("the tutorial compiles and passes, and types follow from the classes", async () => {
