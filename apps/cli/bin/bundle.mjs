@@ -1,6 +1,4 @@
-/**
- * Loads commands from the files that tools/bundle.mjs makes of the build, with the code cache of an earlier run.
- */
+/** Loads the commands from the bundles that tools/bundle.mjs generates, reusing V8's code cache from an earlier run. */
 
 import { readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -11,18 +9,21 @@ import vm from "node:vm";
 const directory = fileURLToPath(new URL("../dist/bundle", import.meta.url));
 
 /**
- * A bundle as a function around a CommonJS module; undefined while a build replaces the bundles.
+ * Compiles a bundle, which is a CommonJS module wrapped in a function. Returns undefined if the file is missing, as it
+ * is during a build.
  * @param cache - See {@link cacheOf}.
  */
 export function compileBundle(name, cache) {
   const file = path.join(directory, `${name}.cjs`);
-  // It contains only ASCII.
+  // Bundles contain only ASCII, so decoding them as Latin-1 is safe.
   const source = read(file)?.toString("latin1");
   if (source === undefined) return undefined;
   return new vm.Script(source, { filename: file, cachedData: read(cache) });
 }
 
-/** The exports of a bundle; undefined if there is none, or if the build is newer. */
+/**
+ * Runs a bundle and returns its exports. Returns undefined if the bundle is missing or older than the compiled sources.
+ */
 export function loadBundle(name) {
   const cache = cacheOf(name);
   if (cache === undefined) return undefined;
@@ -32,12 +33,13 @@ export function loadBundle(name) {
   const loaded = { exports: {} };
   const require = createRequire(file);
   const commonJs = [loaded.exports, require, loaded, file, directory];
-  // Node defines these two globals by getters, which each use on a hot path would call.
+  // Pass `Buffer` and `performance` as arguments, because Node defines these globals with getters that would run on
+  // every use.
   script.runInThisContext()(...commonJs, importModule, Buffer, performance);
   if (process.env["QUORATE_SAVE_CODE"] === "1") {
-    // At exit, so that the code cache contains all functions that were used.
+    // Save the code cache at exit, so that it contains every function that was used.
     process.once("exit", () => {
-      // V8 does not detect a damaged cache.
+      // Write and then rename, because V8 does not detect a partly written cache.
       writeFileSync(`${cache}.${process.pid}`, script.createCachedData(), { flush: true });
       renameSync(`${cache}.${process.pid}`, cache);
     });
@@ -46,13 +48,13 @@ export function loadBundle(name) {
 }
 
 /**
- * The file for the code cache of a bundle; undefined if there is no bundle, or if the build is newer. V8 only compares the lengths
- * of sources, so each build has a file of its own.
+ * Returns the path of a bundle's code cache, or undefined if the bundle is missing or out of date. Each build gets its
+ * own cache file, because V8 validates a cache only by the length of the source.
  */
 export function cacheOf(name) {
   const manifest = path.join(directory, "builds.json");
   const text = read(manifest);
-  // Written last: without it the bundles are incomplete.
+  // The manifest is written last, so the bundles are incomplete if it is missing.
   if (text === undefined) return undefined;
   const { id, builds } = JSON.parse(text.toString());
   const bundledMs = statSync(manifest).mtimeMs;

@@ -7,7 +7,7 @@ import { loadBundle } from "./bundle.mjs";
 module.enableCompileCache?.();
 
 const runsNode = ["serve", "agent", "etcd", "zookeeper"].includes(process.argv[2]);
-// Without a listener, this signal opens the port of Node's debugger.
+// Without a listener, SIGUSR1 would open Node's debugger port.
 if (runsNode) process.on("SIGUSR1", () => {});
 const bundle = loadBundle(runsNode ? "node" : "commands");
 const { main, onOutputError } = bundle ?? (await import("../dist/main.js"));

@@ -1,4 +1,7 @@
-/** The thread of a service in a bundled node. It loads the bundle of that service, or its modules one by one if there is none. */
+/**
+ * Entry point of a service's worker thread. It loads the service's bundle, or the unbundled modules if there is no
+ * bundle.
+ */
 import { workerData } from "node:worker_threads";
 
 import { loadBundle } from "./bundle.mjs";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Script } from "node:vm";
 
-/** The file that the command starts with is not compiled. */
+/** The exports of bin/bundle.mjs, which is plain JavaScript and has no type declarations. */
 interface Bundles {
   readonly cacheOf: (name: string) => string | undefined;
   readonly compileBundle: (name: string, cache: string) => Script | undefined;

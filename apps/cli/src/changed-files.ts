@@ -1,8 +1,13 @@
-/** Detects that files were written or replaced, also behind symbolic links, as Kubernetes does for the files of a Secret. */
+/**
+ * Detects that files were rewritten or replaced. This also works behind symbolic links, which Kubernetes uses to update
+ * a Secret's files.
+ */
 
 import fs from "node:fs";
 
-/** Returns a function that tells whether one of the files has changed since its previous call, or since this one. */
+/**
+ * Returns a function that reports whether any of the files has changed since that function was created or last called.
+ */
 export function changedFiles(files: readonly string[]): () => boolean {
   const look = (): string => files.map(stampOf).join();
   let seen = look();

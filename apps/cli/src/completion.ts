@@ -14,7 +14,7 @@ interface Word {
   readonly description: string;
 }
 
-/** Completions after the commands in `path`. */
+/** The completions to offer once the user has typed the subcommands in `path`. */
 interface CompletionContext {
   readonly path: readonly string[];
   readonly words: readonly Word[];
@@ -59,8 +59,8 @@ function placesOf(command: Command, path: readonly string[]): readonly Completio
 }
 
 /**
- * Sets `place` to the commands so far. `words` is the shell's expression for the words on the
- * command line.
+ * Generates the script for bash. The script collects the subcommands typed so far in `place`, and offers the words that
+ * can follow them.
  */
 function bash(places: readonly CompletionContext[]): string {
   const known = places.filter(({ path }) => path.length > 0).map(({ path }) => path.join(" "));

@@ -6,8 +6,8 @@ import type { Command } from "commander";
 const MISPLACED = new Set(["commander.excessArguments", "commander.unknownOption"]);
 
 /**
- * Adds a default subcommand. The parser passes it the misspelled names of others as arguments: if it does not take them, the
- * error is about an unknown command.
+ * Adds a default subcommand. The parser treats a misspelled subcommand as an argument of the default one. If the
+ * default rejects that argument, we report an unknown command instead.
  */
 export function addDefault(parent: Command, nameAndArguments: string): Command {
   const command = parent.command(nameAndArguments, { isDefault: true });

@@ -1,8 +1,8 @@
-/** Errors of commands as data, with their exit statuses. */
+/** The errors that commands report, and their exit statuses. */
 
 /**
- * Exit statuses of the command. `bug`: an internal error. `passing`: another attempt may succeed. `noProgram` and `lockLost`
- * concern a command under a lock.
+ * The command's exit statuses. `bug` is an internal error, and `passing` is a temporary failure that is worth a retry.
+ * `noProgram` and `lockLost` mean that a program run under a lock could not be started, or lost its lock.
  */
 export const EXIT = {
   fine: 0,
@@ -19,7 +19,7 @@ export type ExitStatus = (typeof EXIT)[keyof typeof EXIT];
 export type CliFault =
   /** The command line is invalid. */
   | { readonly code: "usage"; readonly reason: string }
-  /** No node answered. `absent`: none seems to run. */
+  /** No node answered. `absent` is true if no node appears to be running at all. */
   | {
       readonly code: "unreachable";
       readonly endpoints: readonly string[];
@@ -28,7 +28,7 @@ export type CliFault =
     }
   /** A server rejected the request. */
   | { readonly code: "refused"; readonly endpoint: string; readonly reason: string }
-  /** A fault that may pass, such as a full disk or a busy lock. */
+  /** A temporary failure, such as a full disk or a busy lock. */
   | { readonly code: "passing"; readonly reason: string }
   /** The command has printed the reason already. */
   | { readonly code: "reported" };

@@ -1,29 +1,37 @@
-/** How V8 collects garbage in the process of a node. */
+/** Tunes V8's garbage collector for a node's process. */
 
 import { constants, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 
 /**
- * For a node with documents. Lets a busy one take a fifth less memory, at the same CPU time. Most of a document is outside of V8's heap, and the
- * garbage of edits is collected young: so V8 needs little room for old garbage. It reads the flag after each collection.
+ * Makes full collections more frequent, for nodes that run the documents service. A busy node then uses a fifth less
+ * memory for the same CPU time.
+ *
+ * Most of a document lives outside V8's heap, and the garbage from edits dies young, so the old generation needs little
+ * headroom. V8 rereads the flag after each collection.
  */
 export function collectSooner(): void {
   setFlagsFromString("--heap-growing-percent=30");
 }
 
-/** Growth of a small heap and its buffers between two full collections: half of the buffers, within these limits. */
+/**
+ * Limits on how much a small heap and its buffers may grow between two full collections. The target is half of the
+ * buffers' size.
+ */
 const MIN_ROOM_BYTES = 32 << 20;
 const MAX_ROOM_BYTES = 96 << 20;
-/** Full collections at longer intervals than this cost little, so memory has priority. */
+/** If full collections are further apart than this, they cost little, so we save memory and keep V8's default. */
 const FREQUENT_MS = 5000;
 
 /**
- * For a node without documents. V8 counts new buffers as growth of the heap, and lets a small heap grow by only a few MB.
- * So a node would mark its whole heap each time that its log has grown by that much. A large heap, and a node with few
- * writes, keep V8's own rule.
+ * Makes full collections less frequent, for nodes without the documents service.
+ *
+ * V8 counts new buffers as heap growth, and lets a small heap grow by only a few MB. By default, a node would therefore
+ * mark its whole heap whenever its log has grown by that much. Nodes with a large heap or few writes keep V8's default.
  */
 export function collectLater(): void {
-  // V8 rejects a code cache that was saved under other flags.
+  // Leave the flags alone in a run that saves the code cache, because V8 rejects a cache that was saved under different
+  // flags.
   if (process.env["QUORATE_SAVE_CODE"] === "1") return;
   let lastMs = -Infinity;
   const observer = new PerformanceObserver((list) => {

@@ -17,10 +17,10 @@ export interface RunOptions {
   readonly unread?: boolean;
 }
 
-/** Commands such as `simulate` compute for a long time on a busy machine. */
+/** Timeout for a command. It is generous because commands such as `simulate` take a long time on a busy machine. */
 const COMMAND_MS = 300_000;
 
-/** Runs a command to its end. */
+/** Runs a command in a child process and waits for it to exit. */
 export function run(args: readonly string[], options: RunOptions = {}): Promise<Ran> {
   const { env, input, unread = false } = options;
   const command = new Program(process.execPath, [COMMAND, ...args], env);

@@ -8,12 +8,14 @@ import process from "node:process";
 import type { Addresses, Leadership } from "@quorate/server";
 
 export type NodeMessage =
-  /** The node accepts other members. The ports of its services are missing still. */
+  /** The node accepts connections from other members. Its services' ports are not open yet. */
   | { readonly type: "listening"; readonly addresses: Addresses }
-  /** `isReplicated`: the node has groups, and will report their leaders. */
+  /**
+   * The node's services are running. `isReplicated` is true if it has consensus groups, whose leaders it will report.
+   */
   | { readonly type: "serving"; readonly addresses: Addresses; readonly isReplicated: boolean }
   | ({ readonly type: "leader" } & Leadership)
-  /** The node exits. `recoverable`: it may work when it is started again later. */
+  /** The node is exiting because of an error. `recoverable` is true if a later restart may succeed. */
   | { readonly type: "failed"; readonly reason: string; readonly recoverable: boolean }
   /** The node exits with status 1, since the cluster has removed it. */
   | { readonly type: "removed"; readonly reason: string };
@@ -21,7 +23,9 @@ export type NodeMessage =
 export type ParentMessage =
   /** Requests the node to stop, with up to `graceMs` for leadership transfer. */
   | { readonly type: "stop"; readonly graceMs: number }
-  /** The current addresses of another member, for members with port 0 in the configuration. */
+  /**
+   * Tells the node another member's current addresses, which it cannot know if that member is configured with port 0.
+   */
   | { readonly type: "located"; readonly member: string; readonly addresses: Addresses };
 
 /** The node's end of the channel. */
@@ -38,7 +42,7 @@ export class ParentChannel {
   }
 
   onMessage(handle: (message: ParentMessage) => void): void {
-    // Only the parent writes to the channel.
+    // The cast is safe because only the parent writes to the channel.
     if (this.isOpen) process.on("message", (message) => handle(message as ParentMessage));
   }
 

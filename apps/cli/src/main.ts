@@ -12,7 +12,10 @@ import { type CliError, EXIT, type ExitStatus } from "./errors.ts";
 import { program } from "./program.ts";
 import { systemTerminal, type Terminal } from "./terminal/terminal.ts";
 
-/** Errors with a message for the user. They are identified by name, since importing their packages takes time. */
+/**
+ * Error classes whose messages are meant for the user. We match them by name, because importing their packages would
+ * slow down startup.
+ */
 const EXPECTED = new Set([
   "ForeignChain",
   "HostError",
@@ -38,13 +41,16 @@ export async function main(
   }
 }
 
-/** The flags of `quorate etcd` are those of etcd, all of them. */
+/** Inserts `--` after `quorate etcd`, so that our parser passes every flag through to etcd's flag parser. */
 function withoutOwnFlags(argv: readonly string[]): readonly string[] {
   if (argv[0] === "help" && argv[1] === "etcd") return ["etcd", "--", "--help"];
   return argv[0] === "etcd" ? ["etcd", "--", ...argv.slice(1)] : argv;
 }
 
-/** Standard output was closed, for example by `quorate kv get x --prefix | head`. */
+/**
+ * Exits when writing to standard output fails. A closed pipe, as in `quorate kv get x --prefix | head`, counts as
+ * success.
+ */
 export function onOutputError(error: NodeJS.ErrnoException): never {
   process.exit(error.code === "EPIPE" ? EXIT.fine : EXIT.failed);
 }
@@ -68,22 +74,27 @@ function conclude(error: unknown, terminal: Terminal): ExitStatus {
   return EXIT.bug;
 }
 
-/** Commands that are not in the bundle of this module have a class of their own. See tools/bundle.mjs. */
+/**
+ * Matches by name instead of `instanceof`, because commands outside this module's bundle have their own CliError class.
+ * See tools/bundle.mjs.
+ */
 function isCliError(error: unknown): error is CliError {
   return error instanceof Error && error.name === "CliError";
 }
 
-/** A ServerError about the value of a setting, or about a missing or unknown one. */
+/** Whether the error is a ServerError about an invalid, missing or unknown setting. */
 function isWrongSetting(error: Error & { readonly data?: { readonly code?: unknown } }): boolean {
   return error.name === "ServerError" && ["setting", "usage"].includes(String(error.data?.code));
 }
 
-/** An error of the file system about a path, which the user has chosen. */
+/** Whether the error is a file system error about a path. The user chose that path, so this is not a bug. */
 function isFileError(error: unknown): error is NodeJS.ErrnoException & { path: string } {
   return error instanceof Error && "syscall" in error && "path" in error;
 }
 
-/** The parser also ends `--help` and `--version` with an error of status 0. */
+/**
+ * Converts a parser error into an exit status. The parser also throws after `--help` and `--version`, with status 0.
+ */
 function concludeParsing(error: CommanderError, terminal: Terminal): ExitStatus {
   if (error.exitCode === 0) return EXIT.fine;
   // A command is missing, so the help was printed.

@@ -21,7 +21,10 @@ import { addZooKeeper } from "./zookeeper/program.ts";
 
 type OnEnd = (status: ExitStatus) => void;
 
-/** Common commands, which are built alone if they run: building all takes ten milliseconds. */
+/**
+ * Frequently used commands. To run one of them we define only that command, because defining all commands takes ten
+ * milliseconds.
+ */
 const ALONE: ReadonlyMap<string | undefined, typeof addUp> = new Map([
   ["up", addUp],
   ["serve", addServe],
@@ -44,7 +47,7 @@ export function program(name: string | undefined, terminal: Terminal, onEnd: OnE
     .configureHelp({ showGlobalOptions: false })
     .configureOutput({
       writeOut: (text) => terminal.write(text),
-      // `main` prints errors; this is only the help after a missing command.
+      // `main` prints errors itself, so this only prints the help text when the command is missing.
       writeErr: (text) => terminal.warn(text.trimEnd()),
       outputError: () => {},
     })
@@ -131,7 +134,10 @@ function addAgent(root: Command, terminal: Terminal, onEnd: OnEnd): void {
     .action(async (flags) => onEnd(await (await import("./agent/run.ts")).agent(flags, terminal)));
 }
 
-/** Adds settings as flags. They have no defaults here, since those would override variables and the file. */
+/**
+ * Adds a flag for each setting. The flags have no defaults, because a default would override environment variables and
+ * the config file.
+ */
 function addSettings(
   command: Command,
   isIncluded: (setting: Setting<unknown>) => boolean,

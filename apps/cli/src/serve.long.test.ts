@@ -21,7 +21,7 @@ interface NodeReport {
 interface ServingNode {
   readonly node: Running;
   readonly dir: string;
-  /** `host:port`. */
+  /** The node's HTTP address, as `host:port`. */
   readonly http: string;
   readonly etcd: string;
 }
@@ -183,7 +183,7 @@ test("each port can be set, and the error names one that is in use", async (t) =
 test("a node starts again without --join after its first start failed", async (t) => {
   const founder = await serveOne(t);
   const report = (await (await fetch(`http://${founder.http}/status`)).json()) as NodeReport;
-  // A cluster does not add members at port 0, so this report stands in for that of a cluster that has added n2.
+  // A real cluster refuses to add a member at port 0, so we fake the status report of a cluster that has added n2.
   const [first] = report.members;
   const members = [...report.members, { ...first, name: "n2", peer: "127.0.0.1:0" }];
   const contact = http.createServer((_, response) => {

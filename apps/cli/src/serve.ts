@@ -19,7 +19,7 @@ import { collectLater, collectSooner } from "./gc.ts";
 import { ParentChannel } from "./ipc.ts";
 import type { Terminal } from "./terminal/terminal.ts";
 
-/** Flags by the names of the settings. */
+/** The flags of `quorate serve`. Besides `config`, the object has one property for each setting that was given. */
 export interface ServeFlags {
   readonly config?: string;
 }
@@ -28,7 +28,9 @@ export interface ServeFlags {
 const GRACE_MS = 2000;
 /** Time for the process to exit by itself after the node has stopped. */
 const LINGER_MS = 1000;
-/** Interval at which the files with certificates are checked for changes, besides at each handshake with a client. */
+/**
+ * How often to check the certificate files for changes. They are also checked before each TLS handshake with a client.
+ */
 const FILES_MS = 1000;
 
 /** The reason why a node stops: a request, or `error`. */
@@ -45,7 +47,7 @@ export function serve(
   return serveWith(() => nodeSettings({ flags, environment: process.env, file }), terminal);
 }
 
-/** As {@link serve}, with the parameters of {@link runNode}. */
+/** Like {@link serve}, but takes a function that reads the settings, and hooks, as {@link runNode} does. */
 export async function serveWith(
   read: () => CompleteSettings,
   terminal: Terminal,
@@ -69,26 +71,26 @@ export async function serveWith(
     throw recoverable ? new CliError({ code: "passing", reason }) : error;
   } finally {
     parent.close();
-    // A leaked handle would keep the process, its lock and its ports.
+    // Force the exit after a while, because a leaked handle would keep the process alive with its lock and its ports.
     setTimeout(() => process.exit(), LINGER_MS).unref();
   }
 }
 
 interface NodeHooks {
   readonly logger?: Logger;
-  /** The ports are open. */
+  /** Called once the node's ports are open. */
   readonly onServing?: () => void;
-  /** The leaders have confirmed that the node can serve. */
+  /** Called once the leaders have confirmed that the node can serve. */
   readonly onReady?: () => void;
-  /** A group has a leader. */
+  /** Called whenever one of the node's groups reports a leader. */
   readonly onLeader?: () => void;
-  /** Stops the node, like a signal. */
+  /** Aborting this signal stops the node, as SIGTERM does. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * Runs one start of a node.
- * @param read - Reads the settings, with the files that they name. Also called while the node runs.
+ * Starts a node and runs it until it stops. It does not restart the node.
+ * @param read - Reads the settings and the files that they name. It is called again to reload certificates.
  * @throws as {@link serve}
  */
 export async function runNode(
@@ -118,7 +120,7 @@ export async function runNode(
     void ended.then(() => stop.abort());
     const onWait = (reason: string) => terminal.write(`${given.name} is waiting for ${reason}\n`);
     settings = await findPlace(given, { onWait, signal: stop.signal });
-    // Stopped while it waited.
+    // The node was stopped while it was still waiting to start.
     if (settings === undefined) return;
     const { name } = settings;
     if (settings.services.includes("documents")) collectSooner();
@@ -142,7 +144,7 @@ export async function runNode(
     if (onReady !== undefined) void node.ready().then((isReady) => isReady && onReady());
     const reason = await ended;
     if ("graceMs" in reason) return await node.stop(reason.graceMs);
-    // A removed node leaves the gossip of the members, like a stopped one.
+    // A removed node stops gracefully, so that it leaves the members' gossip like a node that was asked to stop.
     await node.stop(isRemoval(reason.error) ? GRACE_MS : 0);
     if (isRemoval(reason.error)) throw reason.error;
     const text = `stopped itself: ${reasonOf(reason.error)}`;
@@ -157,7 +159,7 @@ export async function runNode(
   }
 }
 
-/** Wrong files change nothing. */
+/** Reloads the certificates. If the files are invalid, the node prints a warning and keeps the old certificates. */
 function renewCertificates(
   node: RunningNode | undefined,
   read: () => CompleteSettings,
@@ -175,12 +177,15 @@ function isRemoval(error: unknown): error is HostError {
   return error instanceof HostError && error.data.code === "removed";
 }
 
-/** A full disk, missing file descriptors and most bugs are temporary; damaged data is not. */
+/**
+ * Whether a restart may fix the error. A full disk, a lack of file descriptors and most bugs are temporary, but damaged
+ * data is not.
+ */
 export function isRecoverable(error: unknown): boolean {
   if (error instanceof ServerError && error.data.code === "passing") return true;
   const cause = error instanceof ServerError ? error.cause : error;
   const isDiskFault = cause instanceof StorageError && ["diskFull", "io"].includes(cause.code);
-  // The node has stopped itself. Its log has the stack, and its data is intact.
+  // A node that stopped itself because of a bug can be restarted. Its data is intact, and its log has the stack trace.
   const hasStopped = error instanceof ServerError && error.data.code === "node";
   const isExpected = cause instanceof StorageError || cause instanceof HostError;
   const isBug = hasStopped && cause instanceof Error && !isExpected;

@@ -3,7 +3,7 @@
 import { agentTable, CONFIG_FLAGS, DISABLE_COMPRESSION } from "@quorate/serf/flags";
 import { type Command, Option } from "commander";
 
-/** Adds the agent's flags to a command. A single dash is accepted, too. */
+/** Adds the agent's flags to a command. Users may also write them with a single dash. */
 export function addAgentFlags(command: Command): Command {
   for (const { kind, flag, argument, description } of Object.values(agentTable)) {
     if (flag === undefined) continue;
@@ -13,7 +13,7 @@ export function addAgentFlags(command: Command): Command {
     else if (many) command.option(flags, description, gather);
     else command.option(flags, description);
   }
-  // Files and directories are read in the order of the flags.
+  // Config files and directories share one list, because they are read in the order in which their flags were given.
   const both: string[] = [];
   for (const flag of CONFIG_FLAGS) {
     const what = flag === "config-file" ? "<file>" : "<dir>";

@@ -18,18 +18,18 @@ import { EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { metricsPort } from "./metrics-port.ts";
 
-/** Time for leaving in addition to the broadcast. */
+/** How long a graceful leave may take, in addition to the broadcast timeout. */
 const LEAVE_MS = 3000;
 const LEAST_RETRY_MS = 1000;
 
-/** How an agent ended; `reason` is "" unless there was an error. */
+/** Describes why the agent stopped. `reason` is empty unless there was an error. */
 interface End {
   readonly isExpected: boolean;
   readonly reason: string;
 }
 
 /**
- * Runs an agent until a signal, or until a client makes it leave.
+ * Runs an agent until the process receives a signal or a client tells the agent to leave.
  * @throws ServerError if it cannot start or continue.
  */
 export async function agent(flags: AgentFlags, terminal: Terminal): Promise<ExitStatus> {
@@ -49,7 +49,8 @@ export async function agent(flags: AgentFlags, terminal: Terminal): Promise<Exit
       const address = await metrics.listen(plan.metrics);
       terminal.write(`    Metrics addr: '${formatAddress(address)}'\n`);
     }
-    // Installed before the agent prints that it is running, since a signal may follow at once.
+    // Install the signal handlers before printing that the agent is running, because a script may send a signal right
+    // after that line.
     release = handleSignals(service, { flags, settings, terminal, end });
     await start(service, plan, settings, terminal);
     void retryJoin(service, settings, end);
@@ -95,7 +96,7 @@ async function start(
   terminal.write(`    Join completed. Synced with ${contacted} initial agents\n`);
 }
 
-/** Retries until it has joined or the attempts are used up. */
+/** Tries to join the `retry_join` addresses until it succeeds or runs out of attempts. */
 async function retryJoin(
   service: SerfService,
   settings: AgentSettings,
@@ -131,7 +132,7 @@ function handleSignals(
 ): () => void {
   let leaving = false;
   const stop = (gracefully: boolean): void => {
-    // A second signal ends the agent without leaving.
+    // A second signal stops the agent at once, without a graceful leave.
     if (!gracefully || leaving) return end({ isExpected: false, reason: "" });
     leaving = true;
     say(terminal, "Gracefully shutting down agent...");
@@ -157,7 +158,10 @@ function handleSignals(
   };
 }
 
-/** Applies new log levels, handlers and tags. Invalid settings change nothing. */
+/**
+ * Reloads the log level, event handlers and tags from the configuration. If the new settings are invalid, nothing
+ * changes.
+ */
 async function reload(service: SerfService, flags: AgentFlags, terminal: Terminal): Promise<void> {
   say(terminal, "Reloading configuration...");
   try {

@@ -63,7 +63,7 @@ test("a backup of a cluster in use becomes a new cluster with the same data", as
     const again = await ask("restore", file, ...place);
     assert.match(again.stderr, /^quorate: \S+ contains "\S+": restore into an empty or a new/);
   }
-  // Both run: their nodes have the same names, and do not mix.
+  // The old and the restored cluster now run side by side. Their nodes have the same names, but must not mix.
   const restored = await startUp(t, fresh);
   const there = ["--endpoints", restored.nodes[2]!.etcd];
   assert.equal((await ask("kv", "get", "before", ...there)).stdout, "yes\n");
@@ -169,7 +169,7 @@ test("a damaged or incomplete backup is rejected before anything is written", as
 test("no node starts after a restore was killed while it read the file", async (t) => {
   const directory = temporaryDirectory(t);
   const [file, dataDir] = [path.join(directory, "backup"), path.join(directory, "n1")];
-  // Opening a pipe without a writer never ends.
+  // Opening a named pipe that has no writer blocks forever, so the restore hangs until we kill it.
   execFileSync("mkfifo", [file]);
   const restoring = new Running(t, ["restore", file, "--data-dir", dataDir]);
   await until(async () => fs.existsSync(path.join(dataDir, "recovering")));
@@ -232,7 +232,7 @@ test("the last member of a cluster founds a new one, and others join it", async 
   assert.equal(recovered.status, 0, recovered.stderr);
   assert.match(recovered.stdout, /^The disk of n3 contains\n {2}etcd up to entry \d+ of 20/);
   assert.match(recovered.stdout, /every later write, .* that only n1 and n2 stored/);
-  // The settings are those of before, with the members of the old cluster.
+  // Start the node with its previous settings, which still list the members of the old cluster.
   const flags = ["--name", "n3", "--data-dir", dataDir, "--port-base", "0", ...SERVICES];
   const cluster = ["--cluster", "n1=127.0.0.1:0,n2=127.0.0.1:0,n3=127.0.0.1:0"];
   const alone = new Running(t, ["serve", ...flags, ...cluster]);

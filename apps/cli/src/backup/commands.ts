@@ -42,7 +42,7 @@ export interface BackupFlags extends ClusterFlags {
   readonly omitDamaged?: boolean;
 }
 
-/** The file has its name once it is complete and on disk. */
+/** Downloads a backup to `<file>.part`, and renames it to `file` only once it is verified and on disk. */
 export async function backup(
   file: string,
   flags: BackupFlags,
@@ -105,7 +105,10 @@ export interface RestoreFlags extends NewClusterFlags {
   readonly bumpRevision?: string;
 }
 
-/** @throws ServerError, StorageError */
+/**
+ * Prepares the data directory of one member of a new cluster from a backup file.
+ * @throws ServerError, StorageError
+ */
 export async function restore(
   file: string,
   flags: RestoreFlags,
@@ -120,7 +123,7 @@ export async function restore(
   };
   const { values, given } = resolveSettings(table, { flags });
   const { name, cluster: listed, bumpRevision } = values;
-  // The address of a single member is in the settings with which it starts.
+  // A single member needs no address here, because it takes its address from its settings when it starts.
   const founders = listed.length > 0 ? listed : [{ name, host: "127.0.0.1", port: 0 }];
   if (!founders.some((founder) => founder.name === name)) {
     const allowed = `one of the members of --cluster: ${founders.map((each) => each.name).join(", ")}`;
@@ -128,7 +131,8 @@ export async function restore(
   }
   const { dataDir } = flags;
   const token = given("clusterToken") ? values.clusterToken : undefined;
-  // The user of `quorate etcd` owns the parent of `member`.
+  // `quorate etcd` keeps its data in the subdirectory `member`. If we create that directory, it gets its parent's
+  // owner.
   const isNewMember = path.basename(dataDir) === "member" && !fs.existsSync(dataDir);
   const options = { file, dataDir, name, founders, clusterToken: token, bumpRevision };
   const restored = await restoreMember({ ...options, progress: progressOn(terminal) }, (saved) =>
@@ -154,7 +158,10 @@ export async function restore(
   return EXIT.fine;
 }
 
-/** With the peer port of an etcd, the block of ports would have the status where its clients connect. */
+/**
+ * Returns the instructions for starting the restored member. For a backup from etcd they use `--peer-port`, because
+ * `--port-base` would put the status endpoint on the port where etcd's clients connect.
+ */
 function howToStart(
   { name, host, port }: RestoreOptions["founders"][number],
   dataDir: string,
@@ -182,7 +189,10 @@ export interface RecoverFlags extends NewClusterFlags {
   readonly bumpRevision?: string;
 }
 
-/** @throws ServerError, StorageError, HostError */
+/**
+ * Turns the data of one surviving member into a new cluster with only that member.
+ * @throws ServerError, StorageError, HostError
+ */
 export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<ExitStatus> {
   const { dataDir, as: wanted, address, dryRun = false, valuesFrom, omitDamaged } = flags;
   const table = { name: nodeTable.name, bumpRevision: bumpSetting };
@@ -218,7 +228,8 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
       return !dryRun;
     },
   ).catch((error: unknown) => {
-    // Reading the directory has replaced some of its files, and the node may be started as it is.
+    // Restore the files' owner even after a failure. Reading the directory has replaced some files, and the operator
+    // may start the node on it again.
     const isInUse = error instanceof StorageError && error.fault.code === "locked";
     for (const directory of isInUse ? [] : [dataDir, ...(valuesFrom ?? [])]) {
       if (hasNodeData(directory)) keepOwner(directory);
@@ -236,7 +247,10 @@ export async function recover(flags: RecoverFlags, terminal: Terminal): Promise<
   return EXIT.fine;
 }
 
-/** @throws CliError if the cluster of the backup still runs. */
+/**
+ * Refuses to restore a backup while the cluster that it came from is still running.
+ * @throws CliError if the old cluster still runs.
+ */
 async function checkRestore(
   { cluster, groups }: Pick<Restored, "cluster" | "groups">,
   flags: NewClusterFlags,
@@ -263,7 +277,10 @@ async function checkRecovery(remains: Remains, flags: RecoverFlags): Promise<voi
   refuse("recover", cause, lost, "Recover the member with the newest data, or give --force");
 }
 
-/** @throws CliError if there is a cause. */
+/**
+ * Aborts the command if there is a `cause` to refuse it.
+ * @throws CliError if `cause` is defined.
+ */
 function refuse(
   command: string,
   cause: string | undefined,
@@ -278,7 +295,10 @@ function refuse(
   });
 }
 
-/** The files of a node belong to its user, the owner of `model`, also if root has run the command. */
+/**
+ * If root runs the command, gives the files in `dataDir` to the owner of `model`, so that the node's user can still
+ * open them.
+ */
 function keepOwner(dataDir: string, model: string = dataDir): void {
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = fs.statSync(model);
@@ -288,7 +308,10 @@ function keepOwner(dataDir: string, model: string = dataDir): void {
   }
 }
 
-/** A directory that root has just created has no owner to keep, and a node under another user could not open it. */
+/**
+ * Returns a hint to run `chown` if the data belongs to root, because a node that runs as another user could not open
+ * it.
+ */
 function aboutOwner(dataDir: string): readonly string[] {
   if (process.getuid?.() !== 0 || fs.statSync(dataDir).uid !== 0) return [];
   return [
@@ -304,7 +327,10 @@ function aboutInterruption(bumpRevision: number): readonly string[] {
   return bumpRevision === 0 ? [repeated] : [repeated, ignored];
 }
 
-/** What `--bump-revision` does to the key spaces, or when it is needed. */
+/**
+ * Returns a message that explains the effect of `--bump-revision` on the key spaces or, if the flag was not given, when
+ * it is needed.
+ */
 function aboutRevisions(
   keySpaces: readonly string[],
   amount: number,

@@ -1,4 +1,7 @@
-/** A new cluster replaces one that is lost. These functions check that premise: they ask the members of the old one. */
+/**
+ * `restore` and `recover` assume that the old cluster is lost. These functions check that assumption by contacting its
+ * members.
+ */
 
 import net from "node:net";
 
@@ -8,13 +11,16 @@ import { fetchStatus, type NodeReport, type RequestOptions } from "@quorate/serv
 
 import { counted } from "../terminal/units.ts";
 
-/** Timeout for the status of a member, and for the test of its port for peers. */
+/** Timeout for a member's status request, and for the probe of its peer port. */
 const STATUS_MS = 1500;
 
-/** The members that still run. */
+/** The members of the old cluster that are still running. */
 export interface Running {
   readonly reports: readonly NodeReport[];
-  /** Those that listen for peers, but give no status: a firewall or TLS prevents it, or they are paused. */
+  /**
+   * Members that accept connections on their peer port but return no status, because a firewall or TLS blocks it or
+   * they are paused.
+   */
   readonly silent: readonly KnownMember[];
 }
 
@@ -30,13 +36,16 @@ export async function askMembers(
   };
 }
 
-/** The members with an open port for peers. */
+/** Returns the members whose peer port is open. */
 export async function listening(members: readonly KnownMember[]): Promise<readonly KnownMember[]> {
   const listens = await Promise.all(members.map(isListening));
   return members.filter((_, at) => listens[at]);
 }
 
-/** Why the old cluster may accept writes that the new one would not have; undefined if it cannot. */
+/**
+ * Explains why the old cluster may still accept writes, which the new cluster would miss. Returns undefined if it
+ * cannot accept any.
+ */
 export function stillWorks({ reports, silent }: Running): string | undefined {
   const serving = reports.filter(({ groups }) => groups.some(({ leader }) => leader !== null));
   if (serving.length > 0) return `a cluster with a leader runs on ${namesOf(serving)}`;
@@ -44,7 +53,10 @@ export function stillWorks({ reports, silent }: Running): string | undefined {
   return `a cluster with a leader may run on ${silent.map(({ name, peer }) => `${name}=${peer}`).join(",")}`;
 }
 
-/** The committed entries that running members have beyond these positions; undefined if there are none. */
+/**
+ * Describes how many entries the running members have committed beyond each group's `index`. Returns undefined if there
+ * are none.
+ */
 export function laterEntries(
   reports: readonly NodeReport[],
   groups: readonly Pick<SavedGroup, "name" | "index">[],
@@ -62,7 +74,10 @@ export function namesOf(reports: readonly NodeReport[]): string {
   return reports.map(({ name }) => name).join(" and ");
 }
 
-/** A member waits for the handshake. A proxy in front of a stopped member accepts the connection, too, but closes it. */
+/**
+ * Probes a member's peer port. Connecting is not enough, because a proxy in front of a stopped member also accepts the
+ * connection. The proxy then closes it, while a real member keeps it open and waits for the handshake.
+ */
 function isListening({ peer }: KnownMember): Promise<boolean> {
   const address = parseAddress(peer);
   if (address === undefined || address.port === 0) return Promise.resolve(false);

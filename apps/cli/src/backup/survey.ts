@@ -7,7 +7,7 @@ import { counted } from "../terminal/units.ts";
 export const NEW_CHAIN =
   "Not taken over: the Ethereum chain. A new one begins at block 0: pass --chain, and a new --chain-id so that old transactions cannot be replayed.";
 
-/** What the new cluster begins with, and what it may lack. */
+/** Returns lines that tell the operator which data the recovered cluster starts with, and what may be missing. */
 export function survey({ formerName, others, services, left }: Remains): readonly string[] {
   const entries = services.map(({ lost, discarded, ...group }) => {
     const damaged =
@@ -36,7 +36,7 @@ export function survey({ formerName, others, services, left }: Remains): readonl
   ];
 }
 
-/** The last entry of a group, with its time. */
+/** Formats the index and time of a group's last log entry. */
 export function positionOf({
   name,
   index,

@@ -117,7 +117,7 @@ export async function validators(flags: ClusterFlags, terminal: Terminal): Promi
       { title: "STAKE (ETH)", align: "right" },
       { title: "STATUS" },
     ] as const;
-    // Only proof of stake has the last two.
+    // The stake and status columns exist only under proof of stake.
     const hasStakes = answer.validators.some(({ stake }) => stake !== undefined);
     const count = hasStakes ? columns.length : 2;
     return table(
@@ -214,14 +214,17 @@ function blockTable(all: readonly Block[], { paint }: Terminal): string {
   return table(columns, rows, paint);
 }
 
-/** Wei as a decimal number of ether. */
+/** Formats an amount of wei as a decimal number of ether. */
 function ether(wei: string): string {
   const digits = wei.padStart(WEI_DIGITS + 1, "0");
   const fraction = digits.slice(-WEI_DIGITS).replace(/0+$/, "");
   return digits.slice(0, -WEI_DIGITS) + (fraction === "" ? "" : `.${fraction}`);
 }
 
-/** The reverse of {@link ether}. @throws CliError */
+/**
+ * Converts a decimal number of ether to wei.
+ * @throws CliError if the amount is malformed.
+ */
 function wei(amount: string): string {
   const [, whole, fraction = ""] = /^(\d{1,20})(?:\.(\d{1,18}))?$/.exec(amount) ?? [];
   if (whole !== undefined) return BigInt(whole + fraction.padEnd(WEI_DIGITS, "0")).toString();

@@ -1,4 +1,4 @@
-/** Chubby, as commands use it. */
+/** Helpers that connect a command to a Chubby cell (a Chubby cluster) and close the session afterwards. */
 
 import { Chubby, type ChubbyOptions, LOCAL, parseCellName } from "@quorate/chubby/client";
 import { HTTP } from "@quorate/server/settings";
@@ -6,10 +6,13 @@ import { HTTP } from "@quorate/server/settings";
 import { type ClusterFlags, endpointsOf } from "../cluster/endpoints.ts";
 import { CliError } from "../errors.ts";
 
-/** A short command gives up after this time without a master, and a long one if none answers at its beginning. */
+/**
+ * How long a short command waits for a master before it gives up. A long-running command applies this limit only to its
+ * first connection.
+ */
 const PATIENCE_MS = 5000;
 
-/** Runs a short command. */
+/** Runs `work` with a new Chubby client, and closes the client afterwards. */
 export async function withCell<T>(
   flags: ClusterFlags,
   work: (cell: Chubby) => Promise<T>,
@@ -25,7 +28,7 @@ export async function withCell<T>(
   }
 }
 
-/** Runs a short command on the file of a name, which may be in another cell. */
+/** Like {@link withCell}, but connects to the cell that holds the file `name`, which may be a remote cell. */
 export async function withFile<T>(
   name: string,
   flags: ClusterFlags,
@@ -35,7 +38,10 @@ export async function withFile<T>(
   return withCell(found.flags, (cell) => work(cell, found.path));
 }
 
-/** Runs a command that goes on for long, also while the cell elects another master. */
+/**
+ * Like {@link withFile}, for long-running commands. Once connected, the command keeps waiting while the cell elects a
+ * new master.
+ */
 export async function withFileForLong<T>(
   name: string,
   flags: ClusterFlags,
@@ -51,8 +57,8 @@ export async function withFileForLong<T>(
 }
 
 /**
- * Waits for something of a cell. A signal ends the wait, which results in undefined, and the session, so that its locks
- * and its places in queues are free at once.
+ * Returns the result of `wait`, or undefined if SIGINT or SIGTERM arrives first. A signal also closes the session, so
+ * that its locks and its positions in lock queues are released at once.
  */
 export async function untilSignal<T>(cell: Chubby, wait: () => Promise<T>): Promise<T | undefined> {
   let onSignal = (): void => {};
@@ -72,10 +78,13 @@ export async function untilSignal<T>(cell: Chubby, wait: () => Promise<T>): Prom
   }
 }
 
-/** The directory of the other cells: each file has the endpoints of one. */
+/** The directory that lists remote cells. Each file in it is named after a cell and contains that cell's endpoints. */
 const CELLS = "/cells";
 
-/** Finds the cell of a name: `/ls/eu/config` is `/config` in the cell that the file `/cells/eu` describes. */
+/**
+ * Resolves a name to a cell and a path. For example, `/ls/eu/config` is `/config` in the cell whose endpoints are in
+ * `/cells/eu`.
+ */
 export async function locate(
   name: string,
   flags: ClusterFlags,

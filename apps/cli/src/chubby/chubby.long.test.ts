@@ -17,7 +17,7 @@ test("commands run under locks, and files are read, written and watched", async 
   const at = ["--endpoints", `chubby://${endpoint}`];
   const script = (text: string): readonly string[] => ["--", process.execPath, "--eval", text];
 
-  // The shell ends at SIGTERM, and the process that it has started does not. The rest of the test runs meanwhile.
+  // The shell exits on SIGTERM, but its child ignores the signal. The rest of the test runs in the meantime.
   const stubborn = `process.on("SIGTERM", () => {});
     process.on("SIGUSR2", () => process.exit(console.log("running")));
     console.log(process.pid); setTimeout(() => {}, 1e6)`;
@@ -25,7 +25,7 @@ test("commands run under locks, and files are read, written and watched", async 
   const parent = new Running(t, ["lock", "run", "/script", ...at, ...shell]);
   const worker = Number(await parent.line(() => true));
   const probed = once(parent.child, "exit").then(() => {
-    // Fails if the process has ended.
+    // The worker prints "running" on SIGUSR2, which it can only do if it is still alive.
     spawnSync("sh", ["-c", `kill -s USR2 ${worker}`]);
     return parent.exited;
   });
@@ -36,7 +36,7 @@ test("commands run under locks, and files are read, written and watched", async 
     "LOCK  STATE  GENERATION  HOLDERS  WAITING\n",
   );
   assert.match((await ask("file", "set", "/config/jobs", "4", ...at)).stdout, /^OK, generation \d/);
-  // It is written once, when it is created.
+  // The file was written only once, at creation, so its content generation equals its instance number.
   const { stdout } = await ask("file", "get", "/config/jobs", "--json", ...at);
   const stat = JSON.parse(stdout) as { instance: number; contentGeneration: number };
   assert.equal(stat.contentGeneration, stat.instance);

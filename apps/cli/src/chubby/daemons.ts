@@ -15,12 +15,12 @@ export interface ProxyFlags extends ClusterFlags {
 }
 
 export interface MirrorFlags extends ClusterFlags {
-  /** The endpoints of the other cell. */
+  /** The endpoints of the destination cell. */
   readonly to: string;
   readonly as?: string;
 }
 
-/** Serves the calls of clients, and sends their KeepAlives to the cell together. */
+/** Runs a proxy that serves Chubby clients and batches their KeepAlives to the cell. */
 export async function proxy(flags: ProxyFlags, terminal: Terminal): Promise<ExitStatus> {
   const address = parseAddress(flags.listen);
   if (address === undefined) {

@@ -13,7 +13,10 @@ test("a leader that loses the lock while it writes its name becomes a candidate 
   const at = ["--endpoints", `chubby://${endpoint}`];
   const elect = (name: string) =>
     ask("elect", name, "--delay", "0", "--value", "me", ...at, "--", "true");
-  /** Each takes the lock away once, before the next call of its name. */
+  /**
+   * Faults to inject, by the name of a Chubby call. Each fault takes the lock away once, just before the next call with
+   * that name.
+   */
   const faults = new Map<string, (cell: Chubby, body: object) => Promise<unknown>>();
   const call = Reflect.get(Chubby.prototype, "call");
   const faultyCall: typeof call = async function (this: Chubby, name, body, repetition) {

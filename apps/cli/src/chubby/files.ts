@@ -35,7 +35,8 @@ export async function set(
 ): Promise<ExitStatus> {
   const bytes = contents === "-" ? await buffer(process.stdin) : Buffer.from(contents);
   const generation = await withFile(name, flags, async (cell, path) => {
-    // A new file has its contents from the beginning. One of a certain generation exists.
+    // Without --generation, a missing file is created together with its contents. With --generation, the file must
+    // already exist.
     const isNew = flags.generation === undefined;
     const file = await cell.open(path, isNew ? { create: "may", contents: bytes } : {});
     return file.isCreated ? file.instance : file.write(bytes, flags.generation);
@@ -46,7 +47,10 @@ export async function set(
   return EXIT.fine;
 }
 
-/** Prints a file whenever it changes, until a signal. A change that is replaced at once may be left out. */
+/**
+ * Prints a file whenever it changes, until the process receives a signal. A value that is overwritten quickly may be
+ * skipped.
+ */
 export async function watch(
   name: string,
   flags: ClusterFlags,
@@ -65,7 +69,7 @@ export async function watch(
         file = file?.isOpen === true ? file : await cell.open(path, interest);
         found = await file.read();
       } catch (error) {
-        // The watch outlasts an outage of any length.
+        // Retry forever, so that the watch survives an outage of any length.
         if (hasReason(error, "unreachable", "expired")) continue;
         throw error;
       }

@@ -1,4 +1,4 @@
-/** The nodes that a command connects to, from its flags. */
+/** Works out from a command's flags which nodes it connects to. */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -31,11 +31,11 @@ export interface ClusterFlags {
 }
 
 export interface Endpoints {
-  /** `host:port`. */
+  /** Node addresses as `host:port`. */
   readonly endpoints: readonly string[];
   /**
-   * Whether the endpoints were given as a flag. Otherwise they are those of a default cluster,
-   * which may not exist.
+   * Whether the user gave the endpoints in a flag. If not, they point to the default local cluster, which may not
+   * exist.
    */
   readonly given: boolean;
   readonly tls: ClientTls | undefined;
@@ -46,7 +46,8 @@ export interface Endpoints {
 const USUAL_NODES = 3;
 
 /**
- * The endpoints for one kind of port: the socket in --data-dir, those of --endpoints, or those of a cluster on this machine.
+ * Returns the addresses to use for one kind of port: the socket in --data-dir, the list in --endpoints, or else the
+ * default cluster on this machine.
  * @throws ServerError
  */
 export function endpointsOf(flags: ClusterFlags, port: NamedPort): Endpoints {
@@ -65,7 +66,11 @@ export function endpointsOf(flags: ClusterFlags, port: NamedPort): Endpoints {
   return { endpoints, given, tls: tlsOf(flags, isSecure), tokenFile: tokenFileOf(flags) };
 }
 
-/** The directory may also be the one that etcd's flag names. @throws ServerError */
+/**
+ * Returns the operator socket in a data directory. The directory may also be etcd's `--data-dir`, whose data is in
+ * `member`.
+ * @throws ServerError if --endpoints is also given.
+ */
 function socketIn(dataDir: string, flags: ClusterFlags): Endpoints {
   if (flags.endpoints !== undefined) {
     throw new ServerError({ code: "usage", reason: "give --data-dir or --endpoints, not both" });
@@ -95,7 +100,10 @@ export function localEndpoints(portBase: string | undefined, port: NamedPort): r
   );
 }
 
-/** Undefined for unencrypted connections. @throws ServerError for unusable files. */
+/**
+ * Builds the TLS options from the flags. Returns undefined if connections are unencrypted.
+ * @throws ServerError for unusable files.
+ */
 export function tlsOf(flags: ClusterFlags, isSecure: boolean): ClientTls | undefined {
   const { cacert, cert, key } = flags;
   if (!isSecure && cacert === undefined && cert === undefined && key === undefined) {

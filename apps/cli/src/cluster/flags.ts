@@ -31,7 +31,7 @@ export function withTls(command: Command): Command {
     .option("--key <file>", "private key of --cert (PEM)");
 }
 
-/** Adds the flags of commands that use the client. */
+/** Adds the flags of commands that connect through the client library. */
 export function overClient(
   command: Command,
   endpoints: string = "etcd addresses of nodes: host:port,…",

@@ -8,7 +8,7 @@ import { download } from "@quorate/server/client";
 
 import { operate } from "./operate.ts";
 
-/** A node that gives the same response to every operation. */
+/** Starts a fake node that gives the same response to every operation. */
 async function node(t: TestContext, status: number, body: object): Promise<string> {
   const server = http.createServer((_request, response) => {
     response.writeHead(status, { "Content-Type": "application/json" });
@@ -30,7 +30,7 @@ test("an operation is retried at the next node if one is down or unable; a rejec
   const starting = await node(t, 404, { error: "/greet does not exist", paths: [] });
   const refusing = await node(t, 409, { error: "n1 is a member already", code: "alreadyMember" });
   const able = await node(t, 200, { greeting: "hello, n1" });
-  // Port 1 on loopback: a connection is refused there.
+  // Nothing listens on port 1, so connections to it are refused.
   const down = "127.0.0.1:1";
   assert.deepEqual(await greet(down, unable, starting, able), { greeting: "hello, n1" });
   await assert.rejects(greet(down, refusing, able), /^CliError: .*: n1 is a member already$/);

@@ -29,11 +29,11 @@ export async function ask<T>(
 }
 
 /**
- * Calls the endpoints in order until one has run or rejected the operation.
- *
+ * Tries the endpoints in order until one of them runs or rejects the operation.
+ * @throws CliError with code `refused` if a node rejects the operation or its outcome is unknown, and `unreachable` if
+ *   no node answers.
  * @param call - Sends the request.
  * @returns The response of the operation.
- * @throws CliError `refused` by a node, or with an unknown outcome; `unreachable` without an answer.
  */
 export async function operate(
   { endpoints, tls, tokenFile }: Omit<Endpoints, "given">,
@@ -65,7 +65,10 @@ function isUnable(result: OperationResult): boolean {
   return (result.type === "refused" && result.status === 503) || isUnknownPath(result);
 }
 
-/** Whether the node is starting, or lacks the service. Operations give a code. */
+/**
+ * Whether the node has no such route, because it is still starting or does not run the service. A 404 from an operation
+ * itself always has an error code.
+ */
 function isUnknownPath(result: OperationResult): boolean {
   return result.type === "refused" && result.status === 404 && result.code === "";
 }

@@ -1,4 +1,7 @@
-/** The cluster of the commands that use the client: the same addresses and the same default as `connect()`. */
+/**
+ * Finds the cluster for commands that use the client library. They accept the same addresses as `connect()`, and have
+ * the same default.
+ */
 
 import { type Addresses, type ConnectOptions, readAddresses } from "@quorate/client";
 import { catalogue, readText } from "@quorate/server/settings";
@@ -7,13 +10,13 @@ import { CliError } from "../errors.ts";
 import { type ClusterFlags, localEndpoints, tlsOf } from "./endpoints.ts";
 
 export interface ClientFlags extends ClusterFlags {
-  /** `NAME` or `NAME:PASSWORD`. */
+  /** The user to log in as, in the form `NAME` or `NAME:PASSWORD`. */
   readonly user?: string;
   readonly passwordFile?: string;
 }
 
 export interface Target extends Addresses {
-  /** The arguments of `connect`. */
+  /** `url` and `options` are the arguments to pass to `connect`. */
   readonly url: string;
   readonly options: ConnectOptions;
 }

@@ -14,7 +14,7 @@ import type { Terminal } from "../terminal/terminal.ts";
 
 export interface MoveFlags extends ClusterFlags {
   readonly to: string;
-  /** In seconds. */
+  /** How long to wait for all members to switch, in seconds. */
   readonly wait: number;
 }
 
@@ -33,7 +33,7 @@ interface GroupState {
 }
 
 const POLL_MS = 200;
-/** A member copies all values of the group. */
+/** Timeout for defragmenting one member. It is long because the member copies all of the group's values. */
 const DEFRAG_MS = 3_600_000;
 
 const movedSchema = v.object({
@@ -88,8 +88,8 @@ export async function move(
 }
 
 /**
- * Lets a member discard its state of a group and fetch that of another.
- * @throws CliError if the member does not answer, or no other has a usable state.
+ * Makes a member discard its state of a group and fetch a snapshot from another member.
+ * @throws CliError if the member does not answer, or no other member has a usable state.
  */
 export async function refresh(
   group: string,
@@ -106,7 +106,7 @@ export async function refresh(
 }
 
 /**
- * Returns the free space in the file of a group's values to the file system, on one member after the other.
+ * Defragments a group's value file to return its free space to the file system, one member at a time.
  * @throws CliError if a member does not answer, or has no space for the copy.
  */
 export async function defrag(

@@ -34,7 +34,10 @@ function reportOf(name: string, { group, ...changes }: Changes): NodeReport {
   })!;
 }
 
-/** The findings for a healthy cluster in which n3 has these changes, or does not answer. */
+/**
+ * Returns the findings for a healthy cluster after `changes` are applied to n3's report. If `changes` is undefined, n3
+ * does not answer.
+ */
 function findingsWith(changes: Changes | undefined): readonly string[] {
   const nodes = NAMES.map((name) => {
     const own = name === "n3" ? changes : {};

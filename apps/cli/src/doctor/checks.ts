@@ -1,4 +1,4 @@
-/** The checks of `quorate doctor`, on the reports of all nodes. */
+/** The checks that `quorate doctor` runs on the status reports of all nodes. */
 
 import type { NodeReport } from "@quorate/server/client";
 
@@ -17,12 +17,17 @@ export interface Diagnosis extends Result {
 
 type Reports = readonly NodeReport[];
 
-/** An election timeout should last at least so many round trips or syncs. The remedies propose twice as many, as etcd does. */
+/**
+ * The minimum number of round trips or disk syncs that should fit into one election timeout. Our advice suggests twice
+ * as many, as etcd does.
+ */
 const PER_TIMEOUT = 5;
-/** A node needs so many times its quotas on memory, and {@link BASE_BYTES} more (docs/operating/deployment.md). */
+/**
+ * A node needs memory of this multiple of its memory quotas, plus {@link BASE_BYTES} (docs/operating/deployment.md).
+ */
 const PER_QUOTA = 3;
 const BASE_BYTES = 512 * 2 ** 20;
-/** Part of a quota from which it counts as nearly used. */
+/** A quota counts as nearly full once more than this fraction of it is used. */
 const NEARLY_FULL = 0.8;
 
 export function diagnose(seen: Survey): readonly Diagnosis[] {
@@ -117,7 +122,7 @@ function clocks(seen: Survey): Result {
 
 function disks(reports: Reports): Result {
   const findings = reports.flatMap(({ name, syncs, electionMs = Infinity }) => {
-    // A node that takes half of the timeout counts as slow, and gives up its leadership.
+    // The 99th percentile must stay within half of the election timeout, because a slower node gives up its leadership.
     if (!syncs || Math.max(syncs.medianMs * PER_TIMEOUT, syncs.p99Ms * 2) <= electionMs) return [];
     const times = `${duration(syncs.medianMs)} (99th percentile: ${duration(syncs.p99Ms)})`;
     const longerMs = 2 * Math.max(syncs.medianMs * PER_TIMEOUT, syncs.p99Ms * 2);
@@ -175,7 +180,8 @@ function quotas(reports: Reports): Result {
   for (const { name, groups, counters } of reports) {
     const { memoryBytes = Infinity } = counters;
     const limited = groups.flatMap(({ name: group, size }) => (size ? [{ group, size }] : []));
-    // The other quotas on memory follow from the heap, and so from the memory.
+    // Count only the key spaces. The other memory quotas are derived from the heap size, so they already scale with the
+    // node's memory.
     const chosen = limited.filter(({ group }) => /^(etcd$|keyspace-)/.test(group));
     const total = chosen.reduce((sum, { size }) => sum + memoryOf(size).maxBytes, 0);
     summary = `${byteSize(total)} in all, with ${byteSize(memoryBytes)} of memory`;
@@ -207,7 +213,7 @@ function isNearlyFull({ bytes, maxBytes }: Size): boolean {
   return bytes > maxBytes * NEARLY_FULL;
 }
 
-/** `1 on n1, 2 on n2`; undefined if all nodes have the same value. */
+/** Lists each node's value, as in `1 on n1, 2 on n2`. Returns undefined if all nodes have the same value. */
 function differing(reports: Reports, valueOf: (report: NodeReport) => string): string | undefined {
   if (new Set(reports.map(valueOf)).size < 2) return undefined;
   return reports.map((report) => `${valueOf(report)} on ${report.name}`).join(", ");

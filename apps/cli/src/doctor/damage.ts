@@ -1,4 +1,7 @@
-/** The check of `quorate doctor` for damaged data: when the scrub last read each disk, and what is not repaired. */
+/**
+ * The `quorate doctor` check for damaged data. It reports when the background scrub last read each disk, and which
+ * damage is still unrepaired.
+ */
 
 import type { NodeReport } from "@quorate/server/client";
 

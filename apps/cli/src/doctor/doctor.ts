@@ -1,4 +1,4 @@
-/** `quorate doctor`: what an operator would otherwise learn from an outage, each with its remedy. */
+/** `quorate doctor`: finds problems before they cause an outage, and suggests a fix for each. */
 
 import { HTTP } from "@quorate/server/settings";
 
@@ -8,7 +8,10 @@ import { survey } from "../status/survey.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { type Diagnosis, diagnose } from "./checks.ts";
 
-/** Fails if there is a finding. @throws CliError if no node answers. */
+/**
+ * Runs all checks and prints their results. The exit status is 1 if any check finds a problem.
+ * @throws CliError if no node answers.
+ */
 export async function doctor(flags: ClusterFlags, terminal: Terminal): Promise<ExitStatus> {
   const checks = diagnose(await survey(endpointsOf(flags, HTTP)));
   const isWell = checks.every(({ findings }) => findings.length === 0);

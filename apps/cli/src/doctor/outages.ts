@@ -7,7 +7,7 @@ import type { Survey } from "../status/survey.ts";
 import { byteSize } from "../terminal/units.ts";
 import type { Finding, Result } from "./result.ts";
 
-/** A node needs this many times its quotas on disk, and {@link BASE_BYTES} more (docs/operating/sizing.md). */
+/** A node needs disk space of this multiple of its quotas, plus {@link BASE_BYTES} (docs/operating/sizing.md). */
 const PER_QUOTA = 4;
 const BASE_BYTES = 512 * 2 ** 20;
 
@@ -18,7 +18,10 @@ export function links(seen: Survey): Result {
   return { summary: "each member is connected to all others", findings };
 }
 
-/** The errors are the sentences of `connectFault` and of the link in `@quorate/host`. */
+/**
+ * Chooses advice by matching the error's text, which comes from `connectFault` or from the peer link in
+ * `@quorate/host`.
+ */
 function remedyFor({ from, to, error }: BrokenLink): string {
   if (/resolve|name server/.test(error)) {
     return `check the spelling of ${to}'s address, and /etc/hosts and the name servers on ${from.join(", ")}`;

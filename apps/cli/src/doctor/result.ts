@@ -6,7 +6,7 @@ export interface Finding {
 }
 
 export interface Result {
-  /** What was measured; shown if there is no finding. */
+  /** A summary of what the check measured. It is shown only if there are no findings. */
   readonly summary: string;
   readonly findings: readonly Finding[];
 }

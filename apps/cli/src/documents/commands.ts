@@ -82,7 +82,10 @@ export async function exportOne(
   return EXIT.fine;
 }
 
-/** @throws CliError if there is no text: an empty file would pass for a copy. */
+/**
+ * Returns the document's text, or the text of one root.
+ * @throws CliError if there is no text, because an empty output file could be mistaken for a successful export.
+ */
 function textIn(doc: Doc, root: string | undefined): string {
   const text = textOf(doc, root);
   if (text !== "") return text;
@@ -114,7 +117,7 @@ export async function importOne(
     const root = doc.root(text!, SharedText);
     doc.transact(() => {
       root.delete(0, root.length);
-      // Editors count a line break as one character.
+      // Normalize line endings, because editors count a line break as one character.
       root.insert(0, input.replaceAll(/\r\n?/g, "\n"));
     });
   });

@@ -13,10 +13,10 @@ const DOCUMENT = Buffer.of(1, 97, 0, 1, 2, 0, 0);
 const STORED = Buffer.of(1, 97, 8, 1);
 const UPDATE = Buffer.of(1, 97, 0, 2);
 
-// For the whole file, since the sockets of a test clear their timers after its end.
+// Mock the timers for the whole file, because a test's sockets still clear their timers after the test has finished.
 mock.timers.enable({ apis: ["setTimeout"] });
 
-/** Edits a document at a node that calls `onEdit` instead of storing. */
+/** Edits a document through a fake node, which calls `onEdit` instead of storing the edit. */
 async function edit(
   t: TestContext,
   onEdit: (socket: WebSocket, node: WebSocketServer) => void,
@@ -31,7 +31,7 @@ async function edit(
       (message: Buffer) => message.indexOf(UPDATE) === 0 && onEdit(socket, node),
     );
   });
-  // The server listens on a port.
+  // The cast is safe because the server listens on a TCP port.
   const endpoints = `127.0.0.1:${(node.address() as AddressInfo).port}`;
   await withDocument("a", { endpoints }, (doc) => doc.root("text", SharedText).insert(0, "x"));
 }

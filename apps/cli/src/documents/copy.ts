@@ -1,4 +1,4 @@
-/** A copy of a shared document for one command. */
+/** Opens a local replica of a shared document for the duration of one command. */
 
 import { Doc } from "@quorate/crdt/document";
 import { SharedDocument, type SocketClass } from "@quorate/documents/client";
@@ -9,7 +9,10 @@ import { type ClientOptions, WebSocket } from "ws";
 import { type ClusterFlags, type Endpoints, endpointsOf } from "../cluster/endpoints.ts";
 import { CliError } from "../errors.ts";
 
-/** Time for attempts to connect. A connection has no limit: its node closes it if a step of storing takes too long. */
+/**
+ * How long to keep trying to connect. An open connection needs no timeout, because the node closes it if storing takes
+ * too long.
+ */
 const TIMEOUT_MS = 15_000;
 
 /**
@@ -67,11 +70,12 @@ export async function withDocument(
 }
 
 function socketWith(tls: Endpoints["tls"]): SocketClass {
-  // The function goes to node:tls, which has another type for it.
+  // The cast is needed because `checkServerIdentity` is passed on to node:tls, whose type for it differs from that in
+  // `ws`.
   const options = { ...tls, checkServerIdentity } as unknown as ClientOptions;
   return class extends WebSocket {
     constructor(url: string) {
-      // A document arrives as one message, of any length.
+      // Disable the message size limit, because a whole document arrives as one message.
       super(url, { ...options, maxPayload: 0 });
     }
   };

@@ -1,4 +1,7 @@
-/** The certificates of a member, from etcd's flags. As in etcd, URLs decide whether they are used. */
+/**
+ * Derives a member's TLS certificates from etcd's flags. As in etcd, the schemes of the URLs decide whether TLS is
+ * used.
+ */
 
 import { X509Certificate } from "node:crypto";
 import fs from "node:fs";
@@ -10,11 +13,14 @@ import { type RenewableOptions, type ServerUrl, socketPath } from "@quorate/net"
 import { readAuthorities, readIdentity, readRevocationLists } from "@quorate/server/settings";
 
 export interface MemberCertificates {
-  /** The settings of `quorate serve` for clients. */
+  /** The `quorate serve` settings that configure TLS for clients. */
   readonly flags: Translation["flags"];
   readonly clientRules: RenewableOptions;
   readonly peerFiles: readonly string[];
-  /** Reads these files. @throws ServerError */
+  /**
+   * Reads the files in `peerFiles`, and returns the TLS options for outgoing and incoming peer connections.
+   * @throws ServerError if a file is unusable.
+   */
   readonly readPeers: () => {
     readonly dialling: HostTls | undefined;
     readonly accepting: RenewableOptions | undefined;
@@ -32,7 +38,10 @@ const FILES = {
 } as const;
 const YEAR_MS = 365 * 86_400_000;
 
-/** Generates certificates if the flags ask for that. @throws ServerError */
+/**
+ * Works out the member's certificates, and generates self-signed ones if the flags ask for them.
+ * @throws ServerError if the flags are invalid.
+ */
 export async function certificatesOf(
   options: EtcdOptions,
   { root, urls }: Translation,
@@ -52,7 +61,7 @@ export async function certificatesOf(
   const [certFile, keyFile, trustedCaFile, clientCrlFile] = FILES.client.map(
     (flag) => options.get(flag) ?? "",
   );
-  // etcd requires certificates of clients as soon as it has an authority for them, even with --client-cert-auth=false.
+  // etcd requires client certificates as soon as a trusted CA is configured, even with --client-cert-auth=false.
   const clientCertAuth = trustedCaFile !== "" || options.isOn("client-cert-auth");
   const given = Object.entries({ certFile, keyFile, trustedCaFile, clientCrlFile, clientCertAuth });
   return {
@@ -69,7 +78,10 @@ function isSecure(url: ServerUrl): boolean {
   return url.isSecure;
 }
 
-/** Leaves the flags of one side that take effect, with generated files among them. Returns whether they are generated. */
+/**
+ * Drops the client or peer TLS flags that have no effect. With auto-TLS, it points the flags at a self-signed
+ * certificate, which it generates if needed. Returns whether auto-TLS is in use.
+ */
 async function choose(
   options: EtcdOptions,
   side: Side,
@@ -102,7 +114,8 @@ async function choose(
     new Date(Date.now() + years * YEAR_MS),
   );
   fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
-  // The certificate is last, so that an interrupted start leaves no key of another one.
+  // Remove the old certificate first and write the new one last, so that a crash cannot leave a certificate next to the
+  // wrong key.
   fs.rmSync(certFile, { force: true });
   fs.writeFileSync(keyFile, key, { mode: 0o600, flush: true });
   fs.writeFileSync(certFile, cert, { flush: true });
@@ -141,7 +154,8 @@ function readPeers(
     throw usage(`--peer-${prefix}cert-file and --peer-${prefix}key-file must be given together`);
   };
   const [own, authorities, lists] = [identity(""), file("trusted-ca"), file("crl")];
-  // Without a file, the usual authorities count. Loading them takes time.
+  // Without a CA file, the default authorities apply. Auto-TLS verifies nothing, so an empty list saves the time to
+  // load them.
   const trust = isGenerated ? { ca: [] } : authorities && { ca: readAuthorities(authorities) };
   const isMutual = authorities !== undefined || options.isOn("peer-client-cert-auth");
   const { accepting, dialling } = tlsRules(options, "peer");

@@ -232,7 +232,7 @@ test("the port for metrics answers health checks, and gives no access to keys", 
 });
 
 test("each member lists the URLs for clients that the others advertise", async (t) => {
-  // An address of its own, at which the ports can be fixed.
+  // Use a random loopback address, so that fixed ports do not collide with other tests.
   const host = `127.${randomInt(1, 255)}.${randomInt(256)}.${randomInt(1, 255)}`;
   const cluster = `--initial-cluster=a=http://${host}:2380,b=http://${host}:2480`;
   const start = (name: string, port: number, advertised: string): Running => {
@@ -285,7 +285,8 @@ test("a member runs in the foreground until it is stopped", async (t) => {
   await until(async () => /NotifyAccess=all[^]*systemd was not notified/.test(member.stderr));
   member.child.kill("SIGTERM");
   assert.equal(await member.exited, 0);
-  // Tools that write unit files list later members, too, and change the state after the first start.
+  // Tools that generate unit files also list members that were added later, and switch the state to `existing` after
+  // the first start.
   const later = ["--initial-cluster", `default=${any},other=http://127.0.0.1:1`];
   const state = "--initial-cluster-state=existing";
   const again = new Running(t, ["etcd", "--data-dir", dataDir, ...urls, ...later, state]);

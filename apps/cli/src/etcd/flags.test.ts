@@ -1,4 +1,7 @@
-/** Every flag of etcd, as a flag, as a variable and in a file. Running members are in `listeners.long.test.ts`. */
+/**
+ * Tests every etcd setting as a flag, as an environment variable and in a file. Tests of running members are in
+ * `listeners.long.test.ts`.
+ */
 
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
@@ -35,7 +38,7 @@ const PEER_CA = {
   "experimental-peer-skip-client-san-verification": "true",
 };
 
-/** For each flag that is followed: a value, and the settings beside which it changes the member. */
+/** For each supported flag: an example value, and the other settings that it needs in order to have an effect. */
 const EXAMPLES: Readonly<Record<string, readonly [string, Given?]>> = {
   "advertise-client-urls": ["http://a.example:1"],
   "auth-token": ["jwt,sign-method=ES256,priv-key=a.key"],
@@ -94,7 +97,7 @@ const EXAMPLES: Readonly<Record<string, readonly [string, Given?]>> = {
   "trusted-ca-file": ["ca.pem", CLIENT_TLS],
   "watch-progress-notify-interval": ["5s"],
 };
-/** These change no setting of a node that starts, and have tests of their own. */
+/** Flags that change none of a starting node's settings. They have their own tests. */
 const ELSEWHERE = new Set([
   "client-cert-auth",
   "config-file",
@@ -102,7 +105,7 @@ const ELSEWHERE = new Set([
   "self-signed-cert-validity",
 ]);
 
-/** Returns the arguments and the variables. */
+/** The ways to pass settings. Each function returns the command-line arguments and the environment variables. */
 const WAYS: Readonly<Record<string, (given: Given) => readonly [readonly string[], Given]>> = {
   flag: (given) => [Object.entries(given).map(([name, value]) => `--${name}=${value}`), {}],
   variable: (given) => {
@@ -132,7 +135,7 @@ function enterDirectory(t: TestContext): void {
   fs.writeFileSync("revoked.der", authority.revocationList().replaceAll(/-.*-/g, ""), "base64");
 }
 
-/** All that a member would start with, as a text, and what it would say. */
+/** Returns the complete configuration that a member would start with, as text, and the notices that it would print. */
 async function plan(args: readonly string[], variables: Given = {}) {
   const options = (await readEtcdOptions(args, variables))!;
   const translation = translate(options, hasNodeData);

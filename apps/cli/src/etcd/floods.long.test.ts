@@ -1,4 +1,4 @@
-/** A member with a small heap, and clients that would exhaust it. */
+/** Tests that clients cannot exhaust the memory of a member with a small heap. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -12,7 +12,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { Running } from "../harness.fixture.ts";
 
-/** More than the heap has room for, with a text of 10 KB in each watcher or stream. */
+/** A number of watchers or streams that would overflow the heap, since each carries 10 KB of text. */
 const FLOOD = 20_000;
 const textOf = (number: number): string => `${number}`.padEnd(10_000, "x");
 

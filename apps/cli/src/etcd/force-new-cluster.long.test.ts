@@ -12,7 +12,10 @@ import { addressIn, ask, run, Running } from "../harness.fixture.ts";
 
 const ANY = "http://127.0.0.1:0";
 
-/** Restores member a of two. Member b has only a port for peers, which passes its connections to `onConnection`. */
+/**
+ * Restores member a of a two-member cluster. Member b is faked by a peer port that passes its connections to
+ * `onConnection`.
+ */
 async function survivor(t: TestContext, onConnection: (socket: net.Socket) => void) {
   const peer = net.createServer(onConnection).listen(0, "127.0.0.1");
   t.after(() => peer.close());
@@ -49,7 +52,7 @@ async function survivor(t: TestContext, onConnection: (socket: net.Socket) => vo
 
 test("a member is not forced while another one runs with a closed port for status", async (t) => {
   let isStopped = false;
-  // A proxy closes the connections to a stopped member.
+  // Act like a proxy, which closes connections when the member behind it is stopped.
   const { member, force } = await survivor(t, (socket) =>
     isStopped ? socket.destroy() : socket.resume(),
   );
@@ -67,7 +70,7 @@ test("a member is not forced while another one runs with a closed port for statu
 
 test("an interrupted forced start is not completed while another member runs", async (t) => {
   const { member, force } = await survivor(t, (socket) => socket.resume());
-  // The new data is complete, and none of it is in its place yet.
+  // Simulate an interrupted recovery: the new data is complete, but none of it has been moved into place yet.
   fs.renameSync(member, `${member}.new`);
   fs.mkdirSync(member);
   fs.renameSync(`${member}.new`, path.join(member, "recovered"));

@@ -1,7 +1,8 @@
 /**
- * etcd's `--force-new-cluster`, as `quorate recover` before the start. etcd drops the other members at every start with
- * the flag, so a flag that stays in a unit file breaks up the repaired cluster. Here it only has an effect if the previous
- * start was without it.
+ * Implements etcd's `--force-new-cluster` by running `quorate recover` before the member starts.
+ *
+ * etcd drops the other members at every start with this flag, so a flag that is left in a unit file breaks up the
+ * repaired cluster. Here the flag takes effect only if the previous start did not have it.
  */
 
 import fs from "node:fs";
@@ -20,13 +21,14 @@ import { CliError } from "../errors.ts";
 import { progressOn } from "../terminal/progress.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
-/** A file in the data directory. It exists if the latest start had the flag. */
+/** Name of a marker file in the data directory, which exists if the last start had `--force-new-cluster`. */
 const MARKER = "force-new-cluster";
 
 /**
- * Makes the member the only one of a new cluster, or logs why the flag has no effect.
- * @param tls - For requests to the other members.
- * @throws CliError if another member has a leader, or runs and its status is unknown; as {@link recover}.
+ * Makes this member the only member of a new cluster, or logs why the flag has no effect.
+ * @param tls - TLS options for requests to the other members.
+ * @throws CliError if another member has a leader, or is running with an unknown status. Also throws the errors of
+ *   {@link recover}.
  */
 export async function forceNewCluster(
   { name, dataDir, urls: { cluster } }: Translation,
@@ -51,20 +53,22 @@ export async function forceNewCluster(
   const listed = readSavedCluster(dataDir)?.members ?? cluster;
   const kept = await recover(options, async (remains) => {
     if (remains === undefined) {
-      // The others may have returned since the interruption. Their addresses in the data may be moved away already.
+      // An earlier recovery was interrupted, and the other members may have come back since. Take their addresses from
+      // the flags, because the old data may have been moved away already.
       const others = cluster.filter((each) => each.name !== name).map(known);
       const cause = stillWorks({ reports: [], silent: await listening(others) });
       if (cause === undefined) return true;
       throw refusal(cause, "stop the other members first, or wipe this one and add it again");
     }
-    // An empty cluster would stop the members that have the data.
+    // Ignore the flag if this member has no data, because its empty cluster would stop the members that do have data.
     const isAlone = remains.others.length === 0 && listed.length === 1;
     if (remains.isEmpty || isAlone) {
       const cause = isAlone ? `${name} is the only member` : `${dataDir} has no data`;
       log(`has no effect, since ${cause}`);
       return false;
     }
-    // The data lacks founders that were never connected, and may lack the addresses of all founders.
+    // Also ask the listed members that the data does not name. The data omits founders that never connected, and may
+    // omit all founders' addresses.
     const named = new Set([remains.formerName, ...remains.peers.map((peer) => peer.name)]);
     await refuseSplit([...remains.peers, ...listed.filter((each) => !named.has(each.name))], tls);
     log(`drops the other members. ${survey(remains).join("\n")}`);
@@ -85,7 +89,9 @@ export function recordFlag(dataDir: string, isGiven: boolean): void {
   syncDirectorySync(dataDir);
 }
 
-/** A member with a leader accepts writes, which the new cluster would not have. */
+/**
+ * Refuses to continue if another member has a leader, because that cluster accepts writes that the new one would miss.
+ */
 async function refuseSplit(peers: Remains["peers"], tls: HostTls | undefined): Promise<void> {
   const cause = stillWorks(await askMembers(peers.map(known), tls));
   if (cause !== undefined)

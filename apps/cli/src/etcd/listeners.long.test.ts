@@ -1,4 +1,4 @@
-/** Running members: their ports, certificates, names and logs. */
+/** Tests the ports, certificates, names and logs of running members. */
 
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
@@ -25,7 +25,7 @@ import { addressIn, ask, Running } from "../harness.fixture.ts";
 const READY = "ready to serve client requests";
 const RANGE = JSON.stringify({ key: "YQ==" });
 
-/** An address, a directory and an authority for the members of one test. */
+/** The IP address, directory and certificate authority that the members of one test share. */
 class Site {
   readonly host: string = ownAddress();
   readonly authority: Authority;
@@ -67,7 +67,7 @@ async function ready(...members: readonly Running[]): Promise<void> {
     await member.until("it is ready", () => member.stderr.includes(READY));
 }
 
-/** A POST if there is a body. The status is 0 without a response. */
+/** Sends a GET, or a POST if there is a body. The returned status is 0 if there was no response. */
 async function request(url: string, options: https.RequestOptions = {}, body?: string) {
   const method = body === undefined ? "GET" : "POST";
   const sent = (url.startsWith("https") ? https : http).request(url, {
@@ -241,7 +241,7 @@ test("members behind mapped ports share a certificate, are ready with a quorum, 
     const identity = site.authority.issue({ names: [address], commonName: "etcd" });
     return (await request(`${peerA}/status`, { ...identity, ca: site.authority.pem })).status;
   };
-  // A certificate must fit the address from which it is shown.
+  // A client's certificate must match the address that the client connects from.
   assert.deepEqual([await statusFor("localhost"), await statusFor("10.0.0.1")], [200, 0]);
   await request(
     `http://${host}:2379/v3/kv/put`,
@@ -354,7 +354,7 @@ test("a member advertises 0.0.0.0, and follows the flags for passwords and token
   const { token } = JSON.parse(
     await call("auth/authenticate", { name: "root", password: "pw" }),
   ) as { token: string };
-  // Each use would prolong the token.
+  // Wait without polling, because each use of the token would extend its life.
   await pause(2500);
   assert.match(await call("kv/range", { key: "YQ==" }, token), /invalid auth token/);
 });

@@ -1,4 +1,4 @@
-/** Other commands on the directory of `quorate etcd`. */
+/** Tests that other commands work on the data directory of `quorate etcd`. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

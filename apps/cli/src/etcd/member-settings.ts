@@ -1,4 +1,4 @@
-/** The settings of the node of a member, from etcd's. */
+/** Builds a node's settings from the translated etcd flags. */
 
 import { presetsIn, type Translation } from "@quorate/etcd/compat";
 import { listenersAt, socketPath } from "@quorate/net";
@@ -8,8 +8,8 @@ import { portTable, resolveSettings } from "@quorate/server/settings";
 import type { MemberCertificates } from "./certificates.ts";
 
 /**
- * @param membership - The settings of `quorate serve` with the name and the cluster.
- * @throws ServerError
+ * @param membership - The `quorate serve` settings that give the member's name and cluster.
+ * @throws ServerError if a setting is invalid.
  */
 export function memberSettings(
   { flags, urls, member, checksRemovals }: Translation,
@@ -23,7 +23,7 @@ export function memberSettings(
     presets: presetsIn(process.env),
   };
   const { dialling: hostTls, accepting: peerTls } = certificates.readPeers();
-  // etcd has no such port, so only a setting of Quorate opens it.
+  // etcd has no equivalent of our HTTP port, so the port is opened only if Quorate's own `httpPort` setting is given.
   const port = resolveSettings(portTable, sources).values["httpPort"];
   const host = peers.find((url) => socketPath(url) === undefined)?.host ?? "127.0.0.1";
   const http = port === undefined ? [] : [{ host, port }];

@@ -1,4 +1,7 @@
-/** Decides by the data directory and etcd's `--initial-cluster` settings whether a member restarts, joins or founds. */
+/**
+ * Decides whether a member restarts, joins a cluster or founds a new one, based on its data directory and etcd's
+ * `--initial-cluster` flags.
+ */
 
 import {
   type EtcdOptions,
@@ -14,9 +17,9 @@ import { readSavedCluster } from "@quorate/server/settings";
 import { DataDirectory } from "@quorate/storage";
 
 export interface Membership {
-  /** The settings of `quorate serve` with the name and the cluster. */
+  /** The `quorate serve` settings that give the member's name and cluster. */
   readonly flags: Translation["flags"];
-  /** What a founder stores at its first start. */
+  /** The cluster description that a founding member saves at its first start. */
   readonly founded?: SavedCluster;
 }
 
@@ -29,10 +32,11 @@ export async function membershipOf(
   const identity = await DataDirectory.identityOf(dataDir);
   const saved = readSavedCluster(dataDir);
   if (saved !== undefined) {
-    // As in etcd, the data decides which member this is, and the members are those of the first start.
+    // As in etcd, stored data overrides the flags: it decides this member's name, and the member list is the one from
+    // the first start.
     const stored = givenName(identity?.nodeId ?? name);
     const own = saved.founders.find((founder) => founder.name === stored);
-    // Restored data may have no address.
+    // Restored data may lack the member's address (its port is 0). In that case the address comes from the flags.
     const cluster = listOf(stored === name ? urls.cluster : [{ ...urls.advertised, name: stored }]);
     return { flags: { name: stored, ...(own?.port === 0 && { cluster }) } };
   }
@@ -45,8 +49,9 @@ export async function membershipOf(
   const names = cluster.map((founder) => founder.name);
   const given = options.get("initial-cluster-token") ?? "etcd-cluster";
   const usual = foundingToken(given, urls.cluster);
-  // A first start that fails leaves the directory, so a script chooses `existing` for the next one. A founder that
-  // `quorate serve` has started has the token as it was given.
+  // Check whether this directory already belongs to a founder. A failed first start leaves the directory behind, which
+  // makes scripts choose `existing` for the next start. Try both tokens, because `quorate serve` uses the token exactly
+  // as given.
   const former = [usual, given].find((token) => {
     return identity?.nodeId === name && identity.clusterId === clusterIdOf(names, token);
   });
@@ -77,7 +82,7 @@ function stateOf(options: EtcdOptions): string {
 function checkInitialCluster({ name, member, urls: { cluster, advertised } }: Translation): void {
   const own = cluster.find((each) => each.name === name);
   if (own === undefined) throw usage(`--initial-cluster has no member "${member.alias}" (--name)`);
-  // Hosts may differ, as a name and its address.
+  // Do not compare the hosts, because one may be a host name and the other its IP address.
   if (own.port !== advertised.port || own.isSecure !== advertised.isSecure) {
     throw usage(
       `--initial-cluster has ${formatUrl(own)} for this member, and --initial-advertise-peer-urls has ${formatUrl(advertised)}: they must be the same`,

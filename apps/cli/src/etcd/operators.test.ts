@@ -28,7 +28,8 @@ test("an http port that is opened for an etcd member gives a backup and changes 
   assert.ok(!fs.existsSync(file));
   assert.equal((await run(backup)).status, 0);
 
-  // A member on another machine joins after `etcdctl member add` without a token, but can replace no other.
+  // After `etcdctl member add`, a member on another machine can join without a token, but it cannot replace another
+  // member.
   const statusOf = async (operation: string): Promise<number> => {
     const request = { method: "POST", headers: { "content-type": "application/json" }, body: "{}" };
     return (await fetch(`http://${http}/members/${operation}`, request)).status;

@@ -1,4 +1,7 @@
-/** Converts the directory that `etcdutl snapshot restore` has written, so that routines for restores work unchanged. */
+/**
+ * Converts the directory written by `etcdutl snapshot restore` to our format, so that existing restore procedures work
+ * unchanged.
+ */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -10,7 +13,11 @@ import { syncDirectorySync } from "@quorate/storage";
 import { progressOn } from "../terminal/progress.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 
-/** Does nothing for other directories. An interrupted conversion is repeated or completed. @throws as {@link restore}. */
+/**
+ * Converts the data directory if `etcdutl` wrote it, and otherwise does nothing. An interrupted conversion is repeated
+ * or completed.
+ * @throws as {@link restore}.
+ */
 export async function convertRestored({ root }: Translation, terminal: Terminal): Promise<void> {
   const member = path.join(root, "member");
   const [converted, original] = [`${member}.converted`, `${member}.original`];

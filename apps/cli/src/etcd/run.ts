@@ -43,7 +43,8 @@ export async function etcd(args: readonly string[], terminal: Terminal): Promise
     if (!(error instanceof ServerError)) throw error;
     if (error.data.code === "setting") throw usage(withEtcdFlags(error.message));
     if (error.data.code !== "removed") throw error;
-    // As in etcd, a removal is no failure, so a unit with Restart=on-failure stays stopped.
+    // As in etcd, being removed is not a failure. Exit with status 0, so that a unit with Restart=on-failure stays
+    // stopped.
     const remedy = "to join again it needs etcdctl member add and an empty directory";
     terminal.warn(
       `quorate: ${options.get("name") ?? "default"} was removed from the cluster; ${remedy}`,
@@ -75,7 +76,7 @@ async function runMember(options: EtcdOptions, terminal: Terminal): Promise<Exit
       recordFlag(dataDir, isForced);
     },
     onReady: () => {
-      // Launchers made for etcd wait for these words.
+      // Tools that launch etcd wait for these exact log lines.
       logger.info("enabled capabilities for version 3.5");
       logger.info("published local member to cluster through raft");
       logger.info("ready to serve client requests");
@@ -92,7 +93,7 @@ function loggerOf({ logOutputs }: Translation, { name, logLevel }: CompleteSetti
   }
 }
 
-/** For units with Type=notify. */
+/** Tells systemd that the member is ready, which units with Type=notify wait for. */
 function notifySystemd(logger: Logger): void {
   if (process.env["NOTIFY_SOCKET"] === undefined) return;
   logger.info("running systemd-notify, for which the unit needs NotifyAccess=all");

@@ -14,7 +14,7 @@ import { counted } from "../terminal/units.ts";
 import { eventJson, eventLine, keyLine, pairLine, rangeJson, valueLine } from "./output.ts";
 
 const TIMEOUT_MS = 10_000;
-/** What to do after an error of the server, by the end of its message. */
+/** Advice to print for server errors, keyed by how the error message ends. */
 const ADVICE = [
   ["database space exceeded", "delete keys that are not needed, then run quorate kv compact"],
   ["user name is empty", "give --user and --password-file"],
@@ -116,7 +116,7 @@ export async function compact(
   return EXIT.fine;
 }
 
-/** Prints changes until a signal. */
+/** Prints changes until the process receives SIGINT or SIGTERM. */
 export async function watch(
   key: string,
   flags: WatchFlags,

@@ -31,7 +31,7 @@ export function valueLine({ value }: KeyValue): Uint8Array {
   return Buffer.concat([value, NEWLINE]);
 }
 
-/** `key<TAB>value` with the stored bytes. */
+/** Formats a pair as `key<TAB>value`, with the stored bytes unchanged. */
 export function pairLine({ key, value }: KeyValue): Uint8Array {
   return Buffer.concat([key, TAB, value, NEWLINE]);
 }
@@ -45,7 +45,7 @@ export function eventJson({ type, kv }: WatchEvent): string {
   return `${JSON.stringify({ event, ...(kv === undefined ? {} : kvJson(kv)) })}\n`;
 }
 
-/** `put<TAB>key<TAB>value` or `delete<TAB>key`. */
+/** Formats an event as `put<TAB>key<TAB>value` or `delete<TAB>key`. */
 export function eventLine({ type, kv }: WatchEvent): Uint8Array {
   const key = kv?.key ?? NOTHING;
   if (type !== 0) return Buffer.concat([Buffer.from("delete\t"), key, NEWLINE]);
@@ -57,7 +57,7 @@ const TAB = Buffer.from("\t");
 const NOTHING = Buffer.alloc(0);
 
 function asText(name: string, data: Uint8Array): Readonly<Record<string, string>> {
-  // A view, not a copy.
+  // Wrap the bytes in a Buffer without copying them.
   const buffer = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   if (isUtf8(buffer)) return { [name]: buffer.toString("utf8") };
   return { [`${name}Base64`]: buffer.toString("base64") };

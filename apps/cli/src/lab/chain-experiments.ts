@@ -1,4 +1,7 @@
-/** What `quorate simulate proof-of-work --experiment …` and `proof-of-stake` measure, beside the published values. */
+/**
+ * The experiments of `quorate simulate proof-of-work` and `proof-of-stake`. They print measured results next to the
+ * published values.
+ */
 
 import {
   doubleSpendReport,

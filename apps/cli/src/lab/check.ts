@@ -28,7 +28,8 @@ export interface CheckFlags {
 }
 
 /**
- * Checks the models of one protocol. Status 1: an invariant was violated, or a count differs from the published one.
+ * Checks the models of one protocol. The exit status is 1 if an invariant is violated, or if a state count differs from
+ * the published one.
  */
 export function check(
   protocol: string | undefined,
@@ -60,7 +61,7 @@ export function check(
   return status;
 }
 
-/** Whether the result of the search is the expected one for this model. */
+/** Whether the search found the violation that this model is expected to have. */
 function isKnown({ breaks }: CheckableModel, { violation }: Verdict<Vocabulary>): boolean {
   return breaks !== undefined && violation?.invariant.startsWith(`${breaks}:`) === true;
 }
@@ -91,7 +92,7 @@ function chosen(
   return one;
 }
 
-/** The settings of a model with replacements such as `crashes=2`. */
+/** Returns a model's settings with overrides such as `crashes=2` applied. */
 function withSettings(model: CheckableModel, wanted: readonly string[]): Settings {
   const settings: Record<string, number> = { ...model.settings };
   for (const text of wanted) {
@@ -107,7 +108,7 @@ function withSettings(model: CheckableModel, wanted: readonly string[]): Setting
   return settings;
 }
 
-/** Plants a bug and searches for it. Status 0: it was found. */
+/** Plants a known bug and searches for it. The exit status is 0 if the bug is found. */
 function findBug(
   protocol: string | undefined,
   bug: string,
@@ -212,7 +213,7 @@ function timed<V extends Vocabulary>(
   return { verdict, seconds: Math.round(performance.now() - begun) / 1000 };
 }
 
-/** Shows the progress of a search on a terminal. Also returns a function that clears it. */
+/** Returns two functions: one shows a search's progress on the terminal, and the other clears that line. */
 function progressOf(
   terminal: Terminal,
   flags: CheckFlags,

@@ -1,4 +1,6 @@
-/** The commands of docs/internals/protocols/commit.md, taken from the page, have the results that the page states. */
+/**
+ * Runs the commands in docs/internals/protocols/commit.md, and checks that they give the results that the page states.
+ */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -78,7 +80,7 @@ test("each model has the result in the table", async (t) => {
   for (const [, protocol = "", model = "", result] of rows) {
     await t.test(`${protocol} ${model}`, async () => {
       const { status, stdout } = await ask("check", protocol, "--model", model, "--json");
-      // The format is tested with the `check` command.
+      // The cast is safe because the tests of the `check` command verify this format.
       const { coverage, violation } = JSON.parse(stdout) as {
         readonly coverage: string;
         readonly violation: { readonly invariant: string } | null;

@@ -1,4 +1,6 @@
-/** `quorate compare`: measures the protocols in simulated clusters, and prints the figures that the documentation shows. */
+/**
+ * `quorate compare`: measures the protocols in simulated clusters, and prints the results that the documentation shows.
+ */
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
@@ -13,10 +15,14 @@ export interface CompareFlags {
   readonly svg?: string;
 }
 
-/** One in each region. */
+/** The smallest cluster that can be compared has one node in each simulated region. */
 const NODES_MIN = 3;
 
-/** @param names - Of sections; none: all. @throws CliError */
+/**
+ * Prints sections of the protocol comparison.
+ * @param names - The sections to print. An empty list means all of them.
+ * @throws CliError for an unknown section or invalid flags.
+ */
 export function compare(
   names: readonly string[],
   { nodes, svg }: CompareFlags,

@@ -6,7 +6,9 @@ import type { NodeId } from "@quorate/kernel";
 import { causesOf, type TraceEvent } from "@quorate/lab";
 import { traceDiagram } from "@quorate/lab/diagram";
 
-/** Each step takes a column. A violation has fewer causes after `--shrink`. */
+/**
+ * Maximum number of steps in a diagram, since each takes a column. With `--shrink`, fewer steps lead to a violation.
+ */
 const STEPS = 60;
 
 /** Writes a space-time diagram of the last steps that led to the end of the trace. */

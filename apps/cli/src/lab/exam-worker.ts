@@ -21,9 +21,12 @@ export interface Grade {
   readonly sentence: string;
   readonly events: number;
   readonly found: boolean;
-  /** Found by random runs, by runs with a targeted nemesis, or by the model checker, which is tried last. */
+  /**
+   * How the bug was found: by random runs, by runs with targeted faults (a nemesis), or by the model checker, which is
+   * tried last.
+   */
   readonly by?: "seeds" | "nemesis" | "checker";
-  /** The model, and the number of searched states. */
+  /** The model that the checker searched. `states` is the number of states that it visited. */
   readonly model?: string;
   readonly states?: number;
   /** Number of steps of the checker's counterexample. */
@@ -32,7 +35,7 @@ export interface Grade {
   readonly seed?: number;
   readonly invariant?: string;
   readonly text?: string;
-  /** The shrunk run. */
+  /** The failing run, shrunk if that was requested, in the form that `quorate replay` takes. */
   readonly run?: string;
   /** Number of decisions before and after shrinking. */
   readonly from?: number;
@@ -44,7 +47,7 @@ const SHRINK_BUDGET = 10_000_000;
  * Above this number of decisions, a run is hard to read, so the model checker searches for a shorter counterexample.
  */
 const LEGIBLE = 60;
-/** Maximum number of states per model in this search. */
+/** Maximum number of states per model when the checker looks for a shorter counterexample. */
 const MODEL_STATES = 1_000_000;
 
 async function grade({ protocol, bug: name, budget, shrink }: Paper): Promise<Grade> {

@@ -25,7 +25,10 @@ export type Experiments = ReadonlyMap<
   (flags: ExperimentFlags, terminal: Terminal) => Report
 >;
 
-/** Whether the flags select an experiment instead of a search for bugs. With a seed, `--svg` draws its run. */
+/**
+ * Whether the flags select an experiment instead of a search for bugs. `--svg` together with `--seed` does not: it
+ * draws that seed's run.
+ */
 export function isExperiment({ experiment, svg, seed, nodes }: ExperimentFlags): boolean {
   const isChart = svg !== undefined && seed === undefined;
   return experiment !== undefined || isChart || typeof nodes === "object";

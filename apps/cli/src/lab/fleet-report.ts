@@ -1,4 +1,4 @@
-/** Runs a fleet of seeds and reports the results. */
+/** Simulates many seeds in parallel (a "fleet") and reports the results. */
 
 import type { Subject } from "@quorate/lab";
 
@@ -13,7 +13,7 @@ const CLEAR_LINE = "\r\u001B[K";
 const BAR = 30;
 const SHOWN_FAILURES = 10;
 
-/** Runs the fleet to its end. */
+/** Simulates all of the fleet's seeds while showing progress, then prints the report. */
 export async function reportFleet(
   subject: Subject,
   fleet: Fleet,

@@ -1,4 +1,4 @@
-/** A worker thread that runs a part of the seeds and reports from time to time. */
+/** A worker thread that simulates its share of the seeds and periodically reports the results. */
 
 import { parentPort, workerData } from "node:worker_threads";
 
@@ -6,7 +6,7 @@ import { encodeRun, type Finding, type FleetPlan, play, runOfSeed, Tally } from 
 
 import { loadSubject } from "./subjects.ts";
 
-/** Seeds `first`, `first + step`, … up to `last`. */
+/** One worker's share of the seeds: `first`, `first + step`, … up to `last`. */
 export interface Task {
   readonly protocol: string;
   readonly plan: FleetPlan;
@@ -33,7 +33,7 @@ export interface Progress {
 }
 
 const REPORT_MS = 250;
-/** Every eighth run freezes all messages and records, which detects later changes of them. */
+/** Every eighth run freezes all messages and records, to catch code that mutates them later. */
 const FREEZE_EVERY = 8;
 
 async function work({ protocol, plan, first, step, last }: Task): Promise<void> {

@@ -8,7 +8,7 @@ import { type FleetPlan, type Subject, Tally } from "@quorate/lab";
 import type { Failure, Progress, Task } from "./fleet-worker.ts";
 
 export interface Shard {
-  /** Number of the worker, from 1. */
+  /** Which of the `count` shards to run, counting from 1. */
   readonly index: number;
   readonly count: number;
 }
@@ -16,7 +16,7 @@ export interface Shard {
 /** Maximum number of failures that are kept; others are only counted. */
 const KEPT_FAILURES = 100;
 
-/** A thread takes as long to start as a few runs. */
+/** Start at most one thread per this many runs, because starting a thread takes as long as a few runs. */
 const RUNS_PER_THREAD = 5;
 
 /** A range of consecutive seeds. */
@@ -47,7 +47,10 @@ export class Fleet {
     }));
   }
 
-  /** Makes all runs. @throws Error if a worker fails because of a bug in the lab. */
+  /**
+   * Simulates all seeds.
+   * @throws Error if a worker fails because of a bug in the lab.
+   */
   async run(onProgress: () => void): Promise<void> {
     await Promise.all(this.tasks.map((task) => this.work(task, onProgress)));
   }

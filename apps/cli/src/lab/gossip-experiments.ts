@@ -1,4 +1,4 @@
-/** What `quorate simulate gossip --experiment …` measures. */
+/** The experiments of `quorate simulate gossip --experiment …`. */
 
 import {
   deliveryReport,

@@ -33,7 +33,7 @@ interface Ruling {
   readonly details: readonly string[];
 }
 
-/** Checks files; `-` is standard input. Status 1 unless all histories are valid. */
+/** Checks each history file, where `-` means standard input. The exit status is 1 unless all histories are valid. */
 export async function judge(
   files: readonly string[],
   flags: JudgeFlags,
@@ -78,7 +78,10 @@ async function ruling(
   }
 }
 
-/** Transactions are checked for their isolation level, single operations for linearizability. */
+/**
+ * Chooses the default check: the isolation level for a history of transactions, and linearizability for single
+ * operations.
+ */
 function usualFor(history: string): Promised {
   return /^\s*\[?\s*\{[^]*?"type"\s*:\s*"txn"/.test(history.slice(0, 10_000))
     ? "isolation"

@@ -204,7 +204,7 @@ test("the commands in docs/guides/lab.md work", async () => {
   for (const block of blocks) {
     const [program, ...argv] = block.split(/\s+/);
     assert.equal(program, "quorate");
-    // Seeds and exams have their own tests, so only their flags are checked here.
+    // Slow commands such as `--seeds` and `exam` have their own tests, so here we only check that their flags parse.
     const long = argv.includes("--seeds") || argv[0] === "exam" || argv[0] === "lab";
     const { status, err } = await ask(...argv, ...(long ? ["--help"] : []));
     assert.equal(err, "");

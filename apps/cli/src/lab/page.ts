@@ -19,7 +19,7 @@ export interface LabFlags {
   readonly open: boolean;
 }
 
-/** Programs that open an address in the browser of the user. */
+/** For each platform, the program that opens a URL in the user's browser. */
 const OPENERS: Readonly<Partial<Record<NodeJS.Platform, readonly [string, ...string[]]>>> = {
   darwin: ["open"],
   linux: ["xdg-open"],
@@ -55,8 +55,9 @@ export async function lab(
 }
 
 /**
- * The address of a protocol's name or of a run. A run that the page has not written itself is explained.
- * @throws CliError if the page has no picture for it.
+ * Returns the URL fragment that shows a protocol or a run in the lab's page. Runs that were not recorded by hand in the
+ * page get the prefix `run/`, which makes the page explain them.
+ * @throws CliError if the page cannot visualize the protocol.
  */
 export async function addressOf(given: string): Promise<string> {
   if (PICTURED.includes(given)) return given;
@@ -70,7 +71,7 @@ export async function addressOf(given: string): Promise<string> {
   return `${run.scenario === "manual" ? "" : "run/"}${encodeRun(run, subject)}`;
 }
 
-/** Without a browser, the printed address must do. */
+/** Tries to open the URL in a browser. A failure is ignored, because the URL has also been printed. */
 function openBrowser(url: string): void {
   const [program, ...args] = OPENERS[process.platform] ?? ["xdg-open"];
   const child = spawn(program, [...args, url], { detached: true, stdio: "ignore" });

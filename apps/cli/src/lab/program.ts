@@ -232,7 +232,7 @@ function natural(text: string): number {
   throw new InvalidArgumentError("It must be a whole number above 0.");
 }
 
-/** One number of nodes, or several. */
+/** Parses one cluster size, or a comma-separated list of sizes. */
 function sizes(text: string): number | readonly number[] {
   return text.includes(",") ? text.split(",").map(natural) : natural(text);
 }

@@ -61,8 +61,8 @@ export function checkBug(subject: Subject, name: string | undefined): void {
 }
 
 /**
- * Parses a printed run, or the address of a moment in the lab's page, which ends with one.
- * @throws CliError if it is invalid or has another version.
+ * Parses a run as the commands print it, or a URL of the lab's page that ends with such a run.
+ * @throws CliError if the run is invalid, or was recorded with another version of the protocol.
  */
 export async function runFrom(
   given: string,
@@ -77,7 +77,7 @@ export async function runFrom(
   return { subject, run };
 }
 
-/** Converts a RunError into a CliError. */
+/** Calls `read`, and converts a RunError into a usage error. */
 export function understood<T>(read: () => T): T {
   try {
     return read();
@@ -87,7 +87,7 @@ export function understood<T>(read: () => T): T {
   }
 }
 
-/** The sentence that an invariant states. */
+/** Returns the sentence that describes an invariant. */
 function sentenceOf(subject: Subject, invariant: string): string {
   switch (invariant) {
     case "liveness":
@@ -101,7 +101,7 @@ function sentenceOf(subject: Subject, invariant: string): string {
   }
 }
 
-/** `raft-I3 broke at 1.218 s (event 799): …`, and the sentence of raft-I3. */
+/** Formats a violation as `raft-I3 broke at 1218 ms (event 799): …`, followed by what the invariant states. */
 export function findingText(subject: Subject, finding: Finding): string {
   const { invariant, text, atMs, step } = finding;
   return `${invariant} broke at ${atMs} ms (event ${step}): ${text}\n  ${invariant}: ${sentenceOf(subject, invariant)}\n`;
@@ -111,7 +111,9 @@ export function replayCommand(subject: Subject, run: Run): string {
   return `quorate replay ${encodeRun(run, subject)}`;
 }
 
-/** A line that tells how to see the listed runs; empty if the lab's page has no picture of the subject. */
+/**
+ * Returns a hint on how to view the listed runs in a browser, or "" if the lab's page cannot visualize this protocol.
+ */
 export function labHint(subject: string): string {
   if (!PICTURED.includes(subject)) return "";
   return "\nTo see a run in a browser, write quorate lab instead of quorate replay.\n";

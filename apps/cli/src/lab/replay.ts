@@ -34,7 +34,7 @@ export async function replay(
 ): Promise<ExitStatus> {
   const { subject, run: given } = await runFrom(text);
   const run = flags.shrink === true ? smallest(subject, given, flags, terminal) : given;
-  // No trace is needed with --quiet, and that of a long run would not fit into memory.
+  // Skip tracing with --quiet. The trace is not needed, and a long run's trace would not fit into memory.
   const isTraced = flags.quiet !== true || flags.svg !== undefined;
   const tracer = isTraced ? new Tracer(subject.format) : undefined;
   const options = tracer === undefined ? {} : { spectator: tracer };

@@ -145,7 +145,10 @@ function oneText(subject: Subject, run: Run, outcome: Outcome): string {
   return `${findingText(subject, finding)}after ${size}\nReplay:  ${replay}\nShrink:  ${replay} --shrink\n${see}`;
 }
 
-/** `2/8` is the second of eight shares. @throws CliError */
+/**
+ * Parses `--shard`. For example, `2/8` is the second of eight shards.
+ * @throws CliError if the text is invalid.
+ */
 function shardOf(text: string | undefined): Shard {
   if (text === undefined) return { index: 1, count: 1 };
   const [, index, count] = /^(\d{1,6})\/(\d{1,6})$/.exec(text) ?? [];

@@ -16,7 +16,7 @@ export const SUBJECT_NAMES: readonly string[] = [
   ...SERVICES.keys(),
 ];
 
-/** Resolves to `undefined` for an unknown name. */
+/** Loads the protocol or service to simulate. Resolves to `undefined` if the name is unknown. */
 export async function loadSubject(name: string): Promise<Subject | undefined> {
   return subjectNamed(name) ?? (await SERVICES.get(name)?.())?.subject;
 }

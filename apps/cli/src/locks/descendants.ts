@@ -1,7 +1,9 @@
 /**
- * The processes that a command has started. A process group does not contain them all: `timeout` and `setsid` leave it. Nor does the
- * tree of parents, once a parent has ended. So the command gets a mark that its descendants inherit: a variable, and an open file
- * for those that clear their environment.
+ * Finds all processes that a command has started, directly or indirectly.
+ *
+ * The process group is not enough, because `timeout` and `setsid` leave it. Following parent ids is not enough either,
+ * because that chain breaks when a parent exits. So we give the command a mark that its descendants inherit: an
+ * environment variable, plus an open file for processes that clear their environment.
  */
 
 import type { ChildProcess, SpawnOptions } from "node:child_process";
@@ -17,14 +19,17 @@ import { MARK_DESCRIPTOR, type ProcessRow, processTable } from "./process-table.
 const LEAST_POLL_MS = 10;
 const MOST_POLL_MS = 320;
 
-/** The name of a variable, so that a job within a job has both marks. */
+/**
+ * Returns a unique name for the environment variable that marks a job's processes. Each job has its own name, so a
+ * nested job carries both marks.
+ */
 export function newMark(): string {
   return `UNDER_QUORATE_LOCK_${randomBytes(8).toString("hex")}`;
 }
 
 /**
- * Starts a process that has the mark, and further variables.
- * @param descriptors - Open files that it inherits, under the same numbers.
+ * Starts a process that carries the mark, with the extra environment variables in `env`.
+ * @param descriptors - Open files that the process inherits under the same numbers.
  */
 export function withMark(
   mark: string,
@@ -48,12 +53,12 @@ export function withMark(
 
 export class Descendants {
   private readonly mark: string;
-  /** Identities of the processes that were found last. They may lose their parents later. */
+  /** Identities of the processes that the last scan found. We remember them because their parents may exit later. */
   private known: ReadonlySet<string>;
   private child: ChildProcess | undefined;
   private isKilling = false;
 
-  /** @param known - Results of {@link add} in another process. */
+  /** @param known - Process identities that {@link add} returned in another process. */
   constructor(mark: string, ...known: readonly string[]) {
     this.mark = mark;
     this.known = new Set(known);
@@ -69,10 +74,11 @@ export class Descendants {
 
   signal(name: NodeJS.Signals): void {
     const rows = this.find();
-    // The system may have no table of processes.
+    // If no process was found, the system may have no process table, so signal the child directly.
     if (rows.length === 0) this.child?.kill(name);
     for (const { pid, isForeground } of rows) {
-      // The terminal has sent it, and a second one often means to skip the cleanup.
+      // The terminal has already sent SIGINT to foreground processes, and many programs skip their cleanup on a second
+      // one.
       if (name === "SIGINT" && isForeground) continue;
       try {
         process.kill(pid, name);
@@ -89,11 +95,14 @@ export class Descendants {
     }, ms).unref();
   }
 
-  /** Resolves when no process is left. @param onWait - Called once if that takes long. */
+  /**
+   * Resolves once all of the processes have exited.
+   * @param onWait - Called once, with the remaining process ids, if the wait is long.
+   */
   async ended(onWait?: (pids: readonly number[]) => void): Promise<void> {
     for (let waitMs = LEAST_POLL_MS; ; waitMs *= 2) {
       const rows = this.find();
-      // A process can start another one and end while the table is read.
+      // Scan twice, because a process can start a child and exit while we are reading the table.
       if (rows.length === 0 && this.find().length === 0) return;
       if (this.isKilling) this.signal("SIGKILL");
       if (waitMs === MOST_POLL_MS) onWait?.(rows.map(({ pid }) => pid));
@@ -106,14 +115,17 @@ export class Descendants {
     const found = new Set(
       table.filter(({ identity, isMarked }) => isMarked || this.known.has(identity)),
     );
-    // The loop also visits the rows that it adds.
+    // Add all descendants. Iterating over a Set also visits the rows that are added on the way.
     for (const { pid } of found) for (const row of table) if (row.parent === pid) found.add(row);
     this.known = new Set(Array.from(found, ({ identity }) => identity));
     return [...found];
   }
 }
 
-/** Undefined without a writable directory. The variable remains then. */
+/**
+ * Opens the file that marks a job's processes. Returns undefined if it cannot be created, which leaves the environment
+ * variable as the only mark.
+ */
 function openMark(mark: string): number | undefined {
   try {
     const file = path.join(os.tmpdir(), mark);

@@ -1,4 +1,7 @@
-/** The command under a lock has the signals, terminal and files that it has under `flock`. Needs Linux. */
+/**
+ * Tests that a command under a lock gets the same signals, terminal and open files as it would under `flock`. Needs
+ * Linux.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,7 +16,7 @@ import { Program } from "@quorate/testkit/programs";
 
 import { startNode } from "./locks.fixture.ts";
 
-/** Prints the process id of the lock's holder, and ends when the file `end` exists. */
+/** A script that prints the lock holder's process id, and exits once the file `end` exists. */
 const WORK = `echo holder $PPID; while [ ! -e end ]; do sleep 0.05; done; echo finished`;
 const STEP_MS = 60_000;
 
@@ -97,7 +100,7 @@ test(
       const { program, end, holder } = shell(t, `$RUN --ttl 60 -- sh -c "$WORK"`);
       await holder();
       node.child.kill("SIGSTOP");
-      // With the default, the lock is lost after 9 s.
+      // Pause the node for longer than the 9 s after which the lock would be lost with the default TTL.
       await pause(10_000);
       node.child.kill("SIGCONT");
       end();

@@ -1,6 +1,7 @@
 /**
- * What a command would inherit without the lock. At its start Node stops ignoring signals, and marks inherited descriptors as it does its
- * own. So both are inferred.
+ * Works out which open files and ignored signals a command would inherit if it were run directly, without the lock.
+ * Both have to be inferred, because at startup Node resets ignored signals and flags inherited descriptors just like
+ * its own.
  */
 
 import fs from "node:fs";
@@ -18,7 +19,7 @@ export interface Inherited {
 
 const STANDARD = [0, 1, 2];
 
-/** Call it before this process opens files. */
+/** Infers what this process inherited from its parent. Call it before the process opens any files. */
 export function findInherited(): Inherited {
   const targets = Array.from({ length: MARK_DESCRIPTOR }, (_, descriptor) =>
     orEmpty(() => fs.readlinkSync(`/proc/self/fd/${descriptor}`)),
@@ -26,14 +27,17 @@ export function findInherited(): Inherited {
   const descriptors = [...targets.keys()].slice(STANDARD.length).filter((descriptor) => {
     const target = targets[descriptor]!;
     if (target.startsWith("/") || STANDARD.includes(targets.indexOf(target))) return target !== "";
-    // Node has both ends of its own pipes.
+    // Skip pipes that appear twice. Those are Node's internal pipes, of which it holds both ends.
     return target.startsWith("pipe:") && targets.indexOf(target) === targets.lastIndexOf(target);
   });
   const ignoresHangup = process.platform !== "win32" && !STANDARD.some((each) => isatty(each));
   return { descriptors, ignoresHangup };
 }
 
-/** The same command with SIGHUP ignored. One that cannot start stays as it is, since `nohup` would hide its error. */
+/**
+ * Wraps a command in `nohup`, so that it ignores SIGHUP. A command that cannot be started is left unwrapped, because
+ * `nohup` would hide the error.
+ */
 export function underNohup(command: readonly string[]): readonly string[] {
   return isProgram("nohup") && isProgram(command[0] ?? "") ? ["nohup", ...command] : command;
 }

@@ -8,11 +8,11 @@ import { until } from "@quorate/testkit/wait";
 
 import { Job } from "./job.ts";
 
-/** Ends a while after SIGTERM, or when its file is removed. */
+/** A script that exits shortly after SIGTERM, or when its state file is removed. */
 const WORK = `trap 'sleep 0.1; echo ended > "$0"; exit' TERM; : > "$0"; while [ -e "$0" ]; do sleep 0.05; done 2> /dev/null`;
 const LINUX = { skip: process.platform !== "linux" && "needs setsid and timeout" };
 
-/** Runs a script that has the work as its arguments, until the work has begun. */
+/** Starts `script` with the `WORK` script as its arguments, and waits until `WORK` is running. */
 async function start(t: TestContext, script: string, leaveBackground = false) {
   const file = path.join(temporaryDirectory(t), "state");
   const job = new Job({

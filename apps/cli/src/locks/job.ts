@@ -1,4 +1,7 @@
-/** A command with all processes that it starts. It stays in this process's group and session, so it can use the terminal. */
+/**
+ * A job is a command together with all processes that it starts. It stays in our process group and session, so it can
+ * use the terminal.
+ */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,24 +13,30 @@ import { type Inherited, underNohup } from "./inherited.ts";
 import { startWatchdog } from "./watchdog.ts";
 
 export interface JobOptions {
-  /** Further variables. */
+  /** Extra environment variables for the command. */
   readonly env: Readonly<Record<string, string>>;
   readonly inherited: Inherited;
   /** Time from SIGTERM to SIGKILL when the job must end. */
   readonly killMs: number;
-  /** Whether the job ends with its command, unless it was stopped. */
+  /**
+   * If true, the job is over as soon as the command exits, even if background processes remain. A job that was stopped
+   * still waits for them.
+   */
   readonly leaveBackground: boolean;
   readonly report: (text: string) => void;
 }
 
-/** A shell ends at a signal without waiting for its children, which get this time. */
+/**
+ * How long leftover children get before SIGKILL, once a stopped command has exited. A shell exits on a signal without
+ * waiting for its children.
+ */
 const ORPHAN_MS = 5000;
 
 export class Job {
   private readonly options: JobOptions;
   private readonly mark = newMark();
   private readonly processes = new Descendants(this.mark);
-  /** While the command itself runs. */
+  /** The command's own process, or undefined when it is not running. */
   private child: ChildProcess | undefined;
   private state: "running" | "stopping" | "ended" = "running";
 
@@ -35,7 +44,10 @@ export class Job {
     this.options = options;
   }
 
-  /** Resolves when all processes have ended, to the command's exit status as a shell reports it. */
+  /**
+   * Runs the command and waits for all of its processes to exit. Resolves to the command's exit status, as a shell
+   * would report it.
+   */
   async run(command: readonly string[]): Promise<number> {
     const { env, inherited, killMs, leaveBackground, report } = this.options;
     const [file = "", ...args] = inherited.ignoresHangup ? underNohup(command) : command;
@@ -69,7 +81,10 @@ export class Job {
     this.child?.kill(signal);
   }
 
-  /** Asks all processes to end. The command itself may take any time. */
+  /**
+   * Signals all processes to stop. The command itself may take as long as it needs, but processes that outlive it are
+   * killed after a grace period.
+   */
   stop(signal: "SIGINT" | "SIGTERM"): void {
     if (this.state === "ended") return;
     this.state = "stopping";
@@ -77,7 +92,7 @@ export class Job {
     if (this.child === undefined) this.processes.killAfter(ORPHAN_MS);
   }
 
-  /** Ends all processes within `killMs`. */
+  /** Sends SIGTERM to all processes, and SIGKILL after `killMs`. */
   end(): void {
     this.stop("SIGTERM");
     this.processes.killAfter(this.options.killMs);

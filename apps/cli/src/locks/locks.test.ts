@@ -36,7 +36,7 @@ test("commands under a lock", async (t) => {
           assert.equal((await ask("lock", "check", sequencer, ...at)).status, 0);
           assert.equal((await ask("lock", "break", "job", ...at)).status, 0);
           await holder.line((line) => line === "stopping");
-          // A paused holder does not kill its command.
+          // Pause the holder, so that it cannot kill its command.
           holder.child.kill("SIGSTOP");
           await isBusy();
         } finally {

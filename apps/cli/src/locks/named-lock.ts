@@ -1,4 +1,4 @@
-/** The lock that a command line names. */
+/** Resolves a lock name from the command line to a cluster and a lock in it. */
 
 import { connect, lockPath, type LockStatus, type Quorate } from "@quorate/client";
 import { HTTP } from "@quorate/server/settings";
@@ -9,11 +9,13 @@ import { type ClientFlags, type Target, targetOf } from "../cluster/target.ts";
 import { CliError } from "../errors.ts";
 
 export interface NamedLock extends Target {
-  /** On Chubby: the path in its cell. */
+  /** The lock's name. For Chubby, this is its path within the cell. */
   readonly name: string;
 }
 
-/** A short command gives up after this time, and a long one if no node answers at its beginning. */
+/**
+ * How long a short command waits for an answer. A long-running command applies this limit only to its first request.
+ */
 const TIMEOUT_MS = 5000;
 
 export async function findLock(
@@ -31,7 +33,7 @@ export async function findLock(
   return { ...target, endpoints, url: `chubby://${endpoints.join(",")}`, options, name: cell.path };
 }
 
-/** Runs a short command. */
+/** Runs `work` with a new client that has a short timeout, and closes the client afterwards. */
 export async function withClient<T>(
   { url, options }: Target,
   work: (q: Quorate) => Promise<T>,
@@ -44,12 +46,12 @@ export async function withClient<T>(
   }
 }
 
-/** Undefined if the lock is free. */
+/** Returns the lock's holders and waiters, or undefined if the lock is free. */
 export async function statusOf(lock: NamedLock): Promise<LockStatus | undefined> {
   return (await withClient(lock, (q) => q.locks(lock.name)))[0];
 }
 
-/** The text that `quorate lock check` takes. */
+/** Formats a sequencer, the proof of holding a lock that `quorate lock check` verifies. */
 export function sequencerOf(
   { protocol, name }: NamedLock,
   isShared: boolean,

@@ -7,7 +7,7 @@ import { connect } from "@quorate/client";
 import { ask, Running } from "../harness.fixture.ts";
 import { startNode } from "./locks.fixture.ts";
 
-/** Longer than all timeouts of clients, and than the lease and the grace period of Chubby's sessions. */
+/** The outage must outlast every client timeout, as well as the lease and grace period of a Chubby session. */
 const OUTAGE_MS = 70_000;
 const COMMAND = `trap "echo stops; exit" TERM; echo leads; while :; do sleep 1; done`;
 

@@ -1,4 +1,7 @@
-/** The running processes of this machine: from `/proc` on Linux, otherwise from `ps`. Empty without either. */
+/**
+ * Lists this machine's running processes, from `/proc` on Linux and otherwise from `ps`. The list is empty if neither
+ * is available.
+ */
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -6,15 +9,18 @@ import fs from "node:fs";
 export interface ProcessRow {
   readonly pid: number;
   readonly parent: number;
-  /** Includes the time of the start, since process ids are used again. */
+  /** The process id plus the start time, because process ids are reused. */
   readonly identity: string;
-  /** Whether it receives the signals of a terminal's keys. */
+  /** Whether the process is in the terminal's foreground group, and so receives Ctrl-C directly. */
   readonly isForeground: boolean;
-  /** Whether it has the mark as a variable or as an open file. */
+  /** Whether the process carries the job's mark, as an environment variable or as an open file. */
   readonly isMarked: boolean;
 }
 
-/** Above the descriptors that shell scripts use. */
+/**
+ * File descriptor of the open file that marks a job's processes. It is higher than the descriptors that shell scripts
+ * use.
+ */
 export const MARK_DESCRIPTOR = 19;
 
 export function processTable(mark: string): readonly ProcessRow[] {
@@ -63,7 +69,7 @@ function fromPs(mark: string): readonly ProcessRow[] {
   }));
 }
 
-/** The process may have ended, or may belong to another user. */
+/** Returns "" if `read` fails, which happens when a process has exited or belongs to another user. */
 export function orEmpty(read: () => string): string {
   try {
     return read();

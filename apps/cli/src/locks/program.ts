@@ -35,7 +35,7 @@ Examples:
   addFile(root, terminal, onEnd);
 }
 
-/** A week: timers cannot be much longer. */
+/** Upper limit for durations on the command line: one week, since Node's timers cannot be much longer. */
 const MOST_SECONDS = 604_800;
 
 function addLock(root: Command, terminal: Terminal, onEnd: OnEnd): void {

@@ -12,7 +12,7 @@ import { findInherited } from "./inherited.ts";
 import { Job } from "./job.ts";
 import { findLock, type NamedLock, sequencerOf, statusOf } from "./named-lock.ts";
 
-/** Times are in seconds. */
+/** Flags of the commands that hold a lock. `delay`, `ttl` and `wait` are in seconds. */
 export interface HoldFlags extends ClientFlags {
   readonly delay: number;
   readonly ttl?: number;
@@ -26,7 +26,10 @@ export interface HoldFlags extends ClientFlags {
 /** A command that ignores the loss of its lock is killed after half of the lock-delay, and at the latest after this time. */
 const KILL_MS = 5000;
 const RETRY_MS = 200;
-/** Their default action is right until the wait for the lock begins. */
+/**
+ * Signals that stop the job. We handle them only once the wait for the lock begins, because until then it is fine to
+ * just exit.
+ */
 const STOPPING = ["SIGINT", "SIGTERM"] as const;
 const PASSED = ["SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
 
@@ -38,12 +41,15 @@ export async function run(
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const lock = await findLock(name, flags);
-  // In Chubby a value replaces the contents of the file.
+  // Pass no value to Chubby, where it would overwrite the contents of the lock's file.
   const value = lock.protocol === "chubby" ? "" : processName();
   return new Candidate(lock, command, { ...flags, value }, terminal).run(false);
 }
 
-/** Runs a command each time that this process becomes the leader, until the command ends by itself. */
+/**
+ * Runs a command whenever this process becomes the leader, until the command exits by itself. Without a command, prints
+ * the current leader.
+ */
 export async function elect(
   name: string,
   command: readonly string[],
@@ -70,10 +76,10 @@ class Candidate {
   private readonly command: readonly string[];
   private readonly flags: HoldFlags;
   private readonly terminal: Terminal;
-  /** Ends the wait for the lock. */
+  /** Aborted to stop waiting for the lock. */
   private readonly stopping = new AbortController();
   private readonly inherited = findInherited();
-  /** The last run of the command. */
+  /** The most recent run of the command. */
   private job: Job | undefined;
 
   constructor(lock: NamedLock, command: readonly string[], flags: HoldFlags, terminal: Terminal) {
@@ -96,7 +102,8 @@ class Candidate {
     const timer = wait && setTimeout(() => this.giveUp(`after ${wait} s`), 1000 * wait);
     for (const signal of PASSED) process.on(signal, this.onSignal);
     try {
-      // A wrong address is reported. Later outages can have any length.
+      // Contact the cluster once with a timeout, so that a wrong address is reported. After that, we wait out outages
+      // of any length.
       await statusOf(this.lock).catch((error: unknown) => {
         if (!hasCode(error, "refused")) throw error;
       });
@@ -133,7 +140,7 @@ class Candidate {
     }
   }
 
-  /** Runs the command, and ends it when the lock is lost. */
+  /** Runs the command while the lock is held, and terminates it if the lock is lost. */
   private async hold({ token, signal }: Lock): Promise<ExitStatus> {
     const { shared = false, delay, leaveBackground = false } = this.flags;
     const sequencer = sequencerOf(this.lock, shared, token);
@@ -148,7 +155,7 @@ class Candidate {
     };
     signal.addEventListener("abort", onLoss, { once: true });
     try {
-      // The status of the command is passed on, whatever it is.
+      // The cast lets us pass on the command's exit status, even if it is not one of ours.
       return (await job.run(this.command)) as ExitStatus;
     } finally {
       signal.removeEventListener("abort", onLoss);

@@ -1,6 +1,8 @@
 /**
- * Ends a command if this process is killed. Its lock expires then, so the command would run beside that of the next
- * holder. The watchdog is a shell that reads from a pipe, which the operating system closes when this process ends.
+ * Terminates the command if this process is killed. Otherwise the lock would expire, and the command would keep running
+ * alongside the next holder's command.
+ *
+ * The watchdog is a shell that reads from a pipe, which the operating system closes when this process dies.
  */
 
 import { spawn } from "node:child_process";
@@ -9,12 +11,15 @@ import { fileURLToPath } from "node:url";
 import { Descendants } from "./descendants.ts";
 
 export interface Watchdog {
-  /** Passes the identity of the command's process. */
+  /** Tells the watchdog the identity (process id and start time) of the command's process. */
   readonly watch: (identity: string) => void;
   readonly stop: () => void;
 }
 
-/** An empty line ends the watchdog. At the end of the pipe without one it runs {@link endJob}. */
+/**
+ * The watchdog's shell script. It exits when it reads an empty line. If the pipe closes before that, it runs {@link
+ * endJob}.
+ */
 const SCRIPT = `
 trap '' TERM
 root=
@@ -25,13 +30,13 @@ done
 exec "$@" "$root"`;
 
 /**
- * Has no effect on systems without `/bin/sh`.
+ * Starts the watchdog. It does nothing on systems without `/bin/sh`.
  * @param killMs - Time from SIGTERM to SIGKILL.
  */
 export function startWatchdog(mark: string, killMs: number): Watchdog {
   const quorate = fileURLToPath(new URL("../../bin/quorate.mjs", import.meta.url));
   const end = [process.execPath, quorate, "lock", "end-job", mark, String(killMs)];
-  // In a group of its own, so that signals to the group of this process do not reach it.
+  // Detach the watchdog into its own process group, so that signals to our group do not kill it.
   const shell = spawn("/bin/sh", ["-c", SCRIPT, "quorate-watchdog", ...end], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,

@@ -17,7 +17,7 @@ export interface AddFlags extends ClusterFlags {
 
 interface Member {
   readonly name: string;
-  /** `HOST:PEERPORT`. */
+  /** The member's peer address, as `HOST:PEERPORT`. */
   readonly peer: string;
 }
 
@@ -50,7 +50,10 @@ export async function promote(
   return print(flags, terminal, members, [`${name} is now a voter`]);
 }
 
-/** Transfers the leadership of a member to others. @throws CliError as {@link add}, also if it leads no group. */
+/**
+ * Transfers a member's leadership to other members.
+ * @throws CliError as {@link add}, and also if the member leads no group.
+ */
 export async function stepDown(
   name: string,
   flags: ClusterFlags,
@@ -65,7 +68,7 @@ export async function stepDown(
 }
 
 export interface RemoveFlags extends ClusterFlags {
-  /** Whether to check only if the cluster works without the member. */
+  /** If true, only checks whether the cluster would work without the member. */
   readonly dryRun?: boolean;
 }
 
@@ -76,7 +79,7 @@ export async function remove(
   terminal: Terminal,
 ): Promise<ExitStatus> {
   const { dryRun = false } = flags;
-  // Without a status, the removal reports what is wrong.
+  // The status is needed only for warnings, so ignore a failure here. The removal itself will report what is wrong.
   const seen = await survey(endpointsOf(flags, HTTP)).catch(() => undefined);
   const members = await change(flags, "/members/remove", { name, dryRun });
   const others = members.map((member) => member.name).join(", ");
@@ -89,7 +92,10 @@ export async function remove(
   ]);
 }
 
-/** What a cluster lacks without a member. */
+/**
+ * Describes the effects of removing a member: how many more failures the cluster can tolerate, and whether the member
+ * remains a validator.
+ */
 function lossesWithout(name: string, { groups, nodes }: Survey): readonly string[] {
   const margins = groups.flatMap(({ voters, able }) => {
     const [left, running] = [voters, able].map((all) => all.filter((each) => each !== name).length);
@@ -123,7 +129,7 @@ async function change(flags: ClusterFlags, path: string, body: object): Promise<
   return (await ask(flags, path, body, changedSchema)).members;
 }
 
-/** Nodes check this, too, but here the message names the flag. */
+/** Validates `--address`. The nodes do so too, but checking here lets the error message name the flag. */
 function checkAddress(address: string): void {
   if (parseAddress(address) !== undefined) return;
   const allowed = "HOST:PORT with the node's peer port, by default its --port-base plus 1";
