@@ -1,14 +1,14 @@
-/** The addresses of a cluster, as texts in several forms. */
+/** Parses the forms in which a user can give a cluster's addresses. */
 
 import { formatAddress, parseAddress } from "@quorate/net";
 import { isValidPath } from "@quorate/zookeeper/client";
 
-/** A cluster that `quorate up` has started on this machine. */
+/** The default addresses, which are those of a cluster started by `quorate up` on this machine. */
 const LOCAL = "127.0.0.1:7002,127.0.0.1:7022,127.0.0.1:7042";
 
 const ZOOKEEPER_PORT = 2181;
 
-/** What serves at the addresses, by the beginning of their URLs. */
+/** The protocol that each URL scheme selects. */
 const PROTOCOLS = {
   http: "etcd",
   https: "etcd",
@@ -19,18 +19,19 @@ const PROTOCOLS = {
 
 export interface Addresses {
   readonly protocol: (typeof PROTOCOLS)[keyof typeof PROTOCOLS];
-  /** `host:port`. */
+  /** The nodes' addresses, as `host:port`. */
   readonly endpoints: readonly string[];
-  /** Whether they begin with `https://`. */
+  /** Whether the addresses begin with `https://`. */
   readonly isSecure: boolean;
-  /** On ZooKeeper: the path below which the keys are, such as `/app`. Otherwise empty. */
+  /** On ZooKeeper, the path under which all keys are stored, such as `/app`. It is empty for other protocols. */
   readonly chroot: string;
 }
 
 /**
- * Reads `HOST:PORT`, with or without a scheme such as `https://`: one, a list, or several with commas. Default:
- * `QUORATE_ENDPOINTS`, or a cluster on this machine. After `zookeeper://`, ports default to 2181, and a chroot may follow.
- * @throws TypeError
+ * Parses one address, an array of addresses or a comma-separated list. Each address is `HOST:PORT`, with an optional
+ * scheme such as `https://`. The default is `QUORATE_ENDPOINTS`, or else a cluster on this machine. With
+ * `zookeeper://`, the port defaults to 2181 and a chroot path may follow.
+ * @throws TypeError if an address is invalid.
  */
 export function readAddresses(given: string | readonly string[] | undefined): Addresses {
   const source = given ?? process.env["QUORATE_ENDPOINTS"] ?? LOCAL;
@@ -39,7 +40,7 @@ export function readAddresses(given: string | readonly string[] | undefined): Ad
     const [, scheme, rest = "", path] = /^(?:(\w+):\/\/)?(.*?)(\/.+?)?\/?$/.exec(text.trim()) ?? [];
     return { text, scheme, rest, path };
   });
-  // It may precede only the first address.
+  // It is enough to give the scheme once, but the addresses must not use different schemes.
   const [scheme = "http", other] = new Set(parts.flatMap((part) => part.scheme ?? []));
   if (other !== undefined) {
     throw new TypeError(`give either ${scheme}:// or ${other}:// for all nodes`);
@@ -64,7 +65,7 @@ export function readAddresses(given: string | readonly string[] | undefined): Ad
   return { protocol, endpoints, isSecure: scheme === "https", chroot };
 }
 
-/** What the user can do if no node answers at the endpoints. */
+/** Returns a hint for the error message when no node answers. There is one only for the default local addresses. */
 export function adviceFor(endpoints: readonly string[]): string | undefined {
   return endpoints.join(",") === LOCAL ? "start them with `npx quorate up`" : undefined;
 }

@@ -110,7 +110,7 @@ test("Chubby: after a lock was broken its holder can write nothing through it", 
 test("Chubby: a write continues in a new session if the last one has expired unnoticed", async (t) => {
   const { client } = await startLockNode(t);
   const q = client();
-  /** The session ends before the next call with this name. */
+  /** If set, the session is ended just before the next call with this name. */
   let last: string | undefined;
   const call = Reflect.get(Chubby.prototype, "call");
   const expiring: typeof call = async function (this: Chubby, name, body, repetition) {
@@ -127,7 +127,8 @@ test("Chubby: a write continues in a new session if the last one has expired unn
   last = "setSequencer";
   await q.lock("jobs", ({ put }) => put("a", "2"));
   assert.equal(last, undefined);
-  // An earlier copy of the write itself may have been executed.
+  // If the session expires during the write itself, an earlier attempt may have been executed, so the outcome is
+  // unknown.
   last = "set";
   await assert.rejects(q.put("a", "3"), { outcome: "unknown" });
   assert.equal(await q.get("a"), "2");

@@ -1,4 +1,4 @@
-/** The client when it is closed during a call. */
+/** Tests what happens when the client is closed during a call. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -34,7 +34,7 @@ test("ZooKeeper: a call that is interrupted by close is not reported as refused"
   const q = (await startZooKeeperNode(t)).client();
   await q.put("a", "1");
   const closing = q.close();
-  // Follows the request that ends the session.
+  // Wait one tick, so that the next call is made after the request that ends the session.
   await new Promise(setImmediate);
   await Promise.all([closing, assert.rejects(q.get("a"), { code: "closed" })]);
 });

@@ -1,9 +1,12 @@
-/** Retries of a change after other clients have changed its keys first. */
+/** Paces the retries of a change that conflicted with another client's writes. */
 
 import { Backoff, QuorateError } from "@quorate/calls";
 
 const CONFLICT_MS = 10_000;
-/** A single attempt can use up the time, such as during a fail-over. */
+/**
+ * Minimum number of attempts before giving up, because a single attempt can use up the whole deadline, for example
+ * during a failover.
+ */
 const LEAST_ATTEMPTS = 5;
 
 export class Conflicts {
@@ -13,7 +16,7 @@ export class Conflicts {
 
   /**
    * Counts a conflict, and waits before the next attempt.
-   * @throws QuorateError `conflict` if there were enough attempts, and the time is over.
+   * @throws QuorateError `conflict` once the deadline has passed and the minimum number of attempts was made.
    */
   async wait(): Promise<void> {
     if (++this.attempts >= LEAST_ATTEMPTS && performance.now() > this.deadline) {

@@ -1,4 +1,7 @@
-/** Whether the cluster serves this client. An idle connection shows nothing, so a request tests it, but only while there are listeners. */
+/**
+ * Tracks whether the cluster is serving this client. An idle connection reveals nothing, so we ping the cluster, but
+ * only while there are listeners.
+ */
 
 import { pause, QuorateError } from "@quorate/calls";
 
@@ -6,9 +9,11 @@ import { notify } from "./notify.ts";
 import type { Service } from "./service.ts";
 
 /**
+ * The state of the client's connection to the cluster.
  * - `connected`: a node answers, and its cluster has a leader.
- * - `disconnected`: no node has answered for some seconds, or there is no leader, or the client is refused. It keeps trying.
- * - `closed`: the last state, from the call of `close` on.
+ * - `disconnected`: no node has answered for a few seconds, there is no leader, or the client is refused. The client
+ *   keeps trying.
+ * - `closed`: `close` was called. This state is final.
  */
 export type ConnectionState =
   | { readonly type: "connected" }
@@ -17,15 +22,15 @@ export type ConnectionState =
 
 type Listener = (state: ConnectionState) => void;
 
-/** Between two tests. Also the time for a test, which is longer than an election. */
+/** Interval between pings, and also the timeout of each ping. It is longer than an election takes. */
 const TEST_MS = 2000;
 
 export class ConnectionMonitor {
   private readonly service: Service;
   private readonly listeners = new Set<Listener>();
-  /** Undefined until the first test has ended. */
+  /** The current state, or undefined until the first ping has finished. */
   private state: ConnectionState | undefined;
-  /** Ends the tests. */
+  /** Aborted to stop the pings. */
   private stopping = new AbortController();
 
   constructor(service: Service) {
@@ -41,7 +46,7 @@ export class ConnectionMonitor {
       notify(() => listener(state));
     };
     this.listeners.add(own);
-    // The listener may use the result of this call.
+    // Report the current state asynchronously, because the listener may use the function that `add` returns.
     queueMicrotask(() => this.state && own(this.state));
     if (this.listeners.size === 1 && this.state?.type !== "closed") void this.run();
     return () => {
@@ -80,7 +85,8 @@ export class ConnectionMonitor {
 
   private enter(state: ConnectionState): void {
     this.state = state;
-    // A listener may close the client, after which the others get only that state.
+    // A listener may close the client. The remaining listeners must then see only `closed`, and not this outdated
+    // state.
     for (const listener of this.listeners) if (this.state === state) listener(state);
   }
 }

@@ -1,4 +1,4 @@
-/** The same suites on a real etcd, and its command together with this client. */
+/** Runs the shared test suites against a real etcd, and tests this client together with `etcdctl`. */
 
 import { etcdProgram } from "@quorate/testkit/peers/installed";
 import assert from "node:assert/strict";
@@ -54,7 +54,8 @@ for (const [server, start] of [
     const { other, isFirst, winner } = await waiting;
     assert.notEqual(winner, "etcdctl");
     assert.equal(await isFirst, "etcdctl");
-    // It releases the lock, and would try that for ever after the server has ended.
+    // Stop `etcdctl` while the server is still up. It releases its lock on exit, and would otherwise retry that
+    // forever.
     other.kill("SIGINT");
     await once(other, "exit");
   });

@@ -1,6 +1,7 @@
 /**
- * A job that runs once per period on one of several clients. They elect a leader, which records each run through its lock
- * before the run begins. So no period runs twice, also if leaders change or their clocks differ.
+ * A distributed cron job, which runs once per period on one of several clients. The clients elect a leader, and the
+ * leader records each run under its lock before starting it. No period therefore runs twice, even if the leader changes
+ * or clocks differ.
  */
 
 import { hasCode, pause, QuorateError } from "@quorate/calls";
@@ -10,11 +11,11 @@ import type { Lock, Locking, LockOptions } from "./lock.ts";
 import { settled } from "./settled.ts";
 
 export interface EveryOptions extends Omit<LockOptions, "shared" | "signal"> {
-  /** Ends this client's part in the schedule, and aborts the signal of its run. */
+  /** Aborting this signal takes this client out of the schedule, and aborts the signal of its current run. */
   readonly signal?: AbortSignal;
   /**
-   * Whether the next leader repeats a run that was interrupted: its process has ended, or its signal has aborted before the work had ended.
-   * The work must then tolerate a second execution with the same `due`. Default false.
+   * Whether the next leader repeats an interrupted run, meaning one whose process died or whose signal aborted before
+   * the work finished. The work must then tolerate running twice with the same `due`. Default false.
    */
   readonly repeatInterrupted?: boolean;
 }
@@ -34,11 +35,13 @@ interface LastRun {
   readonly hasEnded: boolean;
 }
 
-/** Timers do not follow the time of day when it is set, or after the machine was suspended. */
+/**
+ * Check the clock at least this often, because timers do not notice when the clock is set or the machine was suspended.
+ */
 const MOST_PAUSE_MS = 1000;
 const RETRY_MS = 200;
 
-/** Resolves when `locking.stop` has aborted and the last run has ended. */
+/** Takes part in the schedule. Resolves once `locking.stop` has aborted and the last run has finished. */
 export async function every(
   locking: Locking,
   name: string,
@@ -50,7 +53,10 @@ export async function every(
     throw new RangeError("periodMs must be a whole number of milliseconds, at least 1");
   }
   const key = `${name}.schedule/last-run`;
-  /** The last run that this client knows of. It outlasts a restore of the cluster, which may bring back an older record. */
+  /**
+   * The last run that this client knows of. We keep it in memory because restoring the cluster from a backup may bring
+   * back an older record.
+   */
   let last: LastRun | undefined;
   const schedule = async (leader: Lock): Promise<never> => {
     const { signal } = leader;
@@ -74,13 +80,16 @@ export async function every(
   try {
     await lead(locking, name, schedule, { ...options, shared: false });
   } catch (error) {
-    // Node's functions wrap the reason of a signal.
+    // Also check the error's cause, because Node's functions wrap a signal's reason in an AbortError.
     const causes = [error, error instanceof Error ? error.cause : error];
     if (!(locking.stop.aborted && causes.includes(locking.stop.reason))) throw error;
   }
 }
 
-/** Waits for a period that begins after that of the last run. @throws the reason of the signal */
+/**
+ * Waits for a period that begins after the last run's period.
+ * @throws the signal's reason if it aborts.
+ */
 async function nextRun(
   last: LastRun | undefined,
   periodMs: number,
@@ -97,7 +106,10 @@ async function nextRun(
   }
 }
 
-/** The read makes the write conditional: an attempt with an unknown outcome cannot overwrite a later record. */
+/**
+ * Records a run. Reading the key first makes the write conditional, so a delayed attempt cannot overwrite a later
+ * record.
+ */
 function save(leader: Lock, key: string, run: LastRun): Promise<void> {
   return persist(leader, () =>
     leader.txn(async (tx) => {
@@ -107,7 +119,7 @@ function save(leader: Lock, key: string, run: LastRun): Promise<void> {
   );
 }
 
-/** Repeats a call for as long as the leader may work. */
+/** Retries a call after outages and conflicts, until the leader's signal aborts. */
 async function persist<T>({ signal }: Lock, call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {

@@ -1,4 +1,4 @@
-/** Keys and values as texts. */
+/** The types of keys and entries, and conversions between strings and bytes. */
 
 /** One key, or all keys that begin with a prefix. */
 export type Keys = string | { readonly prefix: string };
@@ -6,7 +6,7 @@ export type Keys = string | { readonly prefix: string };
 /** A key that exists. */
 export interface Entry {
   readonly key: string;
-  /** As UTF-8. */
+  /** The value, decoded as UTF-8. */
   readonly value: string;
   readonly bytes: Uint8Array;
   /** The revision of the last change. Revisions increase with each change of any key. */
@@ -19,7 +19,7 @@ export function textOf(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
-/** @throws TypeError for a value that is neither a text nor bytes */
+/** @throws TypeError if the value is neither a string nor a Uint8Array. */
 export function bytesOfValue(value: string | Uint8Array): Uint8Array {
   const bytes = typeof value === "string" ? Buffer.from(value) : value;
   if (!(bytes instanceof Uint8Array))

@@ -1,4 +1,4 @@
-/** Leadership: a lock that is acquired again after each loss. */
+/** Leader election, implemented as a lock that is requested again whenever it is lost. */
 
 import { hasCode, pause } from "@quorate/calls";
 
@@ -10,8 +10,8 @@ type Term<T> = Settled<T> | { readonly type: "lost" };
 const RETRY_MS = 200;
 
 /**
- * Runs `work` each time that this client is elected, until one run ends without a loss of the leadership. Resolves to its
- * result, or throws its error.
+ * Runs `work` each time this client is elected, until one run finishes without losing the leadership. Resolves to that
+ * run's result, or throws its error.
  */
 export async function lead<T>(
   locking: Locking,
@@ -37,7 +37,8 @@ async function elected<T>(
   try {
     return await withLock(locking, name, (leader) => settled(() => work(leader)), options);
   } catch (error) {
-    // These concern the election: errors of the work are values here. If the leadership was lost, they do not matter.
+    // These errors come from the election, because `settled` turns the work's own errors into values. After a lost
+    // leadership we ignore the work's result and campaign again.
 
     if (hasCode(error, "lost", "unavailable")) return { type: "lost" };
     throw error;

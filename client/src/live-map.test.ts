@@ -16,7 +16,7 @@ test("a map that is closed while it reads does not change, and reports nothing m
   const maps = [await q.live("", onChange), await q.live("", onChange)];
   await q.txn((tx) => ["a", "b"].forEach((key) => tx.put(key, "1")));
   await closed;
-  // Its replies follow those of the reads that are under way.
+  // The reply to this call arrives after the replies to the reads that are in flight.
   await q.list({ prefix: "" });
   assert.deepEqual(reported, ["a"]);
   assert.equal(Math.min(...maps.map(({ size }) => size)), 0);

@@ -1,4 +1,4 @@
-/** A map that follows the keys under a prefix. */
+/** A local map that stays up to date with the keys under a prefix. */
 
 import { closed } from "@quorate/calls";
 
@@ -11,8 +11,10 @@ import type { Batch, Service, State } from "./service.ts";
 export type OnChange = (name: string, value: string | undefined) => void;
 
 /**
- * Values by key, without the prefix. Changes arrive in order; while no node answers, the map keeps its last state.
- * When it has reconnected, it loads the keys again and reports the differences, so it may skip values in between.
+ * A read-only map of the keys under a prefix, which updates itself. Its keys do not include the prefix.
+ *
+ * Changes arrive in order. While no node answers, the map keeps its last state. After reconnecting, it reloads the keys
+ * and reports the differences, so it may skip intermediate values.
  * @example
  * const limits = await q.live("limits/");
  * if (limits.has("rate")) console.log(limits.get("rate"), [...limits.values()]);
@@ -45,7 +47,7 @@ export class LiveMap implements ReadonlyMap<string, string> {
     const live = new LiveMap(prefix, onChange, closing);
     const news = service.follow(prefix, live.signal);
     const { value: first } = await news.next();
-    // The first one is the whole state, if the client was not closed meanwhile.
+    // The first item is always the complete state, unless the client was closed in the meantime.
     if (first === undefined || !("entries" in first)) throw closed();
     for (const [name, value] of live.named(first.entries)) live.map.set(name, value);
     void live.run(news);
@@ -85,7 +87,7 @@ export class LiveMap implements ReadonlyMap<string, string> {
   }
 
   /**
-   * Stops following. The map keeps its last state.
+   * Stops updating the map, which keeps its last state.
    * @example
    * limits.close();
    */
@@ -120,7 +122,7 @@ export class LiveMap implements ReadonlyMap<string, string> {
     for (const transaction of transactions.values()) this.update(transaction);
   }
 
-  /** Makes all changes before the first one is reported, since they belong together. */
+  /** Applies all changes before reporting any of them, so that a listener never sees half of a transaction. */
   private update(changes: readonly (readonly [string, string | undefined])[]): void {
     // A read may have been under way when the map was closed.
     if (this.signal.aborted) return;

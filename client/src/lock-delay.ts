@@ -1,7 +1,9 @@
 /**
- * Chubby's lock-delay (Burrows 2006, §2.4) on etcd and ZooKeeper. Before its work begins, a holder writes a marker under a second
- * session, which outlasts the lock by the delay. Later holders wait until the markers of earlier ones are gone. Markers are
- * outside the queue, so they also work if the queue is deleted.
+ * Implements Chubby's lock-delay (Burrows 2006, §2.4) on etcd and ZooKeeper.
+ *
+ * Before it starts working, a holder writes a marker key under a second session, which outlives the lock by the delay.
+ * Later holders wait until the earlier holders' markers are gone. Markers are stored outside the lock's queue, so they
+ * work even if the queue is deleted.
  */
 
 import { hasCode, pause } from "@quorate/calls";
@@ -28,7 +30,8 @@ export async function awaitMarkers(
       const { entries } = await service.read({ prefix: prefixOf(name) });
       if (!entries.some(isEarlier)) return;
     } catch (error) {
-      // A role for `etcdctl lock` permits only the queue. Its users cannot have a delay, and ignore those of others.
+      // A role made for `etcdctl lock` may access only the queue. Its users cannot read markers, so they have no delay
+      // and ignore other holders' delays.
       if (delay === 0 && hasCode(error, "refused")) return;
       throw error;
     }
@@ -37,7 +40,10 @@ export async function awaitMarkers(
   }
 }
 
-/** @throws QuorateError `lost` unless the lock is held afterwards: the next holder may have missed the marker */
+/**
+ * Writes this holder's marker, and then checks that the lock is still held.
+ * @throws QuorateError `lost` if it is not, because the next holder may have missed the marker.
+ */
 export async function putMarker(
   service: Service,
   session: Session,

@@ -1,4 +1,7 @@
-/** Locks in the order of their requests, with a fencing token that is higher for each later holder. */
+/**
+ * Distributed locks that are granted in request order. Each holder gets a fencing token that is higher than the
+ * previous holder's.
+ */
 
 import { hasCode, QuorateError } from "@quorate/calls";
 
@@ -10,15 +13,24 @@ import { checkTtl, lostLock, TTL_SECONDS } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
 export interface LockOptions {
-  /** Seconds after which the lock is free if its holder is lost. A whole number, at least 2. Default 10. */
+  /**
+   * Seconds after which the lock is released if its holder crashes or loses contact. A whole number, at least 2.
+   * Default 10.
+   */
   readonly ttl?: number;
-  /** Stops waiting: the call then fails with the reason of the signal. With `lead` it also aborts the signal of the leader. */
+  /**
+   * Cancels the wait for the lock, and the call then fails with the signal's reason. With `lead`, it also aborts the
+   * leader's signal.
+   */
   readonly signal?: AbortSignal;
-  /** Text that other clients read in the key of the lock, such as the address of the holder. Default empty. */
+  /** Text that other clients can read from the lock's key, such as the holder's address. Default empty. */
   readonly value?: string;
-  /** Seconds that the work has to stop after the loss of the lock, before the next holder begins. A whole number up to 60. Default 0. */
+  /**
+   * The lock-delay: how many seconds the next holder waits after the lock is lost, so that your work has time to stop.
+   * A whole number up to 60. Default 0.
+   */
   readonly delay?: number;
-  /** Holds the lock together with other shared holders. Default false. */
+  /** Takes the lock in shared mode, so that other shared holders can hold it at the same time. Default false. */
   readonly shared?: boolean;
 }
 
@@ -26,12 +38,13 @@ export interface LockOptions {
 export interface Lock {
   readonly name: string;
   /**
-   * Increases with each holder. Send it with requests to other systems, which reject a lower one than they have seen.
+   * The fencing token, which increases with each holder. Send it with your requests to other systems, so that they can
+   * reject a token lower than one they have seen.
    */
   readonly token: number;
   /**
-   * Aborts when the work should stop: the lock is lost, or the client is closing. Code that blocks the process runs on before the
-   * signal can abort, so write through the lock.
+   * Aborts when the work should stop, because the lock is lost or the client is closing. The signal cannot abort while
+   * your code blocks the event loop, so make your writes with this lock's `put`, `delete` and `txn`.
    */
   readonly signal: AbortSignal;
   /**
@@ -65,17 +78,17 @@ export interface Lock {
   readonly txn: <T>(work: (transaction: Transaction) => T | Promise<T>) => Promise<T>;
 }
 
-/** The result of `tryLock`: that of the work, if it has run. */
+/** The result of `tryLock`. If the lock was acquired, `value` is what the work returned. */
 export type Tried<T> =
   | { readonly isAcquired: true; readonly value: T }
   | { readonly isAcquired: false };
 
 export type Work<T> = (lock: Lock) => T | Promise<T>;
 
-/** What locks need of a client. */
+/** The parts of a client that locks depend on. */
 export interface Locking {
   readonly service: Service;
-  /** Ends the wait, or asks the work to stop. The lock is held until the work has ended. */
+  /** Cancels the wait for a lock, or asks running work to stop. A held lock is kept until the work has finished. */
   readonly stop: AbortSignal;
 }
 
@@ -94,16 +107,16 @@ export async function withLock<T>(
   return (await Holder.acquire(locking, name, options)).run(work);
 }
 
-/** One use of a lock. */
+/** One acquisition of a lock, from the wait until the release. */
 export class Holder {
   private readonly locking: Locking;
   private readonly request: LockRequest;
-  /** That of the lock, then that of the lock-delay's marker if there is one. */
+  /** The lock's session, followed by the session of the lock-delay marker if there is one. */
   private readonly sessions: Session[] = [];
-  /** Known once the lock is held. */
+  /** The fencing token and the proof of ownership. It is undefined until the lock is held. */
   private place: HeldLock | undefined;
   private readonly loss = new AbortController();
-  /** Releases the lock if the work runs on beyond the lock-delay. */
+  /** Releases the sessions if the work is still running when the lock-delay is over. */
   private timer: NodeJS.Timeout | undefined;
 
   /** Waits for the lock. The caller must {@link run} or {@link release} the result. */
@@ -134,7 +147,7 @@ export class Holder {
     }
   }
 
-  /** Undefined instead of waiting. */
+  /** Like {@link acquire}, but returns undefined instead of waiting if the lock is busy. */
   static async tryAcquire(
     locking: Locking,
     name: string,
@@ -158,7 +171,7 @@ export class Holder {
     const { name, signal } = this.request;
     try {
       signal.throwIfAborted();
-      // The process may have been paused since the server has answered.
+      // Check again, because the process may have been paused since the server granted the lock.
       if (!this.isHeld()) throw lostLock(name);
       const result = await work(this.lockAt(this.place!));
       if (!this.isHeld()) throw lostMeanwhile(name);
@@ -196,7 +209,7 @@ export class Holder {
     return {
       name,
       token: place.token,
-      // The release aborts it, too.
+      // Releasing the lock also aborts this signal.
       signal: anyOf(this.loss.signal, this.locking.stop).signal,
       put: (key, value) => writes.put(key, value),
       delete: (keys) => writes.delete(keys),
@@ -209,7 +222,7 @@ export class Holder {
     signal.throwIfAborted();
     const opening = this.locking.service.openSession(ttl, graceSeconds);
     const session = await orAborted(opening, signal).catch((error: unknown): never => {
-      // It may open later, and would last.
+      // The session may still open after we have given up. End it then, or it would be renewed forever.
       void opening.then((late) => late.end()).catch(() => {});
       throw error;
     });
@@ -229,7 +242,10 @@ export class Holder {
   }
 }
 
-/** The work may have changed something before. */
+/**
+ * The error for a lock that was lost during the work. Its outcome is `unknown`, because the work may already have
+ * changed something.
+ */
 function lostMeanwhile(name: string): QuorateError {
   return new QuorateError("lost", `the lock ${name} was lost while its work ran`, "unknown");
 }

@@ -1,4 +1,4 @@
-/** The client when a connection breaks during a call. */
+/** Tests what happens when a connection breaks during a call. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +30,8 @@ for (const [server, start] of [
     const { address, client } = await start(t);
     const [proxy, other] = [await startProxy(t, address), client()];
     const lease = await proxy.client.lease(30);
-    // Requests over WebSocket are masked. There the first one is the write.
+    // Chubby's requests are masked by WebSocket, so the proxy cannot match their text. There the write is simply the
+    // first request.
     proxy.loseReplies(start === startLockNode ? "" : "10.0.0.1");
     const failed = assert.rejects(lease.put("nodes/a", "10.0.0.1"), { outcome: "unknown" });
     while ((await other.get("nodes/a")) === undefined) await pause(5);
@@ -42,7 +43,7 @@ for (const [server, start] of [
 test("etcd: late requests do not bring back a lease that has ended", async (t) => {
   const { address, client } = await startNode(t);
   const proxy = await startProxy(t, address);
-  // The field `TTL` with the value 30.
+  // These bytes are the protobuf encoding of the field `TTL` with the value 30.
   const grant = proxy.delayRequest("\u0008\u001E");
   const lease = await proxy.client.lease(30);
   const put = proxy.delayRequest("nodes/a");

@@ -1,4 +1,7 @@
-/** Calls a listener of the program. Its error is an uncaught one, and does not stop the client. */
+/**
+ * Calls an application's listener. If the listener throws, the error is rethrown as an uncaught exception, so it does
+ * not disrupt the client's own work.
+ */
 export function notify(listener: () => void): void {
   try {
     listener();

@@ -5,10 +5,10 @@ import { QuorateError } from "@quorate/calls";
 import type { Keys } from "./keys.ts";
 import type { LockStatus } from "./service.ts";
 
-/** A key in a queue. */
+/** One client's key in a lock's queue. */
 export interface Contender {
   readonly key: string;
-  /** The revision of its creation. */
+  /** The revision at which the key was created, which is also its fencing token. */
   readonly token: number;
   readonly value: string;
 }
@@ -16,23 +16,26 @@ export interface Contender {
 const OWN = /\/quorate-lock-[^/]*$/;
 const SHARED = /\/quorate-lock-shared-[^/]*$/;
 
-/** The last part of a key that belongs to a lock. Its beginning distinguishes the key from data. */
+/**
+ * Returns the last path segment of a lock's key. Its `quorate-lock-` prefix distinguishes lock keys from application
+ * data.
+ */
 export function lockKeyName(id: string, isShared: boolean): string {
   return `quorate-lock-${isShared ? "shared-" : ""}${id}`;
 }
 
-/** False for the keys of locks, which lists, watches and live maps omit. */
+/** Whether a key holds application data rather than a lock. Lists, watches and live maps omit lock keys. */
 export function isData({ key }: { readonly key: string }): boolean {
   return !OWN.test(key);
 }
 
-/** @throws TypeError for a key that reads would omit */
+/** @throws TypeError if the key's name is reserved for locks, because reads would omit it. */
 export function checkDataKey(key: string): void {
   if (!isData({ key }))
     throw new TypeError(`${key}: names that begin with quorate-lock- are reserved for locks`);
 }
 
-/** Whether a request waits for the client of an earlier key. */
+/** Whether a request has to wait for an earlier key in the queue. It does unless both are in shared mode. */
 export function waitsFor(isShared: boolean, key: string): boolean {
   return !(isShared && SHARED.test(key));
 }
@@ -46,7 +49,7 @@ export function queuesOf(names: Keys): Keys {
   return typeof names === "string" ? { prefix: `${names}/` } : names;
 }
 
-/** The locks with these names, in their order, from the keys in {@link queuesOf}. */
+/** Computes the status of the named locks, sorted by name, from the keys in the range {@link queuesOf}. */
 export function statusOf(names: Keys, contenders: readonly Contender[]): readonly LockStatus[] {
   const queues = new Map<string, Contender[]>();
   for (const contender of contenders.toSorted((a, b) => a.token - b.token)) {

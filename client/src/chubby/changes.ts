@@ -1,4 +1,4 @@
-/** Changes of keys. Chubby changes one file at a time. */
+/** Writes and deletes keys on Chubby, which can only change one file at a time. */
 
 import { QuorateError } from "@quorate/calls";
 import { type Chubby, hasReason, type OpenFile } from "@quorate/chubby/client";
@@ -15,15 +15,15 @@ import { withoutLocks } from "./locks.ts";
 
 interface FileChange {
   readonly path: string;
-  /** Undefined to delete the file. */
+  /** The file's new contents, or undefined to delete it. */
   readonly contents: Uint8Array | undefined;
-  /** That the file must have; 0 if the key must not exist. */
+  /** The revision that the file must have for the change to apply. 0 means that the key must not exist. */
   readonly revision: number | undefined;
-  /** Of a lock that must be held. */
+  /** The sequencer of a lock that must still be held for the change to apply. */
   readonly sequencer: string | undefined;
 }
 
-/** Makes changes of one key, or deletes all keys with a prefix, one after the other. */
+/** Applies changes to a single key, or deletes the keys with a prefix one at a time. */
 export async function commit(
   cell: Chubby,
   { changes, conditions = [], place }: Commit,
@@ -37,7 +37,8 @@ export async function commit(
   const sequencer = place?.proof;
   if (sequencer !== undefined && !(await cell.check(sequencer))) return { type: "lost" };
   const files = (await Promise.all(changes.map((change) => filesOf(cell, change)))).flat();
-  // Also if the key to delete does not exist: another client may have deleted it since it was read.
+  // Check the condition even if there is nothing to delete, because another client may have deleted the key since it
+  // was read.
   if (files.length === 0 && condition !== undefined && !(await holds(cell, condition))) {
     return { type: "conflict" };
   }
@@ -70,7 +71,7 @@ async function filesOf(
   }
   if (typeof change.keys === "string") {
     const path = pathOf(change.keys);
-    // Also an empty file is deleted: a lease cannot create the key while it exists.
+    // Delete the file even if it is empty, because a lease cannot create the key while the file exists.
     const isFile = (await cell.read(path))?.stat.isDirectory === false;
     return isFile ? [{ path, contents: undefined }] : [];
   }
@@ -90,11 +91,11 @@ async function changeFile(cell: Chubby, change: FileChange): Promise<Committed> 
         mayHaveChanged = true;
         return await changeOpened(file, change);
       } finally {
-        // If this fails, the handle ends with the session.
+        // A failure to close is harmless, because the handle is released with the session.
         void file.close().catch(() => {});
       }
     } catch (error) {
-      // The session has expired, as after a pause of the process. The next attempt begins a new one.
+      // The session has expired, for example because the process was paused. The next attempt opens a new session.
       if (hasReason(error, "expired") && !mayHaveChanged) continue;
       if (hasReason(error, "staleSequencer")) return { type: "lost" };
       if (hasReason(error, "notFound") && revision === undefined) {
@@ -122,7 +123,7 @@ async function changeOpened(
     await file.delete();
     return { type: "committed", revision: current, deleted };
   }
-  // A file cannot be deleted under a condition. An empty one stands for a key that does not exist.
+  // Chubby has no conditional delete, so we write empty contents instead. An empty file counts as a missing key.
   const expected = revision === undefined ? undefined : stat.contentGeneration;
   const written = await file.write(contents ?? "", expected);
   return { type: "committed", revision: written, deleted };

@@ -1,4 +1,4 @@
-/** The service behind the client on Chubby, for keys that are small and rarely change. */
+/** Implements the client's `Service` on Chubby. It suits keys that are small and rarely change. */
 
 import { type ClientTls, pause, QuorateError } from "@quorate/calls";
 import { Chubby, type ChubbyOptions, type OpenFile } from "@quorate/chubby/client";
@@ -24,7 +24,7 @@ export interface ChubbyServiceOptions {
   /** `host:port` of the nodes' HTTP ports. */
   readonly endpoints: readonly string[];
   readonly tls: ClientTls | undefined;
-  /** The client's token. */
+  /** The client's access token. */
   readonly password: string | undefined;
   readonly timeoutMs: number;
 }
@@ -56,7 +56,7 @@ export class ChubbyService implements Service {
     return commit(this.cell, changes);
   }
 
-  /** The service chooses the time of its sessions. */
+  /** Opens a session. It takes no TTL, because Chubby's master chooses the lease time. */
   async openSession(): Promise<Session> {
     const ended = new AbortController();
     const onEvent = (event: string): void => {
@@ -86,7 +86,7 @@ export class ChubbyService implements Service {
   async *follow(prefix: string, signal: AbortSignal): AsyncGenerator<State, void, undefined> {
     let wake = (): void => {};
     const onEvent = (): void => wake();
-    // Events belong to a session, and may be lost with it or with a master: then everything is read again.
+    // Events can be lost when the session or the master changes, so every wake-up reads all keys again.
     const cell = new Chubby({ ...this.options, onEvent });
     const directories = new Directories(cell, onEvent);
     signal.addEventListener("abort", onEvent, { once: true });
@@ -125,7 +125,7 @@ export class ChubbyService implements Service {
   }
 }
 
-/** Directories that are open for events about their files. */
+/** Keeps directories open in order to receive events about the files in them. */
 class Directories {
   private readonly cell: Chubby;
   private readonly onEvent: () => void;

@@ -1,4 +1,4 @@
-/** A key of a lease on Chubby: a file that stays open, and is deleted with its session. */
+/** A leased key on Chubby. It is an ephemeral file that we keep open, and that Chubby deletes when the session ends. */
 
 import { type Chubby, hasReason, type OpenFile } from "@quorate/chubby/client";
 import { OneAtATime } from "@quorate/kernel";
@@ -7,7 +7,10 @@ export class EphemeralFile {
   private readonly cell: Chubby;
   private readonly path: string;
   private file: OpenFile | undefined;
-  /** Of a creation with an unknown outcome. Another handle would find that the file exists. */
+  /**
+   * The handle of a create request whose outcome is unknown. The retry must reuse it, because a new handle would fail
+   * with `exists`.
+   */
   private handle: number | undefined;
   /** Each write waits for the one before it, so that only one creates the file. */
   private readonly writes = new OneAtATime();
@@ -26,13 +29,14 @@ export class EphemeralFile {
   }
 
   private async writeNow(contents: Uint8Array): Promise<number> {
-    // If the earlier creation was executed, this one has no effect, and the write below is needed.
+    // Retry the creation whose outcome is unknown. If it had succeeded, the retry has no effect, so we still write the
+    // contents below.
     if (this.handle !== undefined) await this.create(contents);
     try {
       if (this.file !== undefined) return await this.file.write(contents);
     } catch (error) {
       if (!hasReason(error, "invalidHandle")) throw error;
-      // Another client has deleted it.
+      // Another client has deleted the file, so create it again.
       this.file = undefined;
     }
     return this.create(contents);

@@ -1,6 +1,6 @@
 /**
- * Keys as small files: the key `a/b` is the file `/a/b`. An empty file stands for a key that does not exist, since a file is
- * created before it can be protected by a lock.
+ * Maps keys to Chubby files: the key `a/b` is the file `/a/b`. An empty file counts as a missing key, because a file
+ * has to be created before a lock can guard the write to it.
  */
 
 import { QuorateError } from "@quorate/calls";

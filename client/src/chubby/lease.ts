@@ -1,5 +1,6 @@
 /**
- * A session of Chubby as a lease: its keys are ephemeral files. The number in a lock's sequencer is the fencing token.
+ * Implements a lease as a Chubby session. The lease's keys are ephemeral files, and a lock's fencing token is the
+ * number in its sequencer.
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -16,12 +17,12 @@ import { lockPath } from "./locks.ts";
 export class ChubbyLease implements Session {
   private readonly cell: Chubby;
   private readonly ended: AbortController;
-  /** By path. */
+  /** The lease's ephemeral files, by path. */
   private readonly files = new Map<string, EphemeralFile>();
 
   /**
-   * @param cell - A client of its own, since it has one session.
-   * @param ended - Aborted when the session is no longer certain.
+   * @param cell - A Chubby client for this lease alone, because a client has only one session.
+   * @param ended - Aborted as soon as the session may have expired.
    */
   constructor(cell: Chubby, ended: AbortController) {
     this.cell = cell;
@@ -66,7 +67,7 @@ export class ChubbyLease implements Session {
     } catch (error) {
       signal.throwIfAborted();
       if (!this.isCertain) throw lostLock(name);
-      // The end of the session withdraws a request with an unknown outcome.
+      // Drop the error's unknown outcome, because ending the session withdraws the lock request anyway.
       throw error instanceof QuorateError ? new QuorateError(error.code, error.summary) : error;
     }
   }

@@ -1,4 +1,7 @@
-/** The files of locks: the lock `jobs` is that of `/locks/jobs`, and a name that begins with a slash is a path. */
+/**
+ * Maps lock names to Chubby files. The lock `jobs` is the file `/locks/jobs`, and a name that begins with a slash is
+ * used as the path.
+ */
 
 import { type Chubby, hasReason } from "@quorate/chubby/client";
 
@@ -17,7 +20,7 @@ export async function readLocks(cell: Chubby, names: Keys): Promise<readonly Loc
   return locks.flat();
 }
 
-/** Omits the files of locks, which contain the values of their holders. */
+/** Removes lock files from the entries. They hold their holders' values, and are not the application's keys. */
 export async function withoutLocks(cell: Chubby, state: State): Promise<State> {
   const entries = state.entries.map(async (entry) => {
     const path = `/${entry.key}`;
@@ -29,7 +32,7 @@ export async function withoutLocks(cell: Chubby, state: State): Promise<State> {
   };
 }
 
-/** Directories have locks, too. */
+/** Lists the lock names with a prefix. Directories are included, because they can be locked too. */
 async function namesWith(cell: Chubby, prefix: string): Promise<readonly string[]> {
   const start = lockPath(prefix);
   const children = await cell.list(start.slice(0, start.lastIndexOf("/")) || "/").catch(ifMissing);
@@ -41,12 +44,13 @@ async function namesWith(cell: Chubby, prefix: string): Promise<readonly string[
   return names;
 }
 
-/** Empty if the lock is free. */
+/** Returns the lock's status as a list of one item, or an empty list if the lock is free. */
 async function readLock(cell: Chubby, name: string): Promise<readonly LockStatus[]> {
   const path = lockPath(name);
   const { mode, generation, holders: sessions, waiting, lockDelayMs } = await cell.lockStatus(path);
   if (sessions.length === 0 && lockDelayMs === 0) return [];
-  // Without a session: the holder's next write would wait for the cache of a reader that is lost.
+  // Read without a session, so that nothing is cached. If a caching reader crashed, the holder's next write would have
+  // to wait for it.
   const file = await cell.call("get", { path });
   const value = file.type === "file" ? textOf(Buffer.from(file.contents, "base64")) : "";
   const holders = sessions.map((session) => ({

@@ -1,8 +1,10 @@
 /**
- * Deletes the keys with a prefix, except those of locks. A range of etcd has no exceptions, and a lock can get a key anywhere in it. So
- * the whole range is deleted only if no key has a lease. Otherwise the ranges between the keys of locks are deleted, if no key
- * was created since they were read. If that keeps failing, or needs too many ranges, the keys that were read are deleted in
- * several transactions.
+ * Deletes the keys with a prefix, except for the keys that belong to locks.
+ *
+ * An etcd range cannot exclude keys, and a lock's key can appear anywhere in it. So we try three methods in turn:
+ * - Delete the whole range, on the condition that no key in it has a lease.
+ * - Delete the ranges between the lock keys, on the condition that no key was created since we read them.
+ * - If that keeps failing or needs too many ranges, delete the keys that we read, in several transactions.
  */
 
 import {
@@ -61,7 +63,7 @@ async function deleteEach(
   }
 }
 
-/** The longest ranges that begin and end with data, and contain no key of a lock. */
+/** Groups consecutive data keys into ranges that are as long as possible and contain no lock key. */
 function dataRanges(kvs: readonly KeyValueMessage[]): readonly KeyRange[] {
   const ranges: KeyRange[] = [];
   let first: Uint8Array | undefined;
@@ -80,7 +82,7 @@ function holdsData({ key }: KeyValueMessage): boolean {
   return isData({ key: textOf(key) });
 }
 
-/** The least key that follows. */
+/** Returns the smallest key that sorts after `key`. */
 function after(key: Uint8Array): Uint8Array {
   return Buffer.concat([key, Uint8Array.of(0)]);
 }

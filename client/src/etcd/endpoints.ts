@@ -1,4 +1,7 @@
-/** Calls to any node of an etcd cluster. A write is repeated only if it was certainly not executed. */
+/**
+ * Sends calls to an etcd cluster, failing over between its nodes. A write is retried only if it was certainly not
+ * executed.
+ */
 
 import {
   type Backoff,
@@ -18,24 +21,24 @@ import { type CallStatus, GrpcConnection, type GrpcStream } from "@quorate/grpc/
 import { adviceFor } from "../addresses.ts";
 
 export interface EndpointsOptions {
-  /** `host:port`. */
+  /** The nodes' addresses, as `host:port`. */
   readonly endpoints: readonly string[];
   readonly tls: ClientTls | undefined;
   readonly user: string | undefined;
   readonly password: string | undefined;
-  /** Time for a call with all its attempts. */
+  /** Timeout for a call, including all its retries. */
   readonly timeoutMs: number;
   /** Whether calls fail at once if no node accepts the first connection. Default: they wait for a node. */
   readonly failsFast?: boolean;
 }
 
 export interface CallOptions {
-  /** Whether a second execution does no harm. Default: for reads. */
+  /** Whether executing the call twice is harmless. By default this is true only for reads. */
   readonly mayRepeat?: boolean;
   readonly timeoutMs?: number;
-  /** Whether the process may end before the call. Default false. */
+  /** Whether the process may exit while the call is still pending. Default false. */
   readonly isBackground?: boolean;
-  /** No further attempt begins after it has aborted. */
+  /** Once this signal aborts, the call is not retried. */
   readonly signal?: AbortSignal;
 }
 
@@ -44,30 +47,41 @@ interface Route {
   readonly endpoint: string;
   readonly connection: GrpcConnection;
   readonly metadata: Readonly<Record<string, string>>;
-  /** Number of streams that were opened on it. */
+  /** Number of streams that have been opened on this connection. */
   streams: number;
 }
 
-/** A stream, and a function to call when its node does not serve. */
+/** A gRPC stream. Call `leave` if its node stops serving, so that later calls go to another node. */
 export interface OpenStream<Request, Response> extends GrpcStream<Request, Response> {
   readonly leave: () => void;
 }
 
 const CONNECT_MS = 2000;
 /**
- * Streams after which a connection is replaced. Each lock has a watch, which ends with a reset of its stream, and servers
- * limit both the open streams and the resets of a connection.
+ * A connection is replaced after this many streams. Each lock has a watch whose stream ends with a reset, and servers
+ * limit both the open streams and the resets per connection.
  */
 const STREAMS = 1000;
-/** A call that can be repeated is sent to another node after this part of its time. */
+/**
+ * The timeout of a repeatable call is split into this many parts. If a node does not answer within one part, we try
+ * another node.
+ */
 const ATTEMPTS = 3;
-/** A node without a leader rejects calls with this metadata, before it executes anything. */
+/** With this metadata, a node that has no leader rejects a call before executing anything. */
 const REQUIRE_LEADER = { hasleader: "true" };
-/** Rejections with a status that could also mean an unknown outcome. */
+/**
+ * Error messages that prove a call was not executed, even though their gRPC status alone would leave the outcome
+ * unknown.
+ */
 const NOT_EXECUTED = /no leader|too many requests|not capable|key is locked/;
-/** Rejections after which a new connection can help: its node was busy, or its token is no longer valid. */
+/**
+ * Error messages after which a new connection can help, because the node was busy or the auth token is no longer valid.
+ */
 const PASSING = /too many requests|invalid auth token|revision of auth store is old/;
-/** The rejection of a call without a token. A connection has none if authentication was off when it was opened. */
+/**
+ * The error message for a call without an auth token. A connection has no token if authentication was off when it was
+ * opened.
+ */
 const NEEDS_LOGIN = /user name is empty/;
 
 export class Endpoints {
@@ -75,7 +89,7 @@ export class Endpoints {
   private readonly failover: Failover;
   private readonly connections: Connections<Route>;
   private wasConnected = false;
-  /** Calls that end before the connection is closed. */
+  /** Calls that must finish before the connection is closed. */
   private readonly finishing = new Set<Promise<unknown>>();
 
   constructor(options: EndpointsOptions) {
@@ -85,12 +99,15 @@ export class Endpoints {
     this.connections = new Connections(this.failover, (endpoint) => this.open(endpoint));
   }
 
-  /** Time for a call with all its attempts. */
+  /** Timeout for a call, including all its retries. */
   get timeoutMs(): number {
     return this.options.timeoutMs;
   }
 
-  /** @throws QuorateError */
+  /**
+   * Sends a unary call, and retries it on other nodes where that is safe.
+   * @throws QuorateError if the call is refused or no node serves it in time.
+   */
   async call<Request, Response>(
     method: EtcdMethod<Request, Response>,
     fields: Partial<Request>,
@@ -124,8 +141,8 @@ export class Endpoints {
   }
 
   /**
-   * Opens a stream to a node that is there. Tries for `timeoutMs`.
-   * @throws QuorateError
+   * Opens a stream to any reachable node, trying for up to `timeoutMs`.
+   * @throws QuorateError if no connection can be opened.
    */
   async stream<Request, Response>(
     method: EtcdMethod<Request, Response>,
@@ -160,7 +177,7 @@ export class Endpoints {
     return new QuorateError(code, status.message, outcome);
   }
 
-  /** Waits for a call, whatever becomes of it, and keeps the connection open until then. */
+  /** Waits for a call to succeed or fail, and keeps the connection open until then. */
   async finish(call: Promise<unknown>): Promise<void> {
     const ended = call.catch(() => {});
     this.finishing.add(ended);
@@ -168,7 +185,7 @@ export class Endpoints {
     this.finishing.delete(ended);
   }
 
-  /** Closes the connection. Calls that wait fail, except those of {@link finish}. */
+  /** Closes the connection. Pending calls fail, except those passed to {@link finish}, which are awaited first. */
   async close(): Promise<void> {
     await Promise.all(this.finishing);
     this.connections.close();

@@ -1,4 +1,4 @@
-/** The service behind the client on a cluster of Quorate or etcd. */
+/** Implements the client's `Service` over etcd's API, for Quorate and etcd clusters. */
 
 import { pause, QuorateError } from "@quorate/calls";
 import { METHODS } from "@quorate/etcd/wire";
@@ -74,7 +74,8 @@ export class Etcd implements Service {
         yield* follow(this.endpoints, { prefix }, options);
       } catch (error) {
         if (!(error instanceof QuorateError)) throw error;
-        // When the watch fails, the keys are read again at once: the cluster may have been compacted, restored or emptied.
+        // After a failed watch, read all keys again at once, because the cluster may have been compacted, restored or
+        // emptied. Pause only if the read itself failed.
         if (state === undefined) await pause(RETRY_MS, { signal, isBackground: true });
         state = undefined;
       }
@@ -86,7 +87,10 @@ export class Etcd implements Service {
     return members.map(({ name, clientUrls }) => ({ name, urls: clientUrls }));
   }
 
-  /** It needs no permission, and a node without a leader rejects it like all calls of this client. */
+  /**
+   * Pings with `memberList`, because it needs no permission and a node without a leader rejects it like any other call
+   * of ours.
+   */
   async ping(signal: AbortSignal): Promise<void> {
     await this.endpoints.call(METHODS.memberList, {}, { signal, isBackground: true });
   }

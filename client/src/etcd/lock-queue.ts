@@ -1,6 +1,6 @@
 /**
- * Locks in the order of their requests. The key that was created first has the lock, and each other one waits for the key
- * before it. The revision of the key's creation is the fencing token.
+ * A fair lock on etcd, built as a queue of keys. The oldest key holds the lock, and every other client waits for the
+ * key just before its own. A key's creation revision is the fencing token.
  */
 
 import { hasCode, pause, QuorateError } from "@quorate/calls";
@@ -17,7 +17,10 @@ import { follow } from "./watch.ts";
 
 const RETRY_MS = 200;
 
-/** Waits until no earlier key excludes the request, or its signal aborts. Afterwards the deletion of the key ends `validity`. */
+/**
+ * Joins the lock's queue, and waits until no earlier key blocks the request or its signal aborts. Once the lock is
+ * held, deleting our key ends `validity`.
+ */
 export async function enterQueue(
   endpoints: Endpoints,
   request: LockRequest,
@@ -32,7 +35,7 @@ export async function enterQueue(
     const { revision, previous } = await queue.look(token, isShared);
     if (previous === undefined) {
       const end = (): void => validity.end();
-      // A holder that cannot watch its key is not certain of the lock.
+      // Treat the lock as lost if the watch fails too, because we could no longer notice that our key was deleted.
       queue.ownDeletion(token, revision, validity.signal).then(end, end);
       return { token, proof: queue.key };
     }
@@ -42,7 +45,7 @@ export async function enterQueue(
   throw lostLock(name);
 }
 
-/** Reads the names of all keys in the range, and the values of holders. */
+/** Returns the status of the named locks. It reads all keys in their range, but fetches only the holders' values. */
 export async function readLocks(endpoints: Endpoints, names: Keys): Promise<readonly LockStatus[]> {
   const { header, kvs } = await endpoints.call(METHODS.range, {
     ...rangeOf(queuesOf(names)),
@@ -63,7 +66,7 @@ export async function readLocks(endpoints: Endpoints, names: Keys): Promise<read
 
 /** The keys of all clients that hold the lock or wait for it. */
 class LockQueue {
-  /** That of this client. */
+  /** This client's own key in the queue. */
   readonly key: string;
   private readonly endpoints: Endpoints;
   private readonly name: string;
@@ -81,7 +84,8 @@ class LockQueue {
       success: [putOf(this.key, value, lease)],
       failure: [rangeOperation(rangeOf(this.key))],
     };
-    // The key belongs to this call, so an earlier attempt has created it.
+    // Retrying is safe because the key is unique to this call. If the key already exists, an earlier attempt created
+    // it.
     const options = { mayRepeat: true };
     const { header, succeeded, responses } = await this.endpoints
       .call(METHODS.txn, request, options)
@@ -95,9 +99,9 @@ class LockQueue {
   }
 
   /**
-   * The client before this one: the last earlier key with a lease. Other keys with the lock's name as their prefix do not
-   * wait for it, and may never be deleted.
-   * @throws QuorateError if this client's key is gone, for which the others do not wait
+   * Finds the key that this client must wait for: the newest earlier key with a lease. Other keys under the lock's
+   * prefix are skipped, because they are not part of the queue and may never be deleted.
+   * @throws QuorateError `lost` if this client's key is gone, because the others would then not wait for it.
    */
   async look(
     token: number,
@@ -130,7 +134,9 @@ class LockQueue {
     }
   }
 
-  /** Keys of the lock `NAME/OTHER` begin with this name, too. */
+  /**
+   * Whether a key is in this lock's queue. Keys of a nested lock such as `NAME/OTHER` share the prefix, but are not.
+   */
   private isInQueue({ key, lease }: KeyValueMessage): boolean {
     return (
       lease !== "" &&
@@ -154,14 +160,17 @@ class LockQueue {
         if (kvs[0]?.createRevision !== token) return;
         after = header?.revision ?? after;
       } catch (error) {
-        // The lease decides how long the lock outlasts an outage.
+        // Keep retrying during an outage. It is up to the lease to decide when the lock is lost.
         if (!hasCode(error, "unavailable")) throw error;
         await pause(RETRY_MS, options);
       }
     }
   }
 
-  /** False if the signal has aborted, or if the deletion may have been missed. */
+  /**
+   * Waits until a key is deleted. Returns false if the signal has aborted, or if the watch may have missed the
+   * deletion.
+   */
   async deletionOf(key: string, options: FollowOptions): Promise<boolean> {
     try {
       const batches = follow(this.endpoints, key, { ...options, isSingleStream: true });
@@ -169,7 +178,8 @@ class LockQueue {
         if (changes.some(({ value }) => value === undefined)) return true;
       }
     } catch (error) {
-      // The stream has broken, and the cluster may have been restored since. The caller looks at the keys again.
+      // The stream has broken, and the cluster may have been restored since. Return false, so that the caller reads the
+      // keys again.
       if (!hasCode(error, "compacted")) throw error;
     }
     return false;

@@ -1,4 +1,4 @@
-/** Keys, changes and conditions as messages of etcd. */
+/** Converts the client's keys, changes and conditions to and from etcd's messages. */
 
 import { QuorateError } from "@quorate/calls";
 import {
@@ -35,7 +35,7 @@ function keyOf(key: string): Uint8Array {
 
 export function rangeOf(keys: Keys): KeyRange {
   if (typeof keys === "string") return { key: keyOf(keys), rangeEnd: new Uint8Array(0) };
-  // An empty prefix stands for all keys, which begin after the empty one.
+  // An empty prefix means all keys. etcd does not allow an empty key, so that range starts at the key `\0`.
   const prefix = keys.prefix === "" ? bytesOf(NO_END) : Buffer.from(keys.prefix);
   const end = keys.prefix === "" ? NO_END : prefixEnd(binaryOf(prefix));
   return { key: prefix, rangeEnd: bytesOf(end) };
@@ -75,7 +75,10 @@ export function rangeIn(operation: ResponseOpMessage | undefined): RangeResponse
   throw new QuorateError("refused", "the server's answer does not match the request");
 }
 
-/** The condition that a key was created or last changed at a revision; 0 if it must not exist. */
+/**
+ * Builds the condition that a key was created, or last changed, at a revision. Revision 0 means that the key must not
+ * exist.
+ */
 export function isAt(
   type: "createRevision" | "modRevision",
   key: string,

@@ -1,5 +1,6 @@
 /**
- * A lease of etcd. The lock is a queue of keys below its name, shared with `etcdctl lock`, `etcdctl elect` and etcd's Go library.
+ * Implements a session as an etcd lease. Its locks are queues of keys under the lock's name, compatible with `etcdctl
+ * lock`, `etcdctl elect` and etcd's Go library.
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -20,8 +21,8 @@ export async function openSession(
   graceSeconds: number,
 ): Promise<Session> {
   const askedAt = performance.now();
-  // The server chooses the id, and the empty lease of an earlier attempt expires. With one id for all attempts, a late one
-  // would grant the lease again after its end.
+  // Let the server choose the id. A lease from an earlier attempt is empty and simply expires. If all attempts shared
+  // one id, a delayed attempt could revive the lease after it had ended.
   const { id } = await endpoints.call(
     METHODS.leaseGrant,
     { ttl: ttlSeconds + graceSeconds },

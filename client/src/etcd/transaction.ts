@@ -1,4 +1,4 @@
-/** One transaction of etcd, perhaps under a lock. */
+/** Runs one etcd transaction, optionally on the condition that a lock is still held. */
 
 import { type CompareMessage, METHODS, type RequestOpMessage } from "@quorate/etcd/wire";
 
@@ -16,7 +16,7 @@ export async function transact(
   const { header, succeeded, responses } = await endpoints.call(METHODS.txn, {
     compare: held === undefined ? conditions : [held, ...conditions],
     success: operations,
-    // Tells a lost lock from a conflict.
+    // On failure, read the lock's key, so that we can tell a lost lock from a conflict.
     failure: place === undefined ? [] : [rangeOperation(rangeOf(place.proof))],
   });
   if (succeeded) {

@@ -9,7 +9,7 @@ import { follow } from "./watch.ts";
 test("a watch that is stopped while it connects leaves no stream open", async (t) => {
   const cancel = t.mock.fn();
   const stream = () => Promise.resolve({ cancel });
-  // The parts that a watch uses before it sends a request.
+  // A stub with only the members that a watch uses before it sends a request.
   const endpoints = {
     timeoutMs: 1000,
     backoff: () => new Backoff(1),

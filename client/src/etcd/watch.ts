@@ -1,10 +1,10 @@
 /**
- * Changes of keys, in order and each once, also while connections break and servers restart. If changes may have been
- * missed, because their history was removed meanwhile or the cluster was restored, the watch ends with an error.
+ * A watch that delivers each change once and in order, even when connections break and servers restart. If it may have
+ * missed changes, because the history was compacted or the cluster was restored, it fails with an error.
  *
- * Two properties of etcd matter here. The header of a response can be ahead of its events, so only events and progress
- * notifications move the position. And a watch that begins at the compacted revision silently omits the deletions of that
- * revision, so a watch is resumed one revision earlier, and what it repeats is dropped.
+ * Two properties of etcd matter here. First, a response's header can be ahead of its events, so only events and
+ * progress notifications advance our position. Second, a watch that starts exactly at the compacted revision silently
+ * omits that revision's deletions. We therefore resume one revision earlier and drop the duplicates.
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -30,11 +30,14 @@ export interface EventBatch {
 
 interface EtcdFollowOptions extends FollowOptions {
   /**
-   * Whether the watch fails as `compacted` when its stream breaks, instead of resuming. This is for callers that can read
-   * the keys again, which is right whatever has happened to the cluster meanwhile. Default false.
+   * If true, the watch fails with `compacted` when its stream breaks, instead of resuming. This suits callers that can
+   * read the keys again, which is correct whatever has happened to the cluster. Default false.
    */
   readonly isSingleStream?: boolean;
-  /** Whether `after` may be a revision that the cluster has not reached. By default, that is taken for a restored cluster. */
+  /**
+   * Whether `after` may be a revision that the cluster has not reached yet. By default, such a revision is taken to
+   * mean that the cluster was restored.
+   */
   readonly allowsFuture?: boolean;
 }
 
@@ -61,16 +64,16 @@ export async function* followEvents(
   const { signal, isBackground = false, isSingleStream = false } = followOptions;
   const position = new Position(endpoints, rangeOf(keys), followOptions);
   const backoff = endpoints.backoff();
-  // Once the watch has begun, it is resumed without a limit.
+  // The deadline applies only to starting the watch. Once it has started, we keep resuming it forever.
   let beginBy = performance.now() + endpoints.timeoutMs;
-  // A function, since the compiler takes the property for constant.
+  // This is a function because TypeScript would otherwise narrow `signal.aborted` to a constant.
   const isOver = (): boolean => signal.aborted;
   while (!isOver()) {
     const options = { signal, isBackground, timeoutMs: beginBy - performance.now() };
     const stream = await unlessAborted(signal, endpoints.stream(METHODS.watch, options));
     if (stream === undefined || isOver()) return stream?.cancel();
     signal.addEventListener("abort", stream.cancel, { once: true });
-    /** Why this client has given the stream up, although another one may work. */
+    /** Set if we abandoned this stream because of an error that a new stream may not have. */
     let givenUp: QuorateError | undefined;
     try {
       create(stream, rangeOf(keys), position.start);
@@ -100,7 +103,7 @@ export async function* followEvents(
   }
 }
 
-/** Undefined if the promise fails after the signal has aborted. */
+/** Awaits the promise, but returns undefined instead of throwing if the signal has aborted. */
 async function unlessAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T | undefined> {
   try {
     return await promise;
@@ -110,13 +113,18 @@ async function unlessAborted<T>(signal: AbortSignal, promise: Promise<T>): Promi
   }
 }
 
-/** The revision up to which all changes were reported. */
+/** Tracks the revision up to which the watch has reported all changes. */
 class Position {
-  /** The first revision that was not reported; 0 for the one after the current revision. */
+  /**
+   * The first revision that has not been reported yet. 0 means whichever revision follows the cluster's current one.
+   */
   private next: number;
-  /** Of the cluster that counts these revisions. */
+  /** The id of the cluster that these revisions belong to. */
   private clusterId: string | undefined;
-  /** Undefined until the watch has begun, and while it waits for a future revision. */
+  /**
+   * The remembered state of one key, used to detect a restored cluster. It is undefined until the watch has begun, and
+   * while it waits for a future revision.
+   */
   private witness: Witness | undefined;
   private readonly endpoints: Endpoints;
   private readonly range: KeyRange;
@@ -134,7 +142,11 @@ class Position {
     return this.next === 0 ? 0 : Math.max(1, this.next - 1);
   }
 
-  /** @throws QuorateError `compacted` if another cluster answers: its revisions stand for other changes */
+  /**
+   * Advances the position past a response, and returns its events without those already reported.
+   * @throws QuorateError `compacted` if the response comes from a different cluster, whose revisions mean other
+   *   changes.
+   */
   advance({ header, created, events }: WatchResponse): EventBatch {
     const id = header?.clusterId;
     this.clusterId ??= id;
@@ -143,7 +155,8 @@ class Position {
     const changes = events.filter(({ kv }) => kv !== undefined && kv.modRevision >= next);
     for (const { kv } of changes) this.next = Math.max(this.next, kv!.modRevision + 1);
     if (changes.length > 0) this.witness = witnessOf(changes.at(-1)!);
-    // A new watch begins after the revision of its confirmation. Later, a response without events reports progress.
+    // A response without events is a progress notification, or the confirmation of the watch. A confirmation sets the
+    // position only if the watch had no start revision.
     if (events.length === 0 && (!created || next === 0)) {
       this.next = Math.max(this.next, (header?.revision ?? 0) + 1);
     }
@@ -158,8 +171,9 @@ class Position {
     const { witness, options } = this;
     const revision = this.next - 1;
     if (options.isSingleStream === true) {
-      // The caller has just read the keys, so this is rare, and it need not know whether the member only lags behind.
-      // Our own server confirms a watch with the revision before its start.
+      // Skip the witness read and only compare revisions. The caller has just read the keys, so a lower revision is
+      // rare, and mistaking a lagging member for a restore only costs another read. We allow for `start - 1`, because
+      // our own server confirms a watch with that revision.
       if (header !== undefined && header.revision < this.start - 1) throw restored();
       return;
     }
@@ -170,7 +184,8 @@ class Position {
       revision,
       options,
     );
-    // The stream itself fails if the compaction has removed changes that it needs.
+    // The witness is compacted, so we cannot check it. If the compaction removed changes that we need, the stream
+    // itself will fail.
     if (found === "compacted") return;
     if (found === "future" && witness === undefined && options.allowsFuture === true) return;
     if (found === "future" || (witness !== undefined && !agree(witness, found))) throw restored();
@@ -187,7 +202,10 @@ function create(
   stream.send({ requestUnion: { type: "createRequest", value } });
 }
 
-/** The error is `unavailable` if a new connection can help, because it logs in again. */
+/**
+ * Converts the server's cancellation of a watch into an error. The code is `unavailable` if a new connection, which
+ * logs in again, can help.
+ */
 function canceled(endpoints: Endpoints, response: WatchResponse): QuorateError {
   const { compactRevision, cancelReason } = response;
   if (compactRevision > 0) {

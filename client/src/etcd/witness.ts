@@ -13,10 +13,10 @@ import { type EventMessage, type KeyValueMessage, METHODS } from "@quorate/etcd/
 import type { CallOptions, Endpoints } from "./endpoints.ts";
 import type { KeyRange } from "./messages.ts";
 
-/** The first key of `range`, as it has been since the watch last reported a change. */
+/** What the first key of `range` looked like when the watch last reported a change. */
 export interface Witness {
   readonly range: KeyRange;
-  /** Undefined if the range has no key. */
+  /** The first key and its value, or undefined if the range was empty. */
   readonly first: KeyValueMessage | undefined;
 }
 

@@ -9,7 +9,7 @@ export interface BrokenLink {
   readonly error: string;
 }
 
-/** Members that report the same error about the same peer share an entry. */
+/** Lists the broken links. Members that report the same error about the same peer share one entry. */
 export function brokenLinks({ nodes }: Pick<Survey, "nodes">): readonly BrokenLink[] {
   const links = new Map<string, BrokenLink>();
   for (const { name, report } of nodes) {

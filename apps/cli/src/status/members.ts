@@ -40,7 +40,7 @@ export function membersOf({ nodes, groups }: Survey): readonly Member[] {
   const listed = new Map(
     nodes.flatMap(({ report }) => report?.members ?? []).map((each) => [each.name, each]),
   );
-  // The leader's configuration is the newest one.
+  // For each group, prefer the leader's view, because the leader has the newest membership.
   const views = groups.map(({ name, leader }) => {
     const candidates = nodes.flatMap(({ report }) => {
       const group = report?.groups.find((each) => each.name === name);
@@ -75,7 +75,10 @@ function kindIn({ voters, learners, promotable }: GroupReport, name: string): st
   return learners.includes(name) ? "learner" : "unknown";
 }
 
-/** The gossip state from any node that answers, since all nodes soon agree. */
+/**
+ * Returns the members' gossip states as the first answering node sees them. Any node will do, because they all converge
+ * quickly.
+ */
 function gossipOf(nodes: Survey["nodes"]): Readonly<Record<string, string>> {
   return nodes.find(({ report }) => report !== undefined)?.report?.gossip ?? {};
 }

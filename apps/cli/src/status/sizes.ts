@@ -1,4 +1,4 @@
-/** The sizes of states, against their quotas. */
+/** Formats the size of each group's state and compares it with its quota. */
 
 import type { GroupReport } from "@quorate/server/client";
 
@@ -12,12 +12,15 @@ export function memoryOf({ bytes, maxBytes, memoryBytes, maxMemoryBytes }: Size)
   return { bytes: memoryBytes ?? bytes, maxBytes: maxMemoryBytes ?? maxBytes };
 }
 
-/** `12 MiB of 2048 MiB` */
+/** Formats usage and quota, as in `12 MiB of 2048 MiB`. */
 export function usedOf({ bytes, maxBytes }: Size): string {
   return `${byteSize(bytes)} of ${byteSize(maxBytes)}`;
 }
 
-/** A line for each group with values on disk or a file for them, about the member at which it is largest. */
+/**
+ * Returns a line about the size of each group that keeps values on disk. The numbers come from the member with the
+ * largest state.
+ */
 export function sizeLines({ groups, nodes }: Survey): readonly string[] {
   const views = nodes.flatMap(({ report }) => report?.groups ?? []);
   return groups.flatMap(({ name }) => {
@@ -27,7 +30,7 @@ export function sizeLines({ groups, nodes }: Survey): readonly string[] {
     const memory = memoryOf(size);
     const [valueBytes, fileBytes] = [size.bytes - memory.bytes, size.fileBytes ?? 0];
     if (valueBytes === 0 && fileBytes === 0) return [];
-    // The latest values are only in the log.
+    // The file can be smaller than the values, because the newest values are only in the log so far.
     const place = fileBytes < valueBytes ? "on disk" : `in a file of ${byteSize(fileBytes)}`;
     const disk = `${byteSize(valueBytes)} ${place}`;
     return `${name} uses ${usedOf(size)}: ${usedOf(memory)} in memory, ${disk}`;

@@ -43,7 +43,7 @@ async function watch(endpoints: Endpoints, json: boolean, terminal: Terminal): P
   process.once("SIGTERM", onSignal);
   while (!stop.signal.aborted) {
     const screen = await frame(endpoints, json, terminal);
-    // Cleared as late as possible, to avoid flickering.
+    // Clear the screen only once the next frame is ready, to avoid flickering.
     terminal.write(terminal.interactive && !json ? CLEAR + screen : screen);
     await pause(WATCH_MS, { signal: stop.signal });
   }
@@ -67,7 +67,10 @@ interface Chain {
   readonly age: number;
 }
 
-/** The blockchain of the cluster, as the node with the newest block has it. */
+/**
+ * Returns the blockchain's height and age according to the node with the newest block, or undefined if there is no
+ * chain.
+ */
 function chainOf({ nodes }: Survey): Chain | undefined {
   const chains = nodes.flatMap(({ report }) => {
     const stats = report?.stats["ethereum"];
@@ -76,7 +79,7 @@ function chainOf({ nodes }: Survey): Chain | undefined {
   if (chains.length === 0) return undefined;
   return {
     height: Math.max(...chains.map((stats) => stats["height"] ?? 0)),
-    // A chain for development has no regular blocks, and no age.
+    // A development chain does not produce blocks regularly, so it reports no age.
     age: Math.min(...chains.map((stats) => stats["secondsSinceBlock"] ?? 0)),
   };
 }
@@ -118,7 +121,8 @@ function failuresOf({ nodes }: Survey): readonly string[] {
 }
 
 /**
- * Whether every group can commit and has no alarm, no service has failed, and the blockchain has new blocks. Without a group: whether all nodes are healthy, too.
+ * Whether the cluster is healthy: every group can commit and has no alarm, no service has failed, and the blockchain
+ * keeps producing blocks. If there are no groups, every node must be healthy instead.
  */
 export function works(seen: Survey): boolean {
   const { groups, nodes } = seen;
@@ -192,7 +196,9 @@ export function statusText(seen: Survey, paint: Terminal["paint"]): string {
   return `${table(columns, rows, paint)}\n${[...silent, ...verdicts].join("\n")}\n`;
 }
 
-/** The groups in which a member supports a later cluster version than the log has. */
+/**
+ * Returns a line for each group with an unfinished upgrade, where only some members support a newer cluster version.
+ */
 export function upgradesOf({ groups, nodes }: Survey): readonly string[] {
   return groups.flatMap(({ name }) => {
     const views = nodes.map(({ report }) => report?.groups.find((each) => each.name === name));
@@ -204,7 +210,7 @@ export function upgradesOf({ groups, nodes }: Survey): readonly string[] {
   });
 }
 
-/** One line for each node that has executed a block with another result than its proposer. */
+/** Returns a line for each node that has rejected blocks because its execution result differed from the proposer's. */
 export function rejectedBlocks({ nodes }: Survey): readonly string[] {
   return nodes.flatMap(({ name, report }) => {
     const count = report?.stats["ethereum"]?.["blocksRejected"] ?? 0;

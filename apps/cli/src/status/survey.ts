@@ -17,11 +17,11 @@ import { CliError } from "../errors.ts";
 
 export interface SurveyedNode {
   readonly name: string;
-  /** `host:port` of its HTTP port. */
+  /** The node's HTTP address, as `host:port`. */
   readonly endpoint: string;
-  /** Absent if the node did not answer. */
+  /** The node's status report. It is absent if the node did not answer. */
   readonly report?: NodeReport;
-  /** The reason if there is no report. */
+  /** Why there is no report, if the node did not answer. */
   readonly reason?: string;
 }
 
@@ -41,14 +41,14 @@ export interface GroupSurvey {
   readonly able: readonly string[];
   /** Whether the group can commit. */
   readonly quorum: boolean;
-  /** How many more voters may fail. */
+  /** How many more voters can fail before the group loses its quorum. */
   readonly spare: number;
 }
 
 const TIMEOUT_MS = 1500;
 
 /**
- * Asks the endpoints, then the other members that they list.
+ * Fetches the status from the given endpoints, and then from the other members that they list.
  * @throws CliError if no node answers.
  */
 export async function survey({ endpoints, given, tls }: Endpoints): Promise<Survey> {
@@ -65,7 +65,8 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   const answered = new Map(reports.map((report) => [report.name, report]));
   const left = [...members].filter(([name]) => !answered.has(name)).map(([, http]) => http);
   const [seed = ""] = endpoints;
-  // The ports of the others may need the credentials of a member.
+  // Over a local socket, let that node fetch the others' status, because their ports may require a member's
+  // credentials.
   const more = seed.startsWith("unix:")
     ? await fetchMembers(seed, { timeoutMs: TIMEOUT_MS })
     : await fetchAll(left, tls);

@@ -1,4 +1,4 @@
-/** Shows that a long command advances. */
+/** Shows the progress of a long-running command. */
 
 import type { Terminal } from "./terminal.ts";
 

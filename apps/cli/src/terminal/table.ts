@@ -7,7 +7,7 @@ export type Cell = string | { readonly text: string; readonly colour: Colour };
 
 export interface Column {
   readonly title: string;
-  /** Numbers are aligned to the right. */
+  /** Use `right` for columns of numbers. The default is `left`. */
   readonly align?: "left" | "right";
 }
 

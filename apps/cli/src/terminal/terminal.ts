@@ -1,4 +1,4 @@
-/** The output of a command. An interface, so that tests can capture it. */
+/** Where a command writes its output. This is an interface so that tests can capture the output. */
 
 export type Colour = "bold" | "dim" | "red" | "green" | "yellow" | "cyan";
 
@@ -28,7 +28,7 @@ export function wantsColour(isTty: boolean, environment: NodeJS.ProcessEnv): boo
   return isTty && !refused;
 }
 
-/** Adds colours with escape codes if `wanted`. */
+/** Returns a function that colours text with escape codes, or leaves it unchanged if `wanted` is false. */
 export function painter(wanted: boolean): Terminal["paint"] {
   if (!wanted) return (_colour, text) => text;
   return (colour, text) => {

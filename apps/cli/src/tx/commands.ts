@@ -11,7 +11,7 @@ import type { Terminal } from "../terminal/terminal.ts";
 import { duration } from "../terminal/units.ts";
 
 export interface InspectFlags extends ClusterFlags {
-  /** `NAME=URL` of each participant, for transactions without a cluster. */
+  /** Each participant as `NAME=URL`, for applications that run transactions without a cluster. */
   readonly participant?: readonly string[];
 }
 
@@ -49,7 +49,7 @@ const participantsSchema = v.object({
 });
 const addedSchema = v.object({ warnings: v.array(v.string()) });
 
-/** What a state of a branch means for an administrator. */
+/** Advice for the administrator, by the state of a transaction's branch. */
 const ADVICE: Readonly<Record<string, string>> = {
   contrary:
     "heuristic outcome, contrary to the decision: correct the data by hand, then run quorate tx resolve with --acknowledge",
@@ -57,7 +57,11 @@ const ADVICE: Readonly<Record<string, string>> = {
     "prepared, but its decision has been forgotten: commit or roll it back by hand at the participant",
 };
 
-/** @throws CliError if no node answers. Exits with 1 while something needs attention. */
+/**
+ * Lists the transactions that are in doubt. The exit status is 1 if there are any, or if a participant cannot be
+ * queried.
+ * @throws CliError if no node answers.
+ */
 export async function list(flags: InspectFlags, terminal: Terminal): Promise<ExitStatus> {
   const { transactions, problems } =
     (await withoutCluster(flags, (own) => own.list())) ??
@@ -84,7 +88,7 @@ export async function show(
   return print(view ?? (await ask(flags, "/transactions/show", { tx }, txSchema)), flags, terminal);
 }
 
-/** @throws CliError as {@link list}, or if the transaction cannot be resolved so. */
+/** @throws CliError as {@link list}, or if the transaction cannot be resolved in the requested way. */
 export async function resolve(
   tx: string,
   flags: ResolveFlags,
@@ -144,7 +148,7 @@ export async function add(
   return EXIT.fine;
 }
 
-/** @throws CliError as {@link list}, or while a transaction may have to end there. */
+/** @throws CliError as {@link list}, or if the participant may still have an unfinished transaction. */
 export async function remove(
   name: string,
   flags: RemoveFlags,
@@ -160,7 +164,10 @@ export async function remove(
   return EXIT.fine;
 }
 
-/** Runs a command at the participants that the flags or the environment name. Resolves to undefined if they name a cluster. */
+/**
+ * Runs a command directly against the participants named by the flags or the environment. Resolves to undefined if the
+ * command should go to a cluster instead.
+ */
 async function withoutCluster<T>(
   flags: InspectFlags,
   command: (own: Administration) => Promise<T>,

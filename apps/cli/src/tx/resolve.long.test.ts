@@ -19,7 +19,7 @@ async function start(t: TestContext) {
   const tx = (...args: readonly string[]) => ask("tx", ...args, "--endpoints", endpoint);
   const ledger = async (): Promise<string> => {
     const response = await fetch(`http://${endpoint}/transactions`);
-    // The format is tested with the client.
+    // The cast is safe because the client's tests verify this format.
     return ((await response.json()) as { readonly ledger: string }).ledger;
   };
   await until(async () => (await ledger()) !== "");

@@ -50,7 +50,7 @@ test("participants are registered, transactions in doubt listed and resolved", a
     assert.match((await tx("add", "shop", open)).stderr, /must not have a password/);
   }
   assert.match((await tx("show", "q.0ther.1.x")).stderr, /not a transaction of this cluster/);
-  // Not a participant: the node's own port.
+  // The node's own HTTP port is not a participant, so adding it fails.
   assert.match((await tx("add", "billing", `http://${endpoint}`)).stderr, /in-doubt failed/);
   assert.equal((await tx("add", "billing", url)).stdout, "billing takes part now\n");
   assert.match((await tx("participants")).stdout, new RegExp(`billing +http +${url}`));
@@ -67,7 +67,7 @@ test("participants are registered, transactions in doubt listed and resolved", a
   assert.equal((await tx("remove", "billing")).status, 0);
   assert.match((await tx("remove", "billing")).stderr, /there is no participant billing/);
 
-  // A client registers its own participants, or names the command without the password.
+  // A client registers its own participants. If it cannot, its error shows the command to run, without the password.
   const participants = { billing: url, shop: "postgres://app:secret@127.0.0.1:1/shop" };
   const transactions = new Transactions({ endpoints: [endpoint], participants });
   t.after(() => transactions.close());

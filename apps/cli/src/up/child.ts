@@ -9,13 +9,13 @@ import type { NodeMessage, ParentMessage } from "../ipc.ts";
 export interface ChildOptions {
   /** Arguments of `quorate serve`. */
   readonly arguments: readonly string[];
-  /** The file for its standard error. */
+  /** The file that receives the node's standard error. */
   readonly log: string;
   readonly onMessage: (message: NodeMessage) => void;
   readonly onExit: (status: number | null, signal: string | null) => void;
 }
 
-/** At the start of a node, an earlier log that exceeds this size is renamed. */
+/** When a node starts, a log that is larger than this is rotated to `<log>.old`. */
 const LOG_BYTES = 16 << 20;
 const COMMAND = fileURLToPath(new URL("../../bin/quorate.mjs", import.meta.url));
 
@@ -36,7 +36,7 @@ export class Child {
     this.process.on("message", onMessage);
     this.process.on("error", ({ message: reason }) => {
       if (this.pid > 0) return;
-      // Without a process there is no exit event.
+      // The process could not be spawned, so there will be no exit event. Report the exit ourselves.
       onMessage({ type: "failed", reason, recoverable: true });
       onExit(1, null);
     });

@@ -29,7 +29,7 @@ export type UpEvent =
       readonly status: number | null;
       readonly signal: string | null;
       readonly reason: string | undefined;
-      /** Undefined if the node will not be restarted. */
+      /** Delay until the node is restarted, or undefined if it will not be. */
       readonly restartInMs: number | undefined;
     }
   | { readonly event: "restarted"; readonly name: string; readonly pid: number }
@@ -39,7 +39,7 @@ export type UpEvent =
       readonly leader: string;
       readonly term: number;
     }
-  /** Some nodes do not serve after some time. */
+  /** Startup is taking long, and the named nodes are not ready yet. */
   | {
       readonly event: "waiting";
       readonly names: readonly string[];
@@ -61,10 +61,10 @@ export function jsonPrinter(terminal: Terminal): EventPrinter {
   };
 }
 
-/** Data for the summary that is not in events. */
+/** Facts that the startup summary needs but the events do not carry. */
 export interface Setup {
   readonly dataDir: string;
-  /** File of the authority that clients must trust; undefined without TLS. */
+  /** The CA certificate file that clients must trust, or undefined without TLS. */
   readonly authority: string | undefined;
 }
 

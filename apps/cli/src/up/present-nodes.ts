@@ -1,4 +1,7 @@
-/** The nodes of a cluster on this machine, which change while it runs: some are removed, and others join. */
+/**
+ * Finds out from the data directory which nodes a local cluster has now, since nodes may have joined or been removed
+ * after it was founded.
+ */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -7,7 +10,7 @@ import { isLoopback } from "@quorate/net";
 import { PEER, readSavedCluster, ServerError } from "@quorate/server/settings";
 import { DataDirectory } from "@quorate/storage";
 
-/** In the directory of a node that the cluster has removed. It can never take part again. */
+/** Name of a marker file in the directory of a node that was removed from the cluster. That node can never rejoin. */
 const MARK = "removed";
 
 export function isRemoved(dataDir: string, node: string): boolean {
@@ -24,7 +27,7 @@ export interface JoinedNode {
   readonly portBase: number;
 }
 
-/** Nodes that have joined the cluster from a directory beside those of its founders, and do not run now. */
+/** Finds the nodes in `dataDir` that joined the cluster after it was founded, and that are not running now. */
 export async function joinedNodes(dataDir: string): Promise<readonly JoinedNode[]> {
   const found: JoinedNode[] = [];
   for (const entry of fs.readdirSync(dataDir, { withFileTypes: true })) {
@@ -42,8 +45,8 @@ export async function joinedNodes(dataDir: string): Promise<readonly JoinedNode[
 }
 
 /**
- * The founders of a cluster that `quorate recover` or `restore` has made of earlier data; undefined if there is none here.
- * The other nodes of the earlier cluster must not found it again.
+ * Returns the founding members of a cluster that `quorate recover` or `restore` created in `dataDir`, or undefined if
+ * there is none. The old cluster's other nodes must not be started, because they would found it again.
  */
 export function continuedFounders(
   dataDir: string,
@@ -57,9 +60,9 @@ export function continuedFounders(
 }
 
 /**
- * Compares the settings with the cluster in the directory.
- *
- * @throws ServerError if the cluster has another number of founders, or if nodes that joined it know the founders at other ports
+ * Checks that the settings match the existing cluster in `dataDir`.
+ * @throws ServerError if the cluster was founded with a different number of nodes, or if nodes that joined later expect
+ *   the founders at other ports.
  */
 export async function checkFounders(
   dataDir: string,
@@ -74,7 +77,8 @@ export async function checkFounders(
   const present = names.filter((name) => fs.existsSync(path.join(dataDir, name)));
   if (first !== undefined && present.length !== founders.length) {
     const { clusterIdOf } = await import("@quorate/host");
-    // The identity says how many founders there were. Further nodes have joined later.
+    // The cluster id is derived from the founders' names, so it tells us how many there were. Any further nodes joined
+    // later.
     const isFoundedBy = (_: string, last: number): boolean => {
       return first.clusterId === clusterIdOf(names.slice(0, last + 1), clusterToken);
     };
@@ -96,10 +100,9 @@ export async function checkFounders(
 }
 
 /**
- * The founders without data, although other nodes here know them. Enough of them would found an empty cluster beside the
- * nodes that still have data.
- *
- * @throws ServerError if the nodes with data are too few to continue
+ * Returns the founders that have lost their data although other nodes still know them. If a majority of them were
+ * started, they would found an empty cluster next to the nodes that still have data.
+ * @throws ServerError if too few nodes have data to continue.
  */
 export async function lostFounders(
   dataDir: string,
@@ -114,7 +117,7 @@ export async function lostFounders(
   }
   const majority = Math.floor(founders.length / 2) + 1;
   if (present.length === 0 || missing.length < majority) return [];
-  // Rarely needed, and takes long to load.
+  // Import this lazily, because it is rarely needed and slow to load.
   const { RecordedDisks } = await import("@quorate/host");
   const known = new Set(
     present.flatMap((name) => new RecordedDisks(path.join(dataDir, name)).members),

@@ -26,7 +26,7 @@ test("a node that cannot start is restarted after longer and longer pauses", asy
     log: path.join(directory, "n1.log"),
     isOptional: true,
   };
-  // The supervisor has run for a minute.
+  // Pretend that the supervisor has been running for a minute.
   t.mock.method(performance, "now", () => 60_000);
   const pauses: (number | undefined)[] = [];
   let end: () => void = () => {};

@@ -19,7 +19,7 @@ export interface NodePlan {
   /** Arguments of `quorate serve`. */
   readonly arguments: readonly string[];
   readonly log: string;
-  /** Whether the others run without it, if it cannot start. */
+  /** Whether the cluster should come up even if this node cannot start. */
   readonly isOptional: boolean;
 }
 
@@ -27,40 +27,40 @@ export interface SupervisorOptions {
   readonly plans: readonly NodePlan[];
   readonly restart: boolean;
   readonly onEvent: (event: UpEvent) => void;
-  /** The cluster has removed a node. */
+  /** Called when the cluster has removed a node. */
   readonly onRemoved: (node: string) => void;
-  /** The cluster cannot start, or the last node has exited. */
+  /** Called when the cluster cannot start, or when its last node has exited. */
   readonly onFailure: (node: string, reason: string) => void;
 }
 
 interface Supervised {
   readonly plan: NodePlan;
   child: Child | undefined;
-  /** Set while the node serves. */
+  /** The node's addresses while it is serving, and otherwise undefined. */
   addresses: Addresses | undefined;
-  /** Set as soon as the node accepts other members. */
+  /** The node's addresses from the moment it accepts connections from other members, which is before it serves. */
   located: Addresses | undefined;
   /** The reason of the last exit, if the node has reported one. */
   failure: Extract<NodeMessage, { type: "failed" | "removed" }> | undefined;
-  /** Number of exits since the node last served for a longer time. */
+  /** Number of exits since the node last served for `STEADY_MS`. It determines the restart delay. */
   exits: number;
-  /** Infinity if it has not served since its last exit. */
+  /** When the node began to serve, or Infinity if it has not served since its last exit. */
   servingSinceMs: number;
   timer: NodeJS.Timeout | undefined;
 }
 
 const FIRST_RESTART_MS = 200;
 const LAST_RESTART_MS = 30_000;
-/** After this time of serving, delays start from the shortest again. */
+/** Once a node has served for this long, its restart delay is reset to the minimum. */
 const STEADY_MS = 30_000;
 /** After this time, the remaining nodes start even if none serves yet. */
 const HEAD_START_MS = 1000;
 /** After this time, nodes that do not serve yet are reported. */
 const LATE_MS = 10_000;
-/** A node that takes longer to stop is killed. */
+/** A node that takes longer than this to stop is killed. */
 const STOP_MS = 5000;
 const TRANSFER_MS = 2000;
-/** When all nodes stop, the last leader has no successor. */
+/** Time for leadership transfer when the remaining nodes stop. It is short because no successor is left. */
 const LAST_TRANSFER_MS = 100;
 
 export class Supervisor {
@@ -90,7 +90,10 @@ export class Supervisor {
     this.queue = [...this.nodes];
   }
 
-  /** Starts one node per core, and another one whenever a node serves: so the first majority serves sooner. */
+  /**
+   * Starts one node per core, and then another whenever a node is serving. This brings up a majority sooner than
+   * starting all at once.
+   */
   start(): void {
     this.launchNext(os.availableParallelism());
     setTimeout(() => this.launchNext(this.queue.length), HEAD_START_MS).unref();
@@ -108,7 +111,7 @@ export class Supervisor {
     clearTimeout(this.late);
     for (const { timer } of this.nodes) clearTimeout(timer);
     const leaders = new Set([...this.leaders.values()].map(({ leader }) => leader));
-    // The other nodes are still running, so that leadership can be transferred.
+    // Stop the leaders while the other nodes are still running, so that they can transfer leadership.
     await this.end(
       this.nodes.filter(({ plan }) => leaders.has(plan.name)),
       TRANSFER_MS,
@@ -173,7 +176,7 @@ export class Supervisor {
     if (this.ready) this.options.onEvent({ event: "restarted", name, pid });
   }
 
-  /** Sends the ports that the system has chosen for a node to the others, and theirs to the node. */
+  /** Tells the other nodes which ports the operating system chose for this node, and tells this node their ports. */
   private locate(node: Supervised, addresses: Addresses): void {
     node.located = addresses;
     for (const other of this.nodes) {
@@ -187,7 +190,7 @@ export class Supervisor {
   private onLeader(group: string, leader: string | null, term: number): void {
     const known = this.leaders.get(group);
     if (leader === null || (known !== undefined && known.term > term)) return;
-    // Paxos may have several leaders in a round, of which the highest name stays.
+    // In Paxos, several nodes can claim to lead the same round. The one with the highest name wins.
     if (known?.term === term && leader <= known.leader) return;
     this.leaders.set(group, { leader, term });
     if (this.ready) this.options.onEvent({ event: "leader", group, leader, term });

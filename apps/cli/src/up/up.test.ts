@@ -18,7 +18,7 @@ interface ReadyNode {
 interface Up {
   readonly up: Running;
   readonly nodes: readonly ReadyNode[];
-  /** Flags for the commands: its HTTP ports and its etcd ports. */
+  /** Flags that point a command at this cluster's HTTP ports. `etcd` does the same for its etcd ports. */
   readonly http: readonly string[];
   readonly etcd: readonly string[];
 }
@@ -62,7 +62,7 @@ test("a cluster of three", async (t) => {
       const read = (): string => fs.readFileSync(path.join(dataDir, `${name}.log`), "utf8");
       await until(async () => read().includes('"member-join"'));
       const warnings = read().match(/^\{"level":[456]0,.*$/gm) ?? [];
-      // A busy machine causes these.
+      // Ignore the warnings that a busy machine causes.
       const others = warnings.filter((line) => !/become slow|well again|was blocked/.test(line));
       assert.deepEqual(others, []);
     }

@@ -43,12 +43,15 @@ export interface UpFlags {
 
 const HOST = "127.0.0.1";
 const DATA_DIR = ".quorate";
-/** npm forwards the signal of a Ctrl-C, which the terminal has sent to this process already (npm/cli#5021). */
+/**
+ * Signals within this time count as one, because npm forwards a Ctrl-C that the terminal has already sent us
+ * (npm/cli#5021).
+ */
 const REPEATED_MS = 1000;
 const PARENT_CHECK_MS = 200;
 
 /**
- * Runs a cluster until a signal.
+ * Runs a cluster until the process receives a signal.
  * @throws ServerError if a node cannot start, or none is left.
  */
 export async function up(flags: UpFlags, terminal: Terminal): Promise<ExitStatus> {
@@ -89,14 +92,17 @@ export async function up(flags: UpFlags, terminal: Terminal): Promise<ExitStatus
   }
 }
 
-/** npm sends signals to the shell of its script, and some shells end without passing them on. */
+/**
+ * Calls `listener` when the parent process is gone. npm sends signals to the shell that runs its script, and some
+ * shells exit without forwarding them.
+ */
 function onParentExit(listener: () => void): void {
   const parent = process.ppid;
   setInterval(() => process.ppid !== parent && listener(), PARENT_CHECK_MS).unref();
 }
 
 interface Plan {
-  /** The authority that clients must trust; undefined without TLS. */
+  /** The CA certificate file that clients must trust, or undefined without TLS. */
   readonly authority: string | undefined;
   readonly dataDir: string;
   readonly plans: readonly NodePlan[];
@@ -105,7 +111,7 @@ interface Plan {
 async function plan(flags: UpFlags): Promise<Plan> {
   const { config: file } = flags;
   const sources = { flags, environment: process.env, file };
-  // The nodes check the settings again; this check reports an error only once.
+  // Validate the settings here, so that an error is reported once instead of by every node.
   const resolved = resolveSettings(nodeTable, sources, { name: "n1", dataDir: DATA_DIR });
   checkTimes(resolved);
   const { portBase, certFile, trustedCaFile, services, clusterToken } = resolved.values;
@@ -159,7 +165,10 @@ async function plan(flags: UpFlags): Promise<Plan> {
   return { dataDir, authority, plans };
 }
 
-/** @param isOdd - Whether an even number makes no sense. */
+/**
+ * Parses `--nodes`.
+ * @param isOdd - Whether the number must be odd.
+ */
 function nodeCount(given: string = "", usual: number, isOdd: boolean): number {
   if (given === "") return usual;
   const parsed = wholeNumber("", 1, 9).parse(given);

@@ -43,7 +43,7 @@ export async function serve(
   });
 }
 
-/** Leaves the data of a stopped server as ZooKeeper reads it. */
+/** Converts a stopped server's data back to Apache ZooKeeper's format. */
 export function convertDirectory(file: string, terminal: Terminal): Promise<ExitStatus> {
   return withUsageErrors(async () => {
     const config = readZooConfig(file, jvmOptions(file, process.env));
@@ -90,7 +90,8 @@ export async function exportDirectory(
   flags: AdminFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  // The name of the file has the zxid. Without it at the end, ZooKeeper reads the file with any `digest.enabled`.
+  // Omit the zxid from the end of the snapshot, so that ZooKeeper can read it whatever `digest.enabled` is. The file
+  // name carries the zxid anyway.
   const response = await request(flags, "snapshot?last_zxid=false", {});
   const snapshot = new Uint8Array(await response.arrayBuffer());
   const zxid = (response.headers.get("last_zxid") ?? "0").replace(/^0x/, "");

@@ -1,4 +1,7 @@
-/** The settings of a node, from a `zoo.cfg` and a place, which replaces `--cluster` and `--join`. */
+/**
+ * Builds a node's settings from a `zoo.cfg` and a `ServerPlacement`, which takes over the role of `--cluster` and
+ * `--join`.
+ */
 
 import { RenewableTls } from "@quorate/net";
 import { type CompleteSettings, nodeSettings, refuseIncomplete } from "@quorate/server";
@@ -13,9 +16,10 @@ import {
 export type Hooks = Pick<FromZooConfig, "onServers" | "onFatal">;
 
 /**
- * Returns a function with the settings of one start. Its later calls read the key stores again, and renew those for clients.
+ * Returns a function that provides the settings for one start of the node. Later calls of that function reload the key
+ * stores and renew the certificates for clients.
+ * @throws ServerError if the settings are invalid. The returned function can throw it too.
  * @param read - Reads the `zoo.cfg` again.
- * @throws ServerError, also the function.
  */
 export function settingsReader(
   place: ServerPlacement,
@@ -41,7 +45,7 @@ export function settingsReader(
     founders,
     cluster,
     removed: source?.removed,
-    // With groups and weights the voters are fixed, so that no disk can take the place of another one.
+    // With ZooKeeper's groups and weights the set of voters is fixed, so a server cannot rejoin with a new disk.
     rejoin: zooConfig.groups === undefined,
     host: listeners.peer[0]?.host ?? given.host,
     compared,

@@ -28,7 +28,7 @@ function prepare(t: TestContext, ...lines: readonly string[]) {
   writeFileSync(file, [`dataDir=${dataDir}`, ...usual, ...lines].join("\n"));
   writeFileSync(path.join(dataDir, "myid"), "1");
   const run = (stop: AbortController, print: (line: string) => void = () => {}) => {
-    // A server uses no other method.
+    // The cast is safe because the server only calls `write` and `warn`.
     const terminal = { write: print, warn: print } as Terminal;
     return new ZooKeeperProcess(() => readZooConfig(file), terminal, stop.signal).run();
   };
@@ -38,7 +38,7 @@ function prepare(t: TestContext, ...lines: readonly string[]) {
 test("a server that is stopped while it opens any port leaves none open, and releases its data directory", async (t) => {
   const { run } = prepare(t, "server.1=127.0.0.1:0:0");
   const listen = t.mock.method(Server.prototype, "listen");
-  // The ports for HTTP, peers, operators, clients and the AdminServer.
+  // The server opens five ports: for HTTP, peers, operators, clients and the AdminServer.
   for (let opened = 1; opened <= 5; opened++) {
     listen.mock.resetCalls();
     const stop = new AbortController();

@@ -1,6 +1,8 @@
 /**
- * Runs the node of `quorate serve` from a `zoo.cfg`. As in ZooKeeper, a server that was removed or has lost its data keeps
- * running: it starts again in the same process, at another place in the ensemble.
+ * Runs a Quorate node from a `zoo.cfg`.
+ *
+ * As in ZooKeeper, the process keeps running if its server is removed or has lost its data. The server then looks for a
+ * new placement (its member name and the ensemble that it belongs to), and restarts within the same process.
  */
 
 import { rmSync } from "node:fs";
@@ -36,14 +38,20 @@ import { type Hooks, settingsReader } from "./node-settings.ts";
 const REJOIN_MS = 500;
 /** Interval between attempts to open a port. */
 const BIND_MS = 1000;
-/** Interval at which a founder without a leader queries the others. */
+/** How often a server that has no leader yet asks the others whether its placement is still valid. */
 const WATCH_MS = 5000;
 const REMEDY = "delete it and start again while the other servers run";
 
-/** The others have a leader in another ensemble than the one that this server tries to found. */
+/**
+ * Signals that this server's placement is invalid, for example because the other servers have a leader in a different
+ * ensemble.
+ */
 class Outvoted extends Error {}
 
-/** The final place of a server; undefined if it has none. @throws ZooConfigError, ServerError */
+/**
+ * Returns the placement that the server saved when it first had a leader, or undefined if there is none.
+ * @throws ZooConfigError or ServerError if the saved data is unusable.
+ */
 export function finalPlace(config: ZooConfig): ServerPlacement | undefined {
   return savedPlace(config, (dataDir) => readSavedCluster(dataDir, REMEDY));
 }
@@ -54,11 +62,14 @@ export class ZooKeeperProcess {
   private readonly terminal: Terminal;
   private readonly signal: AbortSignal;
   private retained: Retained | undefined;
-  /** Those in `/zookeeper/config`. */
+  /** The servers that `/zookeeper/config` currently lists. */
   private servers: Retained["servers"] = [];
   private failedBinds = 0;
 
-  /** @param read - Called again when a key store has changed. @throws ZooConfigError */
+  /**
+   * @param read - Reads the `zoo.cfg`. It is called again when a key store has changed.
+   * @throws ZooConfigError if the configuration is invalid.
+   */
   constructor(read: () => ZooConfig, terminal: Terminal, signal: AbortSignal) {
     this.read = read;
     this.config = read();
@@ -66,7 +77,10 @@ export class ZooKeeperProcess {
     this.signal = signal;
   }
 
-  /** Resolves when the server has stopped after the signal. @throws ZooConfigError, or as {@link runNode} */
+  /**
+   * Runs the server, and resolves once it has stopped after `signal` was aborted.
+   * @throws ZooConfigError, or the errors of {@link runNode}.
+   */
   async run(): Promise<void> {
     const { config, terminal, signal } = this;
     for (const note of config.notes) terminal.warn(`${config.file}: ${note}`);
@@ -86,7 +100,10 @@ export class ZooKeeperProcess {
     }
   }
 
-  /** Resolves to undefined after the signal. */
+  /**
+   * Waits until the server knows which ensemble it belongs to, and under which name. Resolves to undefined if `signal`
+   * aborts first.
+   */
   private async findPlace(): Promise<ServerPlacement | undefined> {
     const { config, retained, signal } = this;
     const saved = finalPlace(config);
@@ -94,7 +111,8 @@ export class ZooKeeperProcess {
       if (saved !== undefined && retained === undefined) return saved;
       const found = await queryPlace(config, retained);
       if (saved !== undefined) {
-        // Servers that were removed together with this one cannot report its removal at their peer ports.
+        // Check the answer for this server's own removal. Servers that were removed along with it cannot report that on
+        // their peer ports.
         if ("waitingFor" in found || found.source?.removed.includes(saved.name) !== true)
           return saved;
         forgetCluster(saved.dataDir);
@@ -153,9 +171,10 @@ export class ZooKeeperProcess {
   }
 
   /**
-   * Until the server has a leader, asks the others whether its place is still valid. The peer ports cannot tell: founders
-   * that accept each other would wait forever if they are a minority, and so would a server that finds only strangers at
-   * its peers' addresses, because they run under their next names or in another ensemble.
+   * Until the server has a leader, keeps asking the others whether its placement is still valid.
+   *
+   * The peer connections cannot tell us. A minority of founders that accept each other would wait forever. So would a
+   * server whose peers now run under new names or in another ensemble.
    */
   private async watch(
     place: ServerPlacement,
@@ -172,7 +191,7 @@ export class ZooKeeperProcess {
       if (found === undefined || "waitingFor" in found || hasEnded()) continue;
       const { hasLeader = false, removed = [] } = found.source ?? {};
       if (isDeepStrictEqual(identityOf(found), identityOf(place))) {
-        // A saved place has a log, from which the server learns of the removal of others.
+        // A server with a saved placement learns from its log when others are removed, so it only checks its own name.
         const names = place.isSaved ? [place.name] : place.members.map(({ name }) => name);
         const gone = names.find((name) => removed.includes(name));
         if (gone !== undefined) onFatal(new Outvoted(`server ${gone} was removed`));
@@ -182,7 +201,10 @@ export class ZooKeeperProcess {
     }
   }
 
-  /** Gives up a place after an error. @throws the error if the server must stop. */
+  /**
+   * Abandons a placement after an error, so that the server can look for a new one.
+   * @throws the same error if the server must stop instead.
+   */
   private leave(place: ServerPlacement, error: unknown): void {
     const { isSaved, source, dataDir } = place;
     const cause = error instanceof ServerError ? (error.cause ?? error) : error;
@@ -196,14 +218,14 @@ export class ZooKeeperProcess {
       outcome = `the directory is now ${setAside(dataDir)}, and ${outcome}`;
     } else if (isOfOtherEnsemble(error)) throw otherEnsemble(dataDir);
     else if (!(error instanceof Outvoted)) {
-      // The server could not ask a member when it started.
+      // The placement may be a wrong guess if the server could not reach an established member when it started.
       const isMisplaced = !isSaved && source?.hasLog !== true;
       if (refusal === undefined || !isMisplaced) throw error;
     }
     this.terminal.warn(`quorate: ${reasonOf(error)}; ${outcome}`);
   }
 
-  /** Whether a directory can only be that of an attempt to found an ensemble. */
+  /** Whether the data directory can only be left over from an unfinished attempt to found an ensemble. */
   private isOutdated({ isSaved, source }: ServerPlacement): boolean {
     return !isSaved && (source?.hasLog === true || unconvertedFiles(this.config).length > 0);
   }
