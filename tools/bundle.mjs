@@ -1,8 +1,10 @@
 /**
- * Bundles the commands that run a node into one file, those for clusters into another, and each service with a thread
- * into one of its own. The first two have V8's code cache of an earlier run. This halves the start-up time, most of which Node spends
- * on finding and compiling several hundred modules. `apps/cli/bin/quorate.mjs` and the nodes of test clusters use the
- * bundles until the next build.
+ * Bundles the `quorate` command, which halves its startup time. Without bundles, Node spends most of that time finding
+ * and compiling several hundred modules.
+ *
+ * One bundle has the commands that run a node, another has the commands that manage a cluster, and each service that
+ * runs in its own thread gets a bundle too. The first two come with V8's code cache from an earlier run.
+ * `apps/cli/bin/quorate.mjs` and the nodes of test clusters use the bundles until the next build.
  */
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -19,8 +21,9 @@ const MAIN = 'export * from "./apps/cli/dist/main.js";';
 const TEST_NODE = 'export { runNode } from "./package/dist/testing/node-worker.js";';
 const THREAD = "apps/server/dist/threads/service-worker.js";
 /**
- * `included` matches the modules of each bundle that are imported on demand. Others, such as the lab's, stay separate files.
- * With `isEager` they are evaluated at the start: see {@link withStaticImports}.
+ * The bundles to build. `included` matches the dynamically imported modules that go into a bundle. All other dynamic
+ * imports, such as the lab's, stay separate files. With `isEager`, the included modules are evaluated at startup: see
+ * {@link withStaticImports}.
  */
 const BUNDLES = {
   node: {
@@ -37,7 +40,7 @@ const BUNDLES = {
   ethereum: { entry: THREAD, included: /ethereum\/dist\/prepare\.js$/, isEager: true },
   documents: { entry: THREAD, included: /documents\/dist\/prepare\.js$/, isEager: true },
 };
-/** The bundles that {@link saveCode} runs. */
+/** The bundles for which {@link saveCode} saves V8's code cache. */
 const CACHED = ["node", "commands"];
 
 /** Bundles the build unless the bundle is up to date. The working directory must be the root. */
@@ -48,13 +51,13 @@ export async function bundle() {
   const compiledMs = Math.max(...builds.map((file) => statSync(file).mtimeMs));
   const manifest = `${DIRECTORY}/builds.json`;
   if (existsSync(manifest) && statSync(manifest).mtimeMs > compiledMs) {
-    // Another version of Node has made the caches, or this was interrupted.
+    // A code cache is missing if another version of Node made the caches, or if an earlier run was interrupted.
     const isComplete = CACHED.every((name) => existsSync(cacheOf(name) ?? ""));
     if (!isComplete) await saveCode();
     return;
   }
   rmSync(DIRECTORY, { recursive: true, force: true });
-  // Imported here because `setup.mjs` may have to install it first.
+  // Import esbuild lazily, because `setup.mjs` may have to install it first.
   const { build } = await import("esbuild");
   for (const [name, { contents, entry, included, isEager = false }] of Object.entries(BUNDLES)) {
     const outfile = `${DIRECTORY}/${name}.cjs`;
@@ -64,15 +67,15 @@ export async function bundle() {
       bundle: true,
       platform: "node",
       target: "node20.19",
-      // Names stay, for stack traces.
+      // Identifiers are not minified, so that stack traces stay readable.
       minifySyntax: true,
       minifyWhitespace: true,
-      // See apps/cli/bin/bundle.mjs.
+      // Wrap the bundle in the function that its loader, apps/cli/bin/bundle.mjs, calls.
       banner: {
         js: "(function (exports, require, module, __filename, __dirname, importModule, Buffer, performance) {",
       },
       footer: { js: "})" },
-      // It finds its compiled part by its own path.
+      // classic-level cannot be bundled, because it locates its native addon relative to its own path.
       external: ["classic-level"],
       logLevel: "warning",
       plugins: [{ name: "quorate", setup: (hooks) => plugin(hooks, included, isEager) }],
@@ -83,7 +86,7 @@ export async function bundle() {
     );
     writeFileSync(outfile, source);
   }
-  // The clone may be moved or copied.
+  // Store relative paths, because the clone may be moved or copied.
   const relative = builds.map((file) => path.relative(DIRECTORY, file));
   writeFileSync(manifest, JSON.stringify({ id: randomUUID(), builds: relative }));
   await saveCode();
@@ -98,7 +101,7 @@ function plugin({ onLoad, onResolve }, included, isEager) {
     const relative = path.relative(DIRECTORY, file).split(path.sep).join("/");
     return { path: module.startsWith(".") ? `./${relative}` : module, external: true };
   });
-  // A large package that prom-client uses only for exemplars.
+  // Leave out OpenTelemetry, a large package that prom-client uses only for exemplars.
   onLoad({ filter: /@opentelemetry/ }, () => ({ contents: "" }));
   onLoad({ filter: /[\\/]dist[\\/].*\.js$/ }, ({ path: file }) => {
     const text = readFileSync(file, "utf8");
@@ -132,8 +135,9 @@ function withOwnUrl(text, file) {
 }
 
 /**
- * Runs a node with the default services until it serves, and saves V8's code cache of both bundles. With documents, a node
- * changes flags of V8, which then rejects the cache in all processes without them.
+ * Runs a node with the default services until it serves, and saves V8's code cache for both cached bundles. The
+ * documents service must stay off, because it changes V8's flags, and V8 would then reject the cache in every process
+ * without those flags.
  */
 async function saveCode() {
   const directory = mkdtempSync(path.join(tmpdir(), "quorate-bundle-"));

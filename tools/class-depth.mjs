@@ -2,14 +2,14 @@
 import { readFileSync } from "node:fs";
 import path from "node:path";
 
-/** Classes of this repository in one chain. */
+/** The most classes from this repository that one inheritance chain may have. */
 const MAX_DEPTH = 3;
 
 /** @returns pairs of a file and its problem. */
 export function classProblems(files) {
   const classes = files.filter((file) => /\.tsx?$/.test(file)).flatMap(classesOf);
   const chainOf = (child) => {
-    // Of several classes with the name, the nearest one is meant.
+    // If several classes have the base class's name, assume the one in the nearest file.
     const distance = ({ file }) =>
       file === child.file ? 0 : path.relative(child.file, file).split(path.sep).length;
     const [base] = classes

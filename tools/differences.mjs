@@ -27,7 +27,7 @@ function cell(entry, column) {
   return `${text} (${entry.e2e.tests.map((name) => `\`${name}\``).join(", ")})`;
 }
 
-/** The formatter aligns columns. */
+/** Collapses a table's padding, so that the formatter's column alignment does not count as a difference. */
 function unpadded(table) {
   return table.replaceAll(/([ -])\1+/g, "$1");
 }

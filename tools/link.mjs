@@ -1,7 +1,12 @@
 /**
- * For `npm run generate`: writes the entries that follow from others. The server depends on the services in its list, each
- * TypeScript project references the dependencies of its package, and the root references all projects. A new workspace
- * gets its two projects. With `--check` it only reports the files that are out of date.
+ * Part of `npm run generate`: writes the configuration entries that can be derived from other files.
+ *
+ * - The server's package depends on the services in its list.
+ * - Each TypeScript project references its package's dependencies.
+ * - The root project references all projects.
+ * - A new workspace gets its two projects, for sources and for tests.
+ *
+ * With `--check`, it only reports the files that are out of date.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { posix as path } from "node:path";
@@ -60,12 +65,16 @@ function linkProjects(directory) {
   refer(
     `${directory}/tsconfig.test.json`,
     ["./tsconfig.json", ...pathsOf({ ...dependencies, ...devDependencies })],
-    // With `files`, a project may have no test yet.
+    // The empty `files` list keeps tsc from rejecting a project that has no tests yet.
     { ...project("test", { isolatedDeclarations: false }), files: [], include: TESTS },
   );
 }
 
-/** @param initial - The project, if the file is missing. */
+/**
+ * Updates a tsconfig file so that it references exactly the `wanted` projects.
+ *
+ * @param initial - The content to start from if the file does not exist.
+ */
 function refer(file, wanted, initial) {
   const project = existsSync(file) ? read(file) : initial;
   const present = (project.references ?? []).map((reference) => reference.path);

@@ -29,9 +29,11 @@ import { workspaces } from "./workspaces.mjs";
 const OUTPUT = path.resolve(process.argv[2] ?? ".");
 process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 
-/** A folder of its own, since a test may run this at the same time. */
+/** The staging directory. Each run has its own, because a test may run this script at the same time. */
 const STAGE = mkdtempSync(path.join(tmpdir(), "quorate-pack-"));
-/** Packages that are not bundled: they are optional peers, at the versions of the workspaces. */
+/**
+ * The packages that are not bundled. They become optional peer dependencies, at the versions that the workspaces use.
+ */
 const OPTIONAL = /^(pg|mysql2|secp256k1|classic-level|@ethereumjs\/.*)$/;
 /** The entry points that also run in browsers. */
 const PORTABLE =
@@ -55,9 +57,10 @@ const inputs = [
 writeTypeFiles(`${STAGE}/types`, entries, Object.keys(peers));
 writeFileSync(`${STAGE}/THIRD-PARTY-LICENSES`, licences(inputs));
 copyFileSync("LICENSE", `${STAGE}/LICENSE`);
-// Whoever writes a process, a transport or a storage needs the contract.
+// Ship the kernel's contract, which anyone who writes a process, a transport or a storage needs.
 copyFileSync("kernel/PROTOCOL.md", `${STAGE}/PROTOCOL.md`);
-// The guide to deployment installs these files. Those for containers build an image from a checkout, so they stay there.
+// Ship the files that the deployment guide installs. The container files are left out, because they build an image from
+// a checkout.
 for (const file of ["node.json", "quorate.service", "alerts.yaml", "kubernetes.yaml"]) {
   cpSync(`deploy/${file}`, `${STAGE}/deploy/${file}`);
 }
@@ -83,7 +86,8 @@ function optionalPeers() {
     .flatMap((own) => Object.entries({ ...own.dependencies, ...own.optionalDependencies }))
     .filter(([name]) => OPTIONAL.test(name))
     .map(([name, version]) => [name, `^${version.split(".")[0]}`]);
-  // Earlier releases lack `getTransactionStatus` and `serverStatus`.
+  // The drivers need these minimum versions, because earlier releases lack `getTransactionStatus` (pg) and
+  // `serverStatus` (mysql2).
   return { ...Object.fromEntries(drivers), pg: "^8.21", mysql2: "^3.26" };
 }
 
@@ -91,7 +95,8 @@ function packedManifest() {
   const exported = entries.map(({ subpath, name, isPortable }) => {
     const server = { types: `./types/${name}.d.ts`, default: `./dist/${name}.js` };
     const browser = { types: `./types/${name}.d.mts`, default: `./dist/site/quorate-${name}.js` };
-    // Bun and Deno also use `node`. Jest with jsdom uses neither it nor `import`.
+    // Bun and Deno also match the `node` condition. Jest with jsdom matches neither `node` nor `import`, so it gets
+    // `default`.
     return [subpath, isPortable ? { node: server, import: browser, default: server } : server];
   });
   const { name, version, description, license, engines } = manifest;
@@ -110,7 +115,7 @@ function packedManifest() {
     typesVersions: {
       "*": Object.fromEntries(entries.map((each) => [each.name, [`./types/${each.name}.d.ts`]])),
     },
-    // Native code, which `loadLmdb` requires when a node needs it.
+    // lmdb is native code, so it stays a dependency. `loadLmdb` requires it when a node needs it.
     optionalDependencies: readManifest("runtime/storage").optionalDependencies,
     peerDependencies: peers,
     peerDependenciesMeta: Object.fromEntries(

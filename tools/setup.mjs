@@ -31,7 +31,8 @@ const wanted = isProduct ? partial : complete;
 const current = existsSync(stamp) ? readFileSync(stamp, "utf8") : "";
 if (current !== wanted && current !== complete) {
   console.error("Installing dependencies and building (once) ...");
-  // `ci` would remove the files of a cluster that is running.
+  // When completing a `--product` installation, use `npm install`, because `npm ci` would delete files that a running
+  // cluster uses.
   const command = current === partial ? ["install", "--no-save"] : ["ci"];
   const scope = isProduct
     ? ["--omit=dev", "--workspace=apps", "--workspace=package", "--include-workspace-root"]

@@ -5,11 +5,11 @@ import { withoutNode } from "./without-node.mjs";
 import { walk } from "./workspaces.mjs";
 
 const OUT = "apps/web/dist/site";
-/** Written last. */
+/** A marker file that is written last, so that it shows when the last complete build finished. */
 const STAMP = "apps/web/dist/site-built";
 /** Files that are served as they are. */
 export const PUBLIC = "apps/web/public";
-/** The page contains code of these directories. */
+/** The directories whose code goes into the page. A change in any of them triggers a rebuild. */
 const SOURCES = [
   "apps/web/src",
   PUBLIC,
@@ -21,7 +21,10 @@ const SOURCES = [
   "services/zookeeper/src",
 ];
 
-/** `setup.mjs` imports this file before it changes the working directory. */
+/**
+ * The repository's root. It is derived from this file's URL, because `setup.mjs` imports this file before it changes
+ * the working directory.
+ */
 const ROOT = new URL("..", import.meta.url);
 const FAMILIES = "apps/web/src/protocols";
 /** The style sheet of a family of protocols is served under the name of its folder. */
@@ -42,7 +45,7 @@ export const SITE_BUILD = {
   format: "esm",
   target: "es2023",
   minify: true,
-  // Compiles the sources of all packages, so it does not depend on an earlier build.
+  // Resolve all packages to their sources, so that the bundle does not depend on an earlier build.
   conditions: ["@quorate/source"],
   jsx: "automatic",
   jsxImportSource: "preact",
@@ -58,7 +61,7 @@ export async function site() {
   if (existsSync(STAMP) && statSync(STAMP).mtimeMs > Math.max(...changes)) return;
   rmSync(OUT, { recursive: true, force: true });
   cpSync(PUBLIC, OUT, { recursive: true });
-  // Imported here because `setup.mjs` may have to install it first.
+  // Import esbuild lazily, because `setup.mjs` may have to install it first.
   const { build } = await import("esbuild");
   await build({ ...SITE_BUILD, outdir: OUT });
   writeFileSync(STAMP, "");

@@ -8,8 +8,8 @@ import { pathToFileURL } from "node:url";
 import { walk, workspaces } from "./workspaces.mjs";
 
 /**
- * Packages of which several test files run in one process, which then loads and optimises their modules only once.
- * Hooks of all these files run first, so those that start clusters are in smaller groups.
+ * The packages whose test files are run in groups of `files` per process, so that modules are loaded and optimised only
+ * once. In a group, the hooks of all files run first, so packages whose tests start clusters get smaller groups.
  */
 const GROUPS = [
   { packages: /^(apps\/(cli\/dist\/(?!lab)|server)|client|package|tests|bench)/, files: 4 },
@@ -21,20 +21,24 @@ const GROUPS = [
   { packages: /^(runtime|services)\//, files: 16, isCold: true },
 ];
 /**
- * For groups with `isCold`, where V8 takes a fifth of the time to optimise code that runs only briefly. The others start
- * nodes in threads, and V8 would reject the code cache of these under another flag.
+ * Code that reduces V8's inlining in groups with `isCold`, where V8 spends a fifth of the time optimising code that
+ * runs only briefly. The other groups cannot use it: they start nodes in threads, and V8 would reject the nodes' code
+ * cache under a different flag.
  */
 const LESS_INLINING = `import { setFlagsFromString } from "node:v8";
 setFlagsFromString("--max-inlined-bytecode-size-cumulative=200");
 `;
 
-/** Of a failed test's name and error, in the summary. */
+/** The summary truncates a failed test's name and error to this many characters. */
 const FAULT_CHARACTERS = 500;
 const REPORTER = new URL("test-reporter.mjs", import.meta.url).href;
 
-/** The compiled files of some kinds that contain a part in `only`, if it has any, and none in `except`. */
+/**
+ * Lists the compiled test files of the given kinds. A file's path must contain one of the strings in `only` (unless
+ * that is empty), and none of those in `except`.
+ */
 export function testFiles(kinds, only = [], except = []) {
-  // `dist` also contains the output of sources that were moved or deleted.
+  // List the sources instead of `dist`, which also contains the output of sources that were moved or deleted.
   return workspaces()
     .flatMap((directory) => walk(path.join(directory, "src")))
     .filter((file) => file.endsWith(".test.ts") && kinds.includes(kindOf(file)))
@@ -43,7 +47,7 @@ export function testFiles(kinds, only = [], except = []) {
     .filter((file) => !except.some((part) => file.includes(part)));
 }
 
-/** Returns the exit status. With `inGroups`, several files share a process. */
+/** Runs test files with `node --test`, and returns its exit status. With `inGroups`, several files share a process. */
 export function runFiles({ files, flags, env: defaults, inGroups = false, atOnce }) {
   const missing = files.find((file) => !existsSync(file));
   if (missing !== undefined) {
@@ -51,12 +55,13 @@ export function runFiles({ files, flags, env: defaults, inGroups = false, atOnce
     return 1;
   }
   const hasClients = kindOf(files[0]) === "clients";
-  // Much of the time is spent waiting.
+  // Run more files at once than there are cores, because tests spend much of their time waiting.
   atOnce ??= hasClients ? 1 : availableParallelism() + (inGroups ? 2 : 1);
-  // A program with several files has twice the time of one file.
+  // A process that runs a group of files gets twice the timeout of a single file.
   const limits = [`--test-timeout=${inGroups ? 600_000 : 300_000}`, `--test-concurrency=${atOnce}`];
   const env = { ...defaults, ...process.env, ...(defaults.PATH && { PATH: defaults.PATH }) };
-  // Each start of Node parses these certificates. Only tests with real clients use the network.
+  // Node parses these extra certificates at every start. Drop them, except for tests with real clients, which use the
+  // network.
   if (!hasClients) delete env.NODE_EXTRA_CA_CERTS;
   return withFolder((folder) => {
     const programs = inGroups ? grouped(files, folder) : files;
@@ -123,9 +128,13 @@ function printSummary(results) {
   }
 }
 
-/** The same files, some of them behind programs in `folder` that import several each. */
+/**
+ * Groups the test files. For each group it writes a program into `folder` that imports the group's files. Returns those
+ * programs and the ungrouped files.
+ */
 function grouped(all, folder) {
-  // A cluster that a hook starts would lose its leader while the tests of other files block the process.
+  // A file whose `before` hook starts a cluster runs alone, because that cluster would lose its leader while other
+  // files' tests block the process.
   const sharing = all.filter(
     (file) => !/^before\(.*Cluster\.start/ms.test(readFileSync(file, "utf8")),
   );

@@ -21,19 +21,23 @@ const ETCD_CLIENTS = ["etcd/etcd3.", "etcd/etcdctl.", "etcd/python."];
 const ZOOKEEPER_CLIENTS = ["zookeeper/zookeeper."];
 
 /**
- * - `kind`: the files `*.KIND.test.ts`, where `unit` stands for plain `*.test.ts`; `only` and `except` are filters.
- * - `env`: variables, or a function that resolves to them. Those of the caller take precedence, except for PATH.
+ * The suites that `--full` and `--sample` run. Each has these fields:
+ *
+ * - `kind`: selects the files `*.KIND.test.ts`, where `unit` stands for plain `*.test.ts`. `only` and `except` filter
+ *   them.
+ * - `env`: environment variables, or a function that resolves to them. The caller's variables take precedence, except
+ *   for PATH.
  * - `atOnce`: number of files that run at the same time.
- * - `sample`: what differs in the sample. A suite without it runs only with `--full`.
+ * - `sample`: the fields that `--sample` overrides. A suite without it runs only with `--full`.
  * - `isOnRequest`: the suite runs only if it is named.
  */
 const SUITES = {
-  // The files of `npm test`, each with as many seeds as it names.
+  // The same files as `npm test`, but each simulation runs its full number of seeds.
   seeds: {
     kind: "unit",
     sample: { only: [".sim.", "/simulation/", "specs/"], env: { QUORATE_SEEDS: "10" } },
   },
-  // With QUORATE_SEEDS, the tests of faults take the engines in turn, not each test all three.
+  // If QUORATE_SEEDS is set, each fault test runs on one engine in rotation, instead of on all three.
   long: {
     kind: "long",
     sample: {
@@ -70,7 +74,8 @@ const SUITES = {
     },
   },
   agents: { kind: "long", only: ["many-agents"], env: { QUORATE_AGENTS: "200" }, sample: {} },
-  // Except for Flink and Spark, each real application of the files that the sample omits is also used by another file.
+  // The sample omits some files. Every real application in those files, except Flink and Spark, is also used by a file
+  // that the sample runs.
   clients: {
     kind: "clients",
     sample: {
@@ -111,12 +116,12 @@ const SUITES = {
     env: { QUORATE_TEST_DATABASE: "mysql" },
     sample: { only: ["/mariadb.", "/orms."] },
   },
-  // The services on the engines that are not their default.
+  // These suites run the services on consensus engines other than their default.
   paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS], "etcd/etcdctl."),
   zab: onEngine("zab", ETCD_CLIENTS, "etcd/etcd3."),
   raft: onEngine("raft", [...ZOOKEEPER_CLIENTS, "node-zookeeper."], "node-zookeeper."),
   "newest-node": { kind: "long", only: ["package/package."], env: withNewestNode, sample: {} },
-  // Its data is not in this repository: see tests/README.md.
+  // This suite's data is not in this repository: see tests/README.md.
   "execution-apis": { kind: "external", only: ["execution-apis"], isOnRequest: true },
 };
 
@@ -145,7 +150,7 @@ function chosenSuites() {
       env,
       atOnce,
     } = { ...SUITES[name], ...(sample && SUITES[name].sample) };
-    // A file that is renamed must not leave its suite unnoticed.
+    // Fail if a filter matches nothing, so that a renamed file cannot silently drop out of its suite.
     const stale = [...only, ...except].find((filter) => testFiles([kind], [filter]).length === 0);
     if (stale !== undefined) fail(`suite ${name}: no test matches ${stale}`);
     return { name, files: testFiles([kind], only, except), env, atOnce };
@@ -157,7 +162,10 @@ function onEngine(engine, only, sampled) {
   return { kind: "clients", only, env, atOnce: 2, sample: { only: [sampled] } };
 }
 
-/** The tests of the packed package take `node` and `npm` from the PATH. */
+/**
+ * Returns a PATH that starts with the newest Node, because the tests of the packed package take `node` and `npm` from
+ * the PATH.
+ */
 async function withNewestNode() {
   const { peerFile } = await import("../testkit/dist/peers/installed.js");
   return { PATH: [peerFile("node", "env/bin"), process.env.PATH].join(path.delimiter) };

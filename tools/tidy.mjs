@@ -62,7 +62,7 @@ const LAYERS = {
     "runtime/service",
   ],
   "services/*": ["kernel", "lab", "protocols/*", "runtime/*"],
-  // Its key spaces are stores of etcd.
+  // The transaction service's key spaces are etcd stores.
   "services/transactions": ["kernel", "lab", "protocols/*", "runtime/*", "services/etcd"],
   "runtime/http": ["runtime/net"],
   "apps/server": ["protocols/consensus", "runtime/*", "services/*", "apps/web"],
@@ -74,9 +74,9 @@ const LAYERS = {
     "protocols/gossip",
     "lab",
     "specs",
-    // The status page has the types of its views.
+    // The status page imports the types of its views from here.
     "runtime/service",
-    // The lab shows its simulation (without-node.mjs).
+    // The lab page runs a simulation of this service (see without-node.mjs).
     "services/zookeeper",
   ],
   "apps/cli": [

@@ -6,7 +6,7 @@
 import { isBuiltin } from "node:module";
 import path from "node:path";
 
-/** Other code that imports a module of Node does not build. */
+/** The packages that may import Node's modules. Such an import anywhere else fails the page's build. */
 const IMPORTERS = [
   "services/zookeeper",
   "runtime/host",

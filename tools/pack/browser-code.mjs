@@ -11,7 +11,7 @@ import { build } from "esbuild";
 import { PUBLIC, SITE_BUILD } from "../site.mjs";
 import { replaced, statementsOf } from "./syntax.mjs";
 
-/** Returns the source files. */
+/** Writes the browser code into `directory`, and returns the source files that went into it. */
 export async function writeBrowserCode(directory, entries) {
   const portable = entries.filter(({ isPortable }) => isPortable);
   const libraries = Object.fromEntries(
@@ -27,7 +27,7 @@ export async function writeBrowserCode(directory, entries) {
     write: false,
   });
   const isOfLibrary = importedBy(metafile.outputs, Object.values(libraries));
-  // Only nodes and `quorate lab` read these.
+  // Files that belong only to the web page are stored compressed, because only nodes and `quorate lab` read them.
   const compress = (file, text) => writeFileSync(`${file}.gz`, gzipSync(text, { level: 9 }));
   mkdirSync(directory, { recursive: true });
   for (const name of readdirSync(PUBLIC)) {
@@ -41,7 +41,10 @@ export async function writeBrowserCode(directory, entries) {
   return Object.keys(metafile.inputs);
 }
 
-/** Only Node 20 lacks a WebSocket of its own. */
+/**
+ * An esbuild plugin that leaves out the `ws` package. Only Node 20 needs it, because other runtimes have a built-in
+ * WebSocket.
+ */
 function withoutWs({ onResolve, onLoad }) {
   onResolve({ filter: /^ws$/ }, () => ({ path: "ws", namespace: "absent" }));
   onLoad({ filter: /^ws$/, namespace: "absent" }, () => ({
@@ -49,7 +52,10 @@ function withoutWs({ onResolve, onLoad }) {
   }));
 }
 
-/** Returns a test for the files that the entry points with these sources import. */
+/**
+ * Returns a predicate that tells whether an output file is one of the entry points with these sources, or is imported
+ * by one.
+ */
 function importedBy(outputs, sources) {
   const isEntry = (file) => sources.includes(path.normalize(outputs[file].entryPoint ?? ""));
   const files = new Set(Object.keys(outputs).filter(isEntry));
@@ -59,8 +65,9 @@ function importedBy(outputs, sources) {
 }
 
 /**
- * The workspaces declare that their modules have no side effects. A chunk has many modules, so here each variable says so:
- * otherwise bundlers keep every codec and every frozen table, with all that they refer to.
+ * Marks each top-level variable's initializer as pure, so that users' bundlers can drop the unused ones. The workspaces
+ * declare their modules free of side effects, but a chunk merges many modules. Without the marks, bundlers would keep
+ * every codec and frozen table, with everything that they refer to.
  */
 function markedPure(file, text) {
   const values = statementsOf(file, text).flatMap(({ declarations = [] }) => {

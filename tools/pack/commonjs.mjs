@@ -10,8 +10,11 @@ import hostGlobals from "./host-globals.cjs";
 import { replaced, statementsOf } from "./syntax.mjs";
 
 /**
- * @param isProgram - No other file imports the chunk, so it may use `await` at its top level.
- * @param shared - The exported names of each chunk that is no entry point, by its file name. Such a chunk exports a list.
+ * Converts one chunk to CommonJS.
+ *
+ * @param isProgram - Whether the chunk is a program. No other file imports a program, so it may use top-level `await`.
+ * @param shared - The exported names of each chunk that is not an entry point, keyed by file name. Such a chunk exports
+ *   an array.
  */
 export function toCommonJs(file, text, isProgram, shared) {
   if (text.includes("__esm(")) throw new Error(`${file}: CommonJS requires a bundled ES module`);
@@ -36,7 +39,7 @@ export function toCommonJs(file, text, isProgram, shared) {
   const [, shebang = "", body] = /^(#![^\n]*\n)?(.*)$/s.exec(replaced(text, changes));
   const code = body
     .replaceAll(/\bimport\("([^"]+)"\)/g, (_, name) => `Promise.resolve().then(()=>${load(name)})`)
-    // Bundled CommonJS packages load Node's modules like this.
+    // Bundled CommonJS packages load Node's built-in modules through esbuild's `__require`.
     .replaceAll(/\b__require\("([^"]+)"\)/g, (call, name) => (isBuiltin(name) ? load(name) : call))
     .replaceAll("Date.now()", "realDateNow()")
     .replaceAll(/\binstanceof Error\b/g, "instanceof AnyError")
@@ -46,7 +49,7 @@ export function toCommonJs(file, text, isProgram, shared) {
   if (declaredIn(statements).has("module")) throw new Error(`${file} declares the name module`);
   const locals = new Map(exported.map((each) => [each.exported.name, each.local.name]));
   const list = shared.get(path.basename(file))?.map((name) => locals.get(name));
-  // Node finds the names for `import` only in this form.
+  // Node only detects a CommonJS module's named exports for `import` if they are written as such an object literal.
   const object = `{${Array.from(locals, (pair) => pair.join(":")).join()}}`;
   return `${start}${code};module.exports=${list === undefined ? object : `[${list.join()}]`};`;
 }
@@ -77,12 +80,16 @@ function importText({ source, specifiers }, shared) {
   return patterns.map((pattern) => `const ${pattern}=${loaded};`).join("") || `${loaded};`;
 }
 
-/** An expression for a module that also works in a user's bundle. */
+/**
+ * Returns the source of an expression that loads a module, in a way that still works after a user has bundled the
+ * package.
+ */
 function load(name) {
-  // A bundle that is an ES module has no `require` for them.
+  // Avoid `require` for built-in modules, because a user's bundle has none if it is an ES module.
   if (isBuiltin(name)) return `globalThis.process.getBuiltinModule("${name}")`;
   if (name.startsWith(".")) return `require("${name}")`;
-  // An optional peer. Bundlers accept its absence within `try`. The code of the error is that of `import`.
+  // Anything else is an optional peer dependency. Bundlers tolerate a missing package inside `try`, and we change the
+  // error's code to the one that `import` would give.
   const rethrow = 'if(e.code==="MODULE_NOT_FOUND")e.code="ERR_MODULE_NOT_FOUND";throw e';
   return `(()=>{try{return require("${name}")}catch(e){${rethrow}}})()`;
 }

@@ -1,7 +1,7 @@
 /** The licences of the packages that a bundle contains. Packages with the same terms share one copy, below their copyright lines. */
 import { readdirSync, readFileSync } from "node:fs";
 
-/** The title of a licence, and the holders of the copyright. */
+/** Matches the lines that differ between copies of one licence: its title and its copyright lines. */
 const OWN_LINES = /^[ \t#(]*((The )?(MIT|ISC) Licen[cs]e.*|Copyright (\(c\)|©|\d).*)$/gim;
 
 /**
@@ -32,11 +32,11 @@ function noticeOf(directory) {
     .map(read)
     .join("\n\n")
     .replaceAll(/^ +/gm, "");
-  // Of a choice between BSD and the GPL, we take BSD.
+  // If a package offers a choice between BSD and the GPL, we choose BSD.
   const hasChoice = /BSD.* OR GPL/.test(license);
   const text = hasChoice ? whole.split(/^GNU GENERAL PUBLIC LICENSE$/m)[0].trim() : whole;
   if (license === undefined && text === "") throw new Error(`${name} has no licence`);
-  // A file with several licences stays whole, so that each keeps its holders.
+  // A long file may contain several licences. It is kept whole, so that each licence stays with its copyright holders.
   const own = text.length < 1500 ? (text.match(OWN_LINES) ?? []) : [];
   const head = [`${name} ${version}: ${license ?? "see below"}`, ...own].join("\n");
   return { head, terms: own.length === 0 ? text : text.replaceAll(OWN_LINES, "").trim() };

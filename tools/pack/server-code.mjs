@@ -12,11 +12,18 @@ import { walk, workspaces } from "../workspaces.mjs";
 import { toCommonJs } from "./commonjs.mjs";
 import { inShortLines } from "./syntax.mjs";
 
-/** The names of classes appear in users' output, and esbuild changes those that occur twice. */
+/**
+ * Code that resets the `name` of each exported class and function. These names appear in users' output, and esbuild
+ * renames those that occur twice.
+ */
 const RESTORE_NAMES =
   'for(const[value,each]of Object.entries(module.exports))if(typeof each==="function")Object.defineProperty(each,"name",{value});';
 
-/** Returns the source files. @param external - Names of the packages that are not bundled. */
+/**
+ * Writes the server code into `directory`, and returns the source files that went into it.
+ *
+ * @param external - Names of the packages that are not bundled.
+ */
 export async function writeServerCode(directory, entries, external, version) {
   const libraries = Object.fromEntries(entries.map(({ name, code }) => [name, code]));
   const programs = {
@@ -25,7 +32,7 @@ export async function writeServerCode(directory, entries, external, version) {
     "node-worker": "package/bin/node-worker.mjs",
   };
   const { metafile, outputFiles } = await build({
-    // esbuild starts in the folder of the caller.
+    // Set this explicitly, because esbuild would otherwise use the directory from which the script was started.
     absWorkingDir: process.cwd(),
     entryPoints: { ...libraries, ...programs },
     outdir: directory,
@@ -36,7 +43,7 @@ export async function writeServerCode(directory, entries, external, version) {
     platform: "node",
     target: "node20.19",
     minifySyntax: true,
-    // See THIRD-PARTY-LICENSES.
+    // Licence comments are dropped, because THIRD-PARTY-LICENSES has the licences.
     legalComments: "none",
     external: external.flatMap((name) => [name, `${name}/*`]),
     plugins: [{ name: "quorate", setup: (hooks) => flatten(hooks, programs, version) }],
@@ -68,17 +75,20 @@ function threads() {
   return Object.fromEntries(workers.map((file) => [path.basename(file, ".ts"), compiled(file)]));
 }
 
-/** All files that modules locate by their own URL are in one folder. */
+/**
+ * An esbuild plugin that adapts the modules to the package's flat layout. Files that a module locates relative to its
+ * own URL, such as workers, all end up in one folder.
+ */
 function flatten({ onLoad }, programs, version) {
   onLoad({ filter: /\.m?js$/ }, ({ path: file }) => {
-    // prom-client uses it only for exemplars, which are off.
+    // Leave out OpenTelemetry, which prom-client uses only for exemplars. We do not enable those.
     if (file.includes(path.normalize("@opentelemetry/api")))
       return { contents: "module.exports={};" };
     if (file.includes("node_modules")) return undefined;
     if (file.endsWith(path.normalize("server/dist/version.js"))) {
       return { contents: `export const version = () => ${JSON.stringify(version)};` };
     }
-    // Only a clone has these bundles.
+    // Disable the loader for the startup bundles (tools/bundle.mjs), which exist only in a clone.
     if (file.endsWith(path.normalize("cli/bin/bundle.mjs"))) {
       return { contents: "export const loadBundle = () => undefined;" };
     }
@@ -99,6 +109,6 @@ function minified(file, text) {
     mangle: { toplevel: true, keepNames },
   });
   if (errors.length > 0) throw new Error(`${file}: ${errors[0].message}`);
-  // Node prints the whole line of an uncaught error.
+  // Break the code into short lines, because Node prints the whole source line of an uncaught error.
   return inShortLines(file, code);
 }

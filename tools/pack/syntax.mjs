@@ -8,7 +8,11 @@ export function statementsOf(file, text) {
   return program.body;
 }
 
-/** @param changes - Pairs of a node and its new text, in the order of the text. */
+/**
+ * Returns the text with some syntax nodes replaced.
+ *
+ * @param changes - Pairs of a node and its new text, in source order.
+ */
 export function replaced(text, changes) {
   let result = "";
   let at = 0;

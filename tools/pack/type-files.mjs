@@ -21,7 +21,8 @@ export function writeTypeFiles(directory, entries, peers) {
       text.replaceAll(/^(?: {4})+/gm, (all) => "\t".repeat(all.length / 4)),
     );
   }
-  // An ES module needs types that are one, too. Those behind it can be of either kind.
+  // The browser entry points are ES modules, so their types must be `.d.mts` files. The files that these re-export may
+  // be of either kind.
   for (const { name } of entries.filter(({ isPortable }) => isPortable)) {
     writeFileSync(path.join(directory, `${name}.d.mts`), `export * from "./${name}.js";\n`);
   }
@@ -31,7 +32,7 @@ class TypeFiles {
   constructor(entries, peers) {
     this.entries = entries;
     this.peers = peers;
-    /** The parts of each file that was read. */
+    /** The parsed parts of each file that was read so far. A part declares, imports or exports one name. */
     this.parts = new Map();
     this.packages = new Map(
       workspaces().map((workspace) => {
@@ -46,7 +47,10 @@ class TypeFiles {
     for (const { name, isExported } of this.read(file)) if (isExported) this.keep(file, name);
   }
 
-  /** Keeps the parts that declare a name, and all that they refer to. Other words have no effect. */
+  /**
+   * Marks the parts that declare `name` as kept, along with everything that they refer to. A word that no part declares
+   * is ignored.
+   */
   keep(file, name) {
     for (const part of this.read(file)) {
       if (part.name !== name || part.isKept) continue;
@@ -67,7 +71,7 @@ class TypeFiles {
   texts() {
     return Array.from(this.parts, ([file, parts]) => {
       const kept = parts.filter(({ isKept }) => isKept).map((part) => this.textOf(file, part));
-      // Without it, a file of declarations exports all of them.
+      // Append `export {}`, because a declaration file without it would export all of its declarations.
       return [this.placeOf(file), withJoinedImports([...kept, "export {};\n"].join("\n"))];
     });
   }
@@ -85,7 +89,7 @@ class TypeFiles {
         return `${before}"${place.startsWith(".") ? "" : "./"}${place.replace(/\.d\.ts$/, ".js")}"`;
       },
     );
-    // Without the package its types are `any`.
+    // If the user has not installed the optional peer, the error is suppressed and its types become `any`.
     return this.isPeer(from) ? `// @ts-ignore: optional\n${relative}` : relative;
   }
 
@@ -137,7 +141,10 @@ function partsOf(file) {
   });
 }
 
-/** A class loses its private and protected members with their comments, and so the types that only these refer to. */
+/**
+ * Returns a declaration's text. A class is stripped of its private and protected members and their comments, so the
+ * types that only those members use are not kept either.
+ */
 function publicText(text, { start, end }, { type, body }) {
   if (type !== "ClassDeclaration") return text.slice(start, end);
   const members = body.body.flatMap((member, i, all) => {

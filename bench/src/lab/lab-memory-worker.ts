@@ -135,5 +135,5 @@ function replicas(): { readonly steps: number; step(): boolean } {
   };
 }
 
-const job = JSON.parse(process.argv[2] ?? "") as MemoryJob; // The output is parsed by `memoryOf`.
+const job = JSON.parse(process.argv[2] ?? "") as MemoryJob; // `memoryOf` passes the job as JSON.
 console.log(JSON.stringify(measure(job)));

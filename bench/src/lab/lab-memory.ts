@@ -80,5 +80,5 @@ export function memoryOf(job: MemoryJob): readonly number[] {
     { encoding: "utf8" },
   );
   if (status !== 0) throw new Error(`${workloadText(job.workload)}: ${stderr}`);
-  return JSON.parse(stdout) as number[]; // The output of the worker.
+  return JSON.parse(stdout) as number[]; // The worker prints an array of byte counts.
 }

@@ -112,5 +112,5 @@ export class ActiveFaults {
 
 /** The entries of a record with known keys. */
 function entries<K extends string, T>(record: { readonly [key in K]: T }): readonly [K, T][] {
-  return Object.entries(record) as [K, T][]; // The keys are those of the literal.
+  return Object.entries(record) as [K, T][]; // The record is an object literal, so it has only keys of type `K`.
 }

@@ -88,7 +88,7 @@ export class Disk<R> {
 
   /** Replaces all records up to `position` by `replacement`. */
   replace(replacement: readonly R[], position: Position): void {
-    if (position < this.base) return; // A later checkpoint was completed earlier (K7).
+    if (position < this.base) return; // A newer checkpoint has already completed, so this one is obsolete (K7).
     this.records.splice(0, position - this.base);
     this.base = position;
     this.checkpointed = replacement;

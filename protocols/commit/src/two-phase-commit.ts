@@ -94,7 +94,7 @@ export class TwoPhaseCommit extends CommitNode {
   /** The coordinator answers with the recorded outcome, or else with the presumed one (commit-C3). */
   protected override onInquire(ctx: Ctx, from: NodeId, tx: TxId): void {
     if (parseTxId(tx)!.coordinator !== ctx.self) return super.onInquire(ctx, from, tx);
-    if (this.polls.has(tx)) return; // Undecided; the participant will ask again.
+    if (this.polls.has(tx)) return; // The transaction is still undecided. The participant will ask again.
     const presumed = this.presumption === "commit" ? "committed" : "aborted";
     const outcome = this.announcements.get(tx)?.outcome ?? presumed;
     ctx.send(from, { type: "decide", tx, outcome });

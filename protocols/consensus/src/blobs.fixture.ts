@@ -30,7 +30,7 @@ export class Blobs implements StateMachine<number> {
   }
 
   install(state: SnapshotSink): void {
-    this.blobs = (state as Sink).blobs; // `receive` has created it.
+    this.blobs = (state as Sink).blobs; // `receive` created this state as a `Sink`.
   }
 
   digest(): number {

@@ -92,7 +92,7 @@ export class SimulatedGroup {
     const result: { length: number | undefined } = { length: undefined };
     this.simulation.request(node, { type: "read", level }, ({ type }) => {
       if (type !== "readable") return;
-      const { commands } = this.at(node).machine as Journal; // Every member was created with one.
+      const { commands } = this.at(node).machine as Journal; // Every member's state machine is a `Journal`.
       result.length = commands.length;
       onRead?.(commands);
     });

@@ -1,6 +1,7 @@
 /**
- * Random requests of two ZooKeeper sessions, below a new root. Consecutive requests of a session are pipelined. An answer
- * includes the watch events that arrived before it, and names a zxid by the request that first returned it.
+ * Generates and plays random requests from two ZooKeeper sessions, under a fresh root znode. A session's consecutive
+ * requests are pipelined. Each response includes the watch events that arrived before it. A zxid is replaced by the
+ * request that first returned it, so that servers can be compared.
  */
 
 import { randomUUID } from "node:crypto";
@@ -23,7 +24,8 @@ export const zookeeper: Protocol<Request> = {
     const calls = new Calls(dice, theme);
     let session = 0;
     return [...calls.first(), ...dice.list(20, 60, () => calls.next())].map((call) => {
-      // ZooKeeper checks quotas against the writes that are committed, so these are not pipelined.
+      // In quota cases, switch sessions after every request so that nothing is pipelined. ZooKeeper checks quotas only
+      // against committed writes.
       if (theme === "quotas" || dice.below(5) === 0) session = 1 - session;
       return [session, call];
     });
@@ -73,7 +75,7 @@ async function open(endpoint: string, number: number, session?: zk.SessionKey) {
     sessionMs: 30_000,
     timeoutMs: 30_000,
     lastZxid: 0,
-    // Replies arrive through promises, so events take the same queue.
+    // Replies are delivered through promises, so put events on the same microtask queue to keep both in order.
     onEvent: (path, type) => queueMicrotask(() => events.push(`${type} ${path}`)),
     onClose,
   });
@@ -87,7 +89,7 @@ function encode(root: string, call: Exclude<Call, readonly ["close"]>): zk.Opera
   }
   const rooted = (text: string): string => text.replace(ROOT, root);
   return zk.operation(OPS[name], (out) => {
-    // Only the two calls above have others.
+    // The cast is safe because only the two calls handled above have fields of other types.
     for (const field of fields as Field[]) {
       if (field === null) out.binary(undefined);
       else if (typeof field === "string") out.text(rooted(field));

@@ -1,4 +1,7 @@
-/** Applications on the service documents, from the packed package. They share that and a PostgreSQL server. */
+/**
+ * Runs whole applications on the documents service, installed from the packed npm package. The tests share that
+ * installation and one PostgreSQL server.
+ */
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";

@@ -14,7 +14,7 @@ import { type InstalledPackage, ROOT } from "../package/installed-package.ts";
 export class Application extends Servers<string> {
   private readonly variables: Variables;
 
-  /** @param peer - Its name in `tools/peers.sh`. */
+  /** @param peer - The name, in `tools/peers.sh`, of the third-party packages that the application needs. */
   constructor(t: TestContext, installed: InstalledPackage, peer: string, databaseUrl: string) {
     super();
     atEnd(t, () => this.stop());

@@ -14,7 +14,7 @@ import { servePage } from "../web/served-page.ts";
 const PAGE = `<!doctype html><style>.ProseMirror { white-space: pre-wrap; }</style>
 <div id="code"></div><div id="prose"></div><script src="/page.js"></script>`;
 
-/** Each types letters of its own, so that the test can tell them apart. */
+/** The simulated people. Each types a different set of letters, so that the test can tell who typed what. */
 const PEOPLE = [
   { client: "y-websocket", letters: "abcdefg" },
   { client: "hocuspocus", letters: "hijklmn" },
@@ -38,7 +38,7 @@ async function openPages(t: TestContext, cluster: Cluster): Promise<readonly Pag
     PEOPLE.map(async ({ client }, index) => {
       const context = await browser.newContext();
       const page = await context.newPage();
-      // The machine may be busy, and nothing here depends on the time.
+      // Use a generous timeout, because the machine may be busy and this test does not measure time.
       page.setDefaultTimeout(4 * DEADLINE_MS);
       page.on("pageerror", (error) => assert.fail(`${client}: ${error.stack}`));
       const own = [...NAMES.slice(index), ...NAMES.slice(0, index)];
@@ -50,7 +50,7 @@ async function openPages(t: TestContext, cluster: Cluster): Promise<readonly Pag
 }
 
 function shownBy(page: Page): Promise<Shown> {
-  // The page defines the function.
+  // `shown` is a global function that editor-page.mjs defines.
   return page.evaluate("shown()");
 }
 

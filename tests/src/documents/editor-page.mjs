@@ -1,6 +1,6 @@
 /**
- * A page with two editors on one document: CodeMirror for plain text, ProseMirror for rich text. The address tells by
- * which client it is connected, and to which nodes.
+ * A test page with two editors on one document: CodeMirror for plain text and ProseMirror for rich text. The URL's
+ * query string selects the client library and the nodes to connect to.
  */
 
 import { HocuspocusProvider } from "@hocuspocus/provider";

@@ -1,4 +1,4 @@
-/** `examples/editor` as its README runs it: three copies, and people in real browsers. */
+/** Runs `examples/editor` as its README describes, with three instances and with users in real browsers. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -96,7 +96,7 @@ export async function useExample(t: TestContext, application: Application): Prom
 
 async function logIn(browser: Browser, url: string, user: string): Promise<Page> {
   const page = await (await browser.newContext()).newPage();
-  // The machine may be busy, and nothing here depends on the time.
+  // Use a generous timeout, because the machine may be busy and this test does not measure time.
   page.setDefaultTimeout(2 * DEADLINE_MS);
   page.on("pageerror", (error) => assert.fail(`${user}: ${error.stack}`));
   await page.goto(url);

@@ -72,7 +72,7 @@ export async function moveAndReturn(
   const [ann, guest] = [open("a"), open("g")];
   prosemirrorJSONToYXmlFragment(schema, CONTENT.toJSON(), ann.fragment);
   let title = "Menu";
-  /** What the application does, on either server. */
+  /** Exercises the application. The same steps run against both servers. */
   const work = async (word: string): Promise<void> => {
     const [bob, stranger] = [open("b"), open("x")];
     await until(() => bob.shows(title) && stranger.isRefused());
@@ -144,7 +144,7 @@ function connect(t: TestContext, url: string, token: string) {
   };
 }
 
-/** The payloads with a valid signature. */
+/** Starts a webhook receiver. The returned list collects the payloads that arrive with a valid signature. */
 async function receiveWebhook(t: TestContext, host: string): Promise<readonly Payload[]> {
   const received: Payload[] = [];
   const server = createServer((request, response) => {

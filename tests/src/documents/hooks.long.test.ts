@@ -38,7 +38,7 @@ async function folder(t: TestContext): Promise<string> {
   return directory;
 }
 
-/** Serves the hooks. Resolves to the flags for nodes. */
+/** Starts an HTTP server for the hooks, and resolves to the flags that make nodes call it. */
 async function serve(t: TestContext, hooks: Hooks): Promise<readonly string[]> {
   const server = createServer(hookHandler(hooks, KEY)).listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -82,7 +82,7 @@ test("a cluster loads once, revokes on all nodes, and delivers after an outage a
     assert.match(revoked.stdout, /revoked/, revoked.stderr);
     for (const { text } of anns) text.insert(0, "spam");
     await until(() => anns.every(({ copy }) => copy.status === "refused"));
-    // The answer comes before the node has read the update.
+    // The node refuses this oversized update before it has read all of it.
     await assert.rejects(content.apply("letter", new Uint8Array(20 << 20)), { code: "refused" });
 
     await cluster.process(await cluster.leader()).killed();

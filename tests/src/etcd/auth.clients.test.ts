@@ -125,7 +125,7 @@ test("a JSON web token is valid for an etcd with the same key, and the other way
           const client = clientOf(cluster, "ann", "pw");
           assert.equal(await client.get("ann/1").string(), "");
           await new Etcdctl(ours).do(["role", "add", "other", "--user", "root:secret"]);
-          // Clients recognize the error by these words.
+          // The exact wording matters, because clients recognize the error by it.
           await assert.rejects(client.get("ann/1").string(), /revision of auth store is old/);
           client.close();
         },

@@ -23,7 +23,7 @@ const WAYS: Readonly<Record<string, Save>> = {
   },
 };
 
-/** Saves a file while four clients write. Returns the keys that were acknowledged before it began. */
+/** Saves a backup while four clients write. Returns the keys that were acknowledged before the backup began. */
 async function saveDuringWrites(cluster: Cluster, save: Save, file: string): Promise<string[]> {
   const leader = await cluster.leader();
   const [follower, other] = cluster.others(leader);

@@ -14,7 +14,7 @@ import { type Program } from "@quorate/testkit/programs";
 import { until, within } from "@quorate/testkit/wait";
 import { Etcd3 } from "etcd3";
 
-/** More than 32 bits. */
+/** The amount by which the revision is bumped. It deliberately exceeds 32 bits. */
 const AMOUNT = 5_000_000_000;
 const BUMP = ["--bump-revision", String(AMOUNT)];
 /** Offset of the port of the first key space. */
@@ -36,8 +36,8 @@ function restore(cluster: Cluster, name: NodeName, file: string, more: readonly 
 }
 
 /**
- * Starts a watch of `key`, waits until it has received a write that the next cluster lacks, and pauses it. etcdctl requires
- * a leader, so it would exit if it reconnected before the election.
+ * Starts a watch on `key`, waits until it has received a write that the restored cluster will lack, and pauses it. The
+ * pause is needed because etcdctl requires a leader, and would exit if it reconnected before the election.
  */
 async function watchLostWrite(t: TestContext, etcdctl: Etcdctl): Promise<Program> {
   const watch = etcdctl.talk("watch", "key", "--rev=1");
@@ -122,7 +122,8 @@ test("after a recovery with --bump-revision, a resumed watch gets an error", (t)
     const survivor = new Etcdctl(cluster.etcd("n1"));
     await assertKept(survivor, 2 + AMOUNT);
 
-    // No key has the new revision, and etcd still continues from it.
+    // Even though no key has the bumped revision, a real etcd that is restored from this snapshot continues from that
+    // revision.
     const file = path.join(cluster.directory, "to-etcd");
     await survivor.do(["snapshot", "save", file]);
     await withRealEtcd((endpoint) => assertKept(new Etcdctl(endpoint), 2 + AMOUNT), {

@@ -72,9 +72,12 @@ export async function agree(cluster: Cluster): Promise<void> {
   }
 }
 
-/** Calls the method by its gRPC name, since the client's own method is broken ("hashKV is not a function"). */
+/**
+ * Returns the hash of a member's keys up to a revision. It calls the gRPC method by name, because the client's own
+ * method is broken ("hashKV is not a function").
+ */
 export async function hashKv(client: Etcd3, revision: string, timeoutMs = 60_000): Promise<number> {
-  // The private function through which the client makes all calls.
+  // Reach into the client for the private function through which it makes all calls.
   const { client: calls } = client.maintenance as unknown as {
     readonly client: ICallable<unknown>;
   };

@@ -21,10 +21,14 @@ const once: Policy = {
   execute: async (call) => call({ signal: new AbortController().signal }),
 };
 
-/** Timeout of a call; its outcome is unknown then. */
+/** Timeout of a call. A call that times out has an unknown outcome. */
 const CALL_MS = 3000;
 
-/** @param endpoints - `host:port`; more than one only in tests of the client's own failover. */
+/**
+ * Creates a client that does not retry.
+ *
+ * @param endpoints - `host:port` of a node. Pass several only to test the client's own failover.
+ */
 export function connect(...endpoints: readonly string[]): Etcd3 {
   return dial({ hosts: endpoints.map((endpoint) => `http://${endpoint}`) });
 }
@@ -44,7 +48,8 @@ function dial(options: Pick<IOptions, "hosts" | "credentials">): Etcd3 {
       "grpc.initial_reconnect_backoff_ms": 50,
       "grpc.min_reconnect_backoff_ms": 50,
       "grpc.max_reconnect_backoff_ms": 300,
-      // Without this, clients of one address in one process share a connection.
+      // Give each client its own connection. By default, gRPC shares one among a process's clients for the same
+      // address.
       "grpc.use_local_subchannel_pool": 1,
     },
     defaultCallOptions: ({ isStream }) => (isStream ? {} : { deadline: Date.now() + CALL_MS }),

@@ -61,7 +61,7 @@ async function mirror([first, , third]: Clients, cluster: Cluster): Promise<void
 
 async function disarm([first, second]: Clients, cluster: Cluster): Promise<void> {
   const alarms = (etcdctl: Etcdctl): Promise<string> => etcdctl.do(["alarm", "list"]);
-  // etcdctl has no command that raises an alarm.
+  // Raise the alarm through the JSON gateway, because etcdctl has no command for that.
   const body = JSON.stringify({ action: "ACTIVATE", memberID: "7", alarm: "NOSPACE" });
   const url = `http://${cluster.etcd("n3")}/v3/maintenance/alarm`;
   assert.equal((await fetch(url, { method: "POST", body })).status, 200);
@@ -89,6 +89,6 @@ test("etcdctl with three members", (t) =>
     await t.test("elect makes the next candidate the leader", () => elect(clients));
     await t.test("make-mirror copies keys and their changes", () => mirror(clients, cluster));
     await t.test("alarm disarm admits writes again", () => disarm(clients, cluster));
-    // The last one, since it enables authentication.
+    // This subtest must come last, because it enables authentication.
     await t.test("user passwd replaces the password", () => passwd(clients));
   }));

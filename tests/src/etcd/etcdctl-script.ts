@@ -175,7 +175,7 @@ export const SCRIPT: readonly Step[] = [
   step("get a --rev 5"),
   step("get a --rev 12"),
   step("compaction 20 --physical"),
-  // Not 12: etcd 3.5 keeps the hashes of its latest compactions.
+  // Avoid revision 12, which was compacted: etcd 3.5 caches the hashes of its latest compactions.
   step("endpoint hashkv --rev 11"),
   step("endpoint hashkv --rev 99"),
   step("endpoint health"),

@@ -56,8 +56,7 @@ test("etcdctl works with the majority while the leader is partitioned", () =>
     const leader = await cluster.leader();
     const others = cluster.others(leader);
     const etcdctl = new Etcdctl(...others.map((name) => cluster.etcd(name)));
-    // From the first revision on, so that the order in which the two programs start does not
-    // matter.
+    // Watch from the first revision, so that it does not matter whether the watch or the put starts first.
     const first = ["watch", "key/", "--prefix", "--rev=1"];
     const watching = new Etcdctl(cluster.etcd(leader)).talk(...first);
     await etcdctl.do(["put", "key/before", "1"]);

@@ -1,4 +1,7 @@
-/** Clients end their watches if the id of the cluster changes, and name members by their ids. */
+/**
+ * Tests the ids of the cluster and its members. They matter because clients cancel their watches if the cluster's id
+ * changes, and refer to members by id.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

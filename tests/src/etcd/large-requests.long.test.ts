@@ -46,7 +46,7 @@ async function terms(cluster: Cluster): Promise<readonly number[]> {
 }
 
 test("concurrent lists of 60 MB from all members cause no election, and puts continue", () =>
-  // The timeout is far above the pauses of a busy machine.
+  // Set the election timeout far above the pauses that a busy machine causes.
   withCluster({ services: "etcd", flags: ["--election-ms", "2000"] }, async (cluster) => {
     const leader = await cluster.leader();
     const client = new Etcd3({ hosts: `http://${cluster.etcd(leader)}` });

@@ -25,13 +25,13 @@ import { Load } from "./load.ts";
 
 const STATE_MB = Number(process.env["QUORATE_STATE_MB"] ?? 40);
 const STATE_BYTES = STATE_MB * 1e6;
-/** A long run has slower clients, which keeps its history short. */
+/** The clients' pause between requests. It grows with the state's size, which keeps the history of a long run short. */
 const THINK_MS = 20 + STATE_MB / 20;
 const MEMORY_MB = 1000;
 const WINDOW_BYTES = 16 << 20;
-/** For work that reads the whole state. */
+/** Deadline for operations that read the whole state. */
 const LONG_MS = 2 * DEADLINE_MS + 300 * STATE_MB;
-/** The values would exceed the quota on memory many times. */
+/** Quota flags. The memory quota is a small fraction of what the values would need in memory. */
 const QUOTAS = [
   "--quota-bytes",
   `${4 * STATE_BYTES}`,
@@ -44,7 +44,7 @@ async function gauge(cluster: Cluster, name: NodeName, metric: string): Promise<
   return Number(new RegExp(`^quorate_${metric}{group="etcd"} (.*)$`, "m").exec(text)?.[1]);
 }
 
-/** Replaces the leader by `n4`, and returns the members. */
+/** Replaces the leader with the new node `n4`, and returns the new list of members. */
 async function replaceLeader(cluster: Cluster): Promise<readonly NodeName[]> {
   const leader = await cluster.leader();
   const others = cluster.others(leader);
@@ -60,7 +60,10 @@ async function replaceLeader(cluster: Cluster): Promise<readonly NodeName[]> {
   return [...others, "n4"];
 }
 
-/** Reads a snapshot in etcd's format, and returns its length. `etcd3` would take 64 kB in each round trip. */
+/**
+ * Downloads a snapshot in etcd's format, and returns its length. It uses HTTP/2 directly, because `etcd3` would fetch
+ * only 64 kB per round trip.
+ */
 async function snapshotBytes(endpoint: string): Promise<number> {
   const session = http2.connect(`http://${endpoint}`, {
     settings: { initialWindowSize: WINDOW_BYTES },
@@ -81,7 +84,7 @@ async function snapshotBytes(endpoint: string): Promise<number> {
       "trailers",
       (trailers: http2.IncomingHttpHeaders) => (status = trailers["grpc-status"]),
     );
-    // An empty message.
+    // The request is an empty gRPC message, which is just the five-byte header.
     await once(stream.end(Buffer.alloc(5)), "close");
     assert.equal(status, "0");
     return bytes;

@@ -12,15 +12,15 @@ export const VALUE_BYTES = 10_000;
 const KEYS_PER_TXN = 100;
 const TXNS_AT_ONCE = 4;
 const CALL_MS = 120_000;
-/** A prime, so that the client visits keys all over the file. */
+/** The step from one overwritten key to the next. It is a prime, so that the client visits keys all over the file. */
 const STRIDE = 7919;
 
 export class LargeValues {
-  /** Overwrites that were acknowledged, and then read from another member. */
+  /** Number of overwrites that were acknowledged and then read back from another member. */
   overwrites = 0;
   private readonly keys: number;
   private readonly clients: readonly Etcd3[];
-  /** The keys with their second value. */
+  /** The keys that have been overwritten with their second value. */
   private readonly overwritten = new Set<number>();
   private calls = 0;
   private isStopped = false;
@@ -50,11 +50,11 @@ export class LargeValues {
   /** @param thinkMs - Pause after each overwrite. */
   start(thinkMs: number): void {
     this.loop = this.work(thinkMs);
-    // `moves` and `stop` report it.
+    // Avoid an unhandled rejection. `moves` and `stop` report the loop's error.
     this.loop.catch(() => {});
   }
 
-  /** Waits for further overwrites. */
+  /** Waits until `count` more overwrites have succeeded. */
   async moves(count: number): Promise<void> {
     const goal = this.overwrites + count;
     await Promise.race([
@@ -74,7 +74,8 @@ export class LargeValues {
 
   private async work(thinkMs: number): Promise<void> {
     while (!this.isStopped) {
-      // An attempt with an unknown outcome may take effect late, so a key has no third value.
+      // Every overwrite of a key stores the same second value, because an attempt with an unknown outcome may take
+      // effect late.
       const key = (this.overwrites * STRIDE) % this.keys;
       await this.call((client) => client.kv.put(pairOf(key, true)));
       this.overwritten.add(key);
@@ -88,7 +89,7 @@ export class LargeValues {
     }
   }
 
-  /** Tries one member after the other. */
+  /** Sends a request to one member after another, until one of them answers. */
   private call<T>(request: (client: Etcd3) => Promise<T>): Promise<T> {
     return until(
       "a member answers",

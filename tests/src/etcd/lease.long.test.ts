@@ -19,7 +19,7 @@ test("a lease expires with its keys after its time to live without a keep-alive,
       let renewed = 0;
       for (let round = 0; round < 3; round++) {
         await pause(1000);
-        // Measured before the request, since the servers start to count later.
+        // Take the time before sending the request, because the servers restart the lease's countdown later than that.
         renewed = performance.now();
         const { TTL } = await lease.keepaliveOnce();
         assert.equal(Number(TTL), ttl);

@@ -62,7 +62,7 @@ class Machine {
     assert.equal(await until(`${this.name} reads`, read), "key\nvalue\n");
   }
 
-  /** Its id, which scripts find by the name. */
+  /** Looks up this member's id by its name in `etcdctl member list`, as deployment scripts do. */
   async id(): Promise<string> {
     const list = await this.etcdctl.do(["member", "list"]);
     const [, id] = new RegExp(`^(\\w+), started, ${this.name}, `, "m").exec(list) ?? [];
@@ -70,7 +70,7 @@ class Machine {
     return id;
   }
 
-  /** The names in its list of members. */
+  /** Returns the member names that this member lists. */
   async names(): Promise<readonly string[]> {
     const lines = (await this.etcdctl.do(["member", "list"])).trim().split("\n");
     return lines.map((line) => line.split(", ")[2]!).toSorted();
@@ -85,12 +85,12 @@ class Machine {
     fs.rmSync(this.file("data/member"), { recursive: true });
   }
 
-  /** Deletes the addresses of the founders, which `quorate serve` does not store. */
+  /** Deletes the file with the founding members' addresses, which `quorate serve` does not write. */
   deleteAddresses(): void {
     fs.rmSync(this.file("data/member/cluster.json"));
   }
 
-  /** Moves the data to where `quorate serve` and earlier builds have it. */
+  /** Moves the data up from `data/member` to `data`, where `quorate serve` and earlier builds keep it. */
   moveDataUp(): void {
     fs.renameSync(this.file("data/member"), this.file("moved"));
     fs.rmdirSync(this.file("data"));
@@ -133,7 +133,7 @@ test("a removed member is added again with its name and certificate", async (t) 
     [a, b],
   ] as const) {
     const id = await leaves.id();
-    // The member that stays may not be a voter yet.
+    // Retry, because the remaining member may not be a voter yet.
     await until("it is removed", () => stays.etcdctl.do(["member", "remove", id]));
     await leaves.kill();
     leaves.wipe();
@@ -189,7 +189,7 @@ test("the last of three members forces a new cluster, which grows again", async 
   await a.hasData();
   assert.match(a.process!.stderr, /May be missing: .* only b and c stored/);
   assert.deepEqual(await a.names(), ["a"]);
-  // The flag is in settings that all machines share.
+  // The joining machines get the `FORCE` flag too, as they would if it were in settings that all machines share.
   const flags = [listOf(a, b, c), "--initial-cluster-state=existing", FORCE];
   for (const machine of [b, c]) {
     machine.wipe();
@@ -197,7 +197,7 @@ test("the last of three members forces a new cluster, which grows again", async 
     machine.start(...flags);
     await machine.hasData();
   }
-  // Only a voter can become the leader.
+  // Retry the transfer until `c` is a voter, because only a voter can become the leader.
   const id = await c.id();
   await until("c leads", () => a.etcdctl.do(["move-leader", id]));
   await a.kill();
@@ -252,7 +252,7 @@ test("a forced member without entries or addresses does not stop the others", as
   assert.equal(await a.process!.ended(), 75);
   assert.match(a.process!.stderr, /is refused, since a cluster with a leader runs on b/);
 
-  // The others reject the wiped founder, which leaves a directory without entries.
+  // The other members reject the wiped founder. Its failed start leaves a data directory without log entries.
   a.wipe();
   a.start(listOf(a, b, c));
   assert.equal(await a.process!.ended(), 1);

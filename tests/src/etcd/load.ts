@@ -30,7 +30,7 @@ function now(): number {
 type Answer = Parameters<Recorder["complete"]>[2];
 
 export interface LoadOptions {
-  /** Of all keys. */
+  /** A prefix for all keys that the load uses. */
   readonly prefix?: string;
   /** Pause between two requests of a client, which limits the length of the history. */
   readonly thinkMs?: number;
@@ -45,7 +45,7 @@ export class Load {
   private readonly clients: Etcd3[] = [];
   private readonly loops: Promise<void>[] = [];
   private stopping = false;
-  /** Values are unique, so that every read identifies its write. */
+  /** A counter that makes each written value unique, so that every read identifies the write that it saw. */
   private written = 0;
   /** Acknowledged keys of the client that writes each key once. */
   private readonly acknowledged: string[] = [];
@@ -104,7 +104,7 @@ export class Load {
     return this.judge();
   }
 
-  /** Asserts that the history so far is linearizable, without a request. */
+  /** Asserts that the history so far is linearizable. Sends no request to the cluster. */
   judge(): string {
     const history = this.recorder.history();
     fs.writeFileSync(path.join(this.cluster.directory, "etcd.jsonl"), this.recorder.text());

@@ -24,7 +24,10 @@ async function refusal(etcdctl: Etcdctl, ...args: readonly string[]): Promise<st
   return stderr.trim().split("\n").at(-1) ?? "";
 }
 
-/** etcdctl pads ids that begin with zeros with blanks. */
+/**
+ * Replaces member ids with `ID`. The pattern allows extra spaces, because etcdctl pads ids with spaces instead of
+ * leading zeros.
+ */
 function withoutIds(text: string): string {
   return text.replaceAll(/ +[\da-f]{10,16}\b/g, " ID");
 }
@@ -53,8 +56,8 @@ async function script(endpoint: string): Promise<readonly string[]> {
   }
   const moved = await etcdctl.do(["member", "update", id, "--peer-urls=http://127.0.0.1:9021"]);
   output.push(withoutIds(moved));
-  // etcd 3.4 no longer treats a member as a learner after an update of its URL. This bug is not
-  // reproduced.
+  // Leave out the learner column. etcd 3.4 stops treating a member as a learner after its URL is updated, and Quorate
+  // does not reproduce that bug.
   output.push(((await list(etcdctl)).find(([each]) => each === id) ?? []).slice(1, 5).join(", "));
   output.push(withoutIds(await etcdctl.do(["member", "remove", id])));
   output.push(await refusal(etcdctl, "remove", id));
@@ -71,7 +74,7 @@ test("member commands of etcdctl get the same responses as from a real etcd", ()
         output.map((text) =>
           text
             .replace(/ETCD_INITIAL_CLUSTER=.*\n/, "")
-            // etcd's message if a URL is added twice within one second.
+            // etcd uses this other message if the same URL is added twice within one second.
             .replace("member ID already exist", "Peer URLs already exists"),
         );
       assert.deepEqual(lines(ours), lines(theirs));
@@ -92,7 +95,7 @@ test("a member that etcdctl adds joins, is promoted, and replaces a removed one"
     const client = `http://${cluster.etcd("n4")}`;
     const started = (await list(etcdctl)).find(([each]) => each === id);
     assert.deepEqual(started, [id, "started", "n4", place, client, "true"]);
-    // etcd refuses this with "rpc not supported for learner".
+    // Quorate's learners serve this read, whereas etcd refuses it with "rpc not supported for learner".
     assert.equal(await new Etcdctl(cluster.etcd("n4")).do(["get", "before"]), "before\n1\n");
     await until("n4 is promoted", async () => {
       const { status, stderr } = await etcdctl.try(["member", "promote", id]);

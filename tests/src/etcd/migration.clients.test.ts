@@ -36,7 +36,7 @@ async function hashAt(etcdctl: Etcdctl, revision: number): Promise<number> {
   return HashKV?.hash ?? assert.fail("no hash");
 }
 
-/** Founds a cluster from a file in the directories of all nodes. */
+/** Restores a backup file into every node's data directory, which founds a new cluster. */
 async function restore(cluster: Cluster, file: string): Promise<void> {
   const members = NAMES.map((name) => `${name}=${cluster.peer(name)}`).join(",");
   for (const name of NAMES) {
@@ -44,7 +44,7 @@ async function restore(cluster: Cluster, file: string): Promise<void> {
     const place = ["--data-dir", cluster.dataDir(name), "--name", name, "--cluster", members];
     const { status, stdout, stderr } = await quorate("restore", file, ...place);
     assert.equal(status, 0, stderr);
-    // The advice must not put another port where the clients of etcd connect.
+    // The printed advice must keep the etcd API on the port to which etcd clients already connect.
     assert.match(stdout, /quorate etcd .*\n.* --peer-port \d+ --etcd-port /);
   }
 }

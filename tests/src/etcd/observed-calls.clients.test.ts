@@ -11,7 +11,7 @@ import { until, within } from "@quorate/testkit/wait";
 import { Etcd3, type IWatchResponse } from "etcd3";
 import { Keyv } from "keyv";
 
-/** Debian's python has the package; another python in the PATH may not. */
+/** Use Debian's Python, which has the client package. Another Python on the PATH may not. */
 const PYTHON = "/usr/bin/python3";
 
 /** Returns the id of a new lease, in hexadecimal. */
@@ -20,7 +20,10 @@ async function grant(etcdctl: Etcdctl, seconds: number): Promise<string> {
   return /lease (\w+) granted/.exec(granted)?.[1] ?? assert.fail(granted);
 }
 
-/** Calls the Lock service through the JSON gateway: the libraries have locks of their own. */
+/**
+ * Calls etcd's Lock service through the JSON gateway. Client libraries would not exercise it, because they implement
+ * their own locks.
+ */
 async function lock(endpoint: string, name: string, lease: string): Promise<string> {
   const body = JSON.stringify({ name: btoa(name), lease: String(BigInt(`0x${lease}`)) });
   const response = await fetch(`http://${endpoint}/v3/lock/lock`, { method: "POST", body });
@@ -39,7 +42,7 @@ async function countsOperations(endpoint: string): Promise<void> {
 
 async function refusesWatch(endpoint: string): Promise<void> {
   const client = new Etcd3({ hosts: `http://${endpoint}` });
-  // The watchers of the library do not show the fields of a refusal.
+  // Use a raw watch stream, because the library's watchers hide the fields of a refusal.
   const stream = await client.watchClient.watch();
   try {
     const responses: IWatchResponse[] = [];
@@ -138,7 +141,7 @@ test("clients of three members", { concurrency: true }, (t) =>
       return t.test(title, () => body(endpoint));
     };
     await check("the metrics count a put of etcdctl", countsOperations);
-    // These use different keys, and run while the lease of the first one expires.
+    // These checks use different keys, so they can run concurrently while the first one waits for its lease to expire.
     await Promise.all([
       check("a client gets no lock after its lease has expired", refusesExpiredLock),
       check("a refused watch has the id -1, and its stream stays usable", refusesWatch),

@@ -1,4 +1,6 @@
-/** What clients rely on, and often lose with other servers: see docs/guides/etcd.md. */
+/**
+ * Tests behaviour that etcd clients rely on and that other etcd-compatible servers often lack. See docs/guides/etcd.md.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -17,7 +19,7 @@ interface Breaking {
   readonly close: () => void;
 }
 
-/** Forwards connections to `endpoint`. The first `times` of them break after this many bytes of responses. */
+/** Starts a proxy to `endpoint` that breaks each of its first `times` connections after `bytes` bytes of responses. */
 async function breaking(endpoint: string, bytes: number, times = 1): Promise<Breaking> {
   const [host = "", port] = endpoint.split(":");
   let breaks = 0;
@@ -69,7 +71,7 @@ test("npm etcd3 gets every old change, though its connection breaks between them
       await until("all changes are seen", () => seen.size === count);
       assert.equal(proxy.breaks(), 1);
     } finally {
-      // A watcher that is left reconnects for ever.
+      // Cancel the watcher, because it would otherwise keep reconnecting forever.
       await watcher?.cancel();
       client.close();
       proxy.close();
@@ -87,7 +89,7 @@ test("npm etcd3 gets missed changes, though its connection breaks again after th
       watcher = await client.watch().prefix("missed/").create();
       watcher.on("connected", () => seen.push("connected"));
       watcher.on("put", ({ key }) => seen.push(key.toString()));
-      // Both breaks are within this event.
+      // This event is so large that the connection breaks both times while it is being delivered.
       await writer.put("missed/large").value("x".repeat(1_000_000));
       await writer.put("missed/small").value("x");
       await until("the connection has broken twice", () => proxy.breaks() === 2);
@@ -96,7 +98,7 @@ test("npm etcd3 gets missed changes, though its connection breaks again after th
       const keys = ["missed/large", "missed/small", "missed/last"];
       assert.deepEqual(seen, ["connected", "connected", ...keys]);
     } finally {
-      // A watcher that is left reconnects for ever.
+      // Cancel the watcher, because it would otherwise keep reconnecting forever.
       await watcher?.cancel();
       client.close();
       writer.close();
@@ -110,7 +112,7 @@ test("etcdctl continues to watch on the stream on which another watch was refuse
     for (const value of ["1", "2", "3"]) await etcdctl.do(["put", "old", value]);
     await etcdctl.do(["compact", "3"]);
     const watcher = etcdctl.talk("watch", "-i");
-    // etcdctl closes a stream without watchers, and would open another one.
+    // Keep one valid watch on the stream. etcdctl closes a stream that has no watchers, and would then open a new one.
     watcher.write("watch old --rev=4\n");
     await watcher.prints(/^PUT\nold\n3$/m);
     watcher.write("watch old --rev=1\n");

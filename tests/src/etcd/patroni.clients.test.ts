@@ -16,7 +16,7 @@ function nodeOf(cluster: Cluster, { log }: Replica): NodeName {
   return cluster.names.find((name) => cluster.etcd(name) === last) ?? assert.fail(log);
 }
 
-/** Makes Patroni's node the leader, so that a fault of this node forces an election, too. */
+/** Transfers leadership to the node that Patroni uses, so that a fault on that node also forces an election. */
 function leadingNodeOf(cluster: Cluster, replica: Replica): Promise<NodeName> {
   return until(`the node of ${replica.name} leads`, async () => {
     const leader = await cluster.leader();
@@ -30,7 +30,7 @@ function leadingNodeOf(cluster: Cluster, replica: Replica): Promise<NodeName> {
   });
 }
 
-/** Waits until the primary has left a node, and has renewed its lease through another one. */
+/** Waits until the PostgreSQL primary has stopped using `node` and has renewed its lease through another node. */
 function renewsWithout(cluster: Cluster, primary: Replica, node: NodeName): Promise<boolean> {
   return until(`${primary.name} renews its lease without ${node}`, () => {
     if (nodeOf(cluster, primary) === node) return false;
@@ -78,7 +78,8 @@ test("the primary stays while its node is killed, paused and cut off, and a repl
       await survivesFaults(cluster, primary);
 
       await primary.remove();
-      // The watch of the replica stays open, but this node never reports that the leader key has expired.
+      // Isolate the replica's node. The replica's watch stays open, but that node never reports that the leader key has
+      // expired.
       cluster.network.isolate(await leadingNodeOf(cluster, other));
       const hasFailedOver = (list: readonly Member[]): boolean => primaryOf(list) === other.name;
       await members(other, `${other.name} is the primary`, hasFailedOver);

@@ -8,7 +8,7 @@ import { NAMES, withCluster } from "@quorate/testkit/cluster";
 import { addUsers, Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { Program } from "@quorate/testkit/programs";
 
-/** Debian's python has the package; another python in the PATH may not. */
+/** Use Debian's Python, which has the client package. Another Python on the PATH may not. */
 const PYTHON = "/usr/bin/python3";
 const SESSION = fileURLToPath(new URL("../../python/etcd3_session.py", import.meta.url));
 const STEP_MS = 60_000;

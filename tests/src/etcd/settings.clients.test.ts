@@ -17,7 +17,7 @@ const PROGRAMS = { etcd: ["etcd"], "quorate etcd": [process.execPath, COMMAND, "
 
 type Settings = Readonly<Record<string, string>>;
 
-/** Gives settings to a member in one of etcd's ways. `write` stores a file and returns its path. */
+/** One of the ways in which etcd accepts its settings. `write` stores a text in a file and returns the path. */
 type Way = (
   member: Settings,
   tls: Settings,

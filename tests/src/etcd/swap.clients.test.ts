@@ -15,7 +15,10 @@ import { Program, type Ran, run, type Variables } from "@quorate/testkit/program
 
 import { ROOT } from "../package/installed-package.ts";
 
-/** etcdctl logs in within its timeout for connecting, which is too short for a busy machine. */
+/**
+ * A longer dial timeout for etcdctl. Its login must finish within that timeout, and the default is too short for a busy
+ * machine.
+ */
 const LOGIN = "20s";
 const NAMES = ["infra0", "infra1", "infra2"];
 const [TRY, SAVE, RESTORE] = Array.from(
@@ -25,7 +28,10 @@ const [TRY, SAVE, RESTORE] = Array.from(
   ([, commands]) => commands!,
 );
 
-/** Machines with the variables of their members. All share one certificate, as many installations do. */
+/**
+ * The simulated machines, each with its member's environment variables. They all share one certificate, as in many
+ * installations.
+ */
 class Machines {
   readonly etcdctl: Etcdctl;
   private readonly t: TestContext;

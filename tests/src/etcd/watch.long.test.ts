@@ -101,7 +101,7 @@ test("watchers receive every revision once and in order through a crash of the l
         for (const [key, revision] of acknowledged) assert.equal(received.get(key), revision, key);
       }
       assert.equal(steady.disconnected, false, "the stream of the other node continues");
-      // A watch from the first revision must deliver what both have received.
+      // A new watch from the first revision must deliver the same events that the two live watchers received.
       const replayed = new Seen();
       watchers.push(await watch(survivor, replayed, 1));
       await until("the replay is complete", () => replayed.last >= steady.last);

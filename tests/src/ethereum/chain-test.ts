@@ -7,10 +7,14 @@ import { ethersSession, keyOf, pay, viemSession } from "./client-sessions.ts";
 import { HardhatProject } from "./hardhat-project.ts";
 import { ObservedChain } from "./observed-chain.ts";
 
-/** Proof of stake needs more than two thirds of the validators, so that one of four may fail. */
+/** There are four validators so that one may fail: proof of stake needs more than two thirds of them. */
 const NAMES = ["n1", "n2", "n3", "n4"] as const;
 
-/** @param confirmations - After so many blocks, the engine seldom replaces a transaction. */
+/**
+ * Registers the client test for one kind of chain.
+ *
+ * @param confirmations - Number of blocks after which this engine rarely replaces a transaction.
+ */
 export function testChain(kind: string, confirmations: number): void {
   void test(`clients use a chain by ${kind} while each validator is killed`, async (t) => {
     const project = new HardhatProject(t);

@@ -1,4 +1,4 @@
-/** What an application does on a chain with validators, by viem and by ethers as they are. */
+/** Typical application sessions on a chain with validators, using unmodified viem and ethers. */
 
 import assert from "node:assert/strict";
 
@@ -9,14 +9,14 @@ import { privateKeyToAccount } from "viem/accounts";
 import type { Compiled } from "./hardhat-project.ts";
 
 export interface Application {
-  /** Of the nodes that the client uses, the preferred one first. */
+  /** URLs of the nodes that the client uses, with the preferred node first. */
   readonly urls: readonly string[];
   readonly key: Hex;
-  /** After so many blocks, a transaction is not expected to be replaced any more. */
+  /** Number of blocks after which a transaction is no longer expected to be replaced. */
   readonly confirmations: number;
 }
 
-/** Of all payments. */
+/** The account that receives all test payments. */
 export const RECIPIENT = "0x00000000000000000000000000000000000000AA";
 const PAYMENT = { to: RECIPIENT, value: 1n } as const;
 const TIMEOUT_MS = 200_000;
@@ -28,7 +28,7 @@ const chain = defineChain({
   blockTime: 1000,
 });
 
-/** Of the accounts that every chain without settings of its own funds. */
+/** The seed phrase of the accounts that a chain with default settings funds. */
 const PHRASE = "test test test test test test test test test test test junk";
 
 export function keyOf(account: number): Hex {
@@ -41,7 +41,10 @@ function connect({ urls, key }: Pick<Application, "urls" | "key">) {
   return createWalletClient({ account, chain, transport }).extend(publicActions);
 }
 
-/** Waits for a transaction. The client would also accept another one with the same nonce. */
+/**
+ * Waits until a transaction has succeeded. It checks the hash, because viem would also accept a replacement with the
+ * same nonce.
+ */
 async function included(client: ReturnType<typeof connect>, hash: Hex, confirmations: number) {
   const options = { hash, confirmations, timeout: TIMEOUT_MS };
   const receipt = await client.waitForTransactionReceipt(options);
@@ -94,10 +97,11 @@ export async function viemSession(application: Application, token: Compiled): Pr
   await assert.rejects(tooMuch, /balance too low/);
 }
 
-/** The same by ethers, which uses a single node. */
+/** Runs the session of {@link viemSession} with ethers, which uses a single node. */
 export async function ethersSession(application: Application, token: Compiled): Promise<void> {
   const { urls, key, confirmations } = application;
-  // Else it repeats the answer to an equal request for 250 ms: an old nonce, for instance.
+  // Turn off ethers' cache. It would otherwise reuse the response to an identical request for 250 ms, and so return an
+  // old nonce.
   const options = { pollingInterval: 200, cacheTimeout: -1 };
   const provider = new JsonRpcProvider(urls[0], undefined, options);
   try {

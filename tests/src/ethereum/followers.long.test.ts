@@ -11,7 +11,7 @@ interface Status {
 test("a follower starts with the flags that a validator logs, over TLS, and is no member", async () => {
   const options = { services: "ethereum", flags: ["--accept-followers"], tls: true };
   await withCluster({ ...options, names: ["n1", "n2"] }, async (cluster) => {
-    // The format is tested with the `status` command.
+    // The cast is safe because the tests of the `status` command check the format.
     const statusOf = async (name: NodeName) => (await cluster.ask(cluster.http(name))) as Status;
     const [, contact, validators] = /--follow (\S+) .*--validators ([\w,]+),/.exec(
       cluster.log("n1"),

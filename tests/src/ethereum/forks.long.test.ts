@@ -1,4 +1,7 @@
-/** What an application sees when a test cuts the validators of `quorate/testing` apart, and heals them. */
+/**
+ * Checks what an application sees when a test partitions the validators of a `quorate/testing` cluster, and then heals
+ * the partition.
+ */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -37,7 +40,7 @@ async function start(t: TestContext, chain: string, nodes: number) {
   return [cluster, clientOf(cluster, "n1"), clientOf(cluster, `n${nodes}`)] as const;
 }
 
-/** The hash of the block with a transaction; null while it is in the pool. */
+/** Returns the hash of the block that contains a transaction, or null while the transaction is still in the pool. */
 async function blockOf(client: Client, hash: Hex): Promise<Hex | null> {
   return (await client.getTransaction({ hash })).blockHash;
 }
@@ -108,7 +111,7 @@ test("by stake, two halves finalize nothing, and a transaction waits until they 
     "its own side has it",
     async () => (await blockOf(clientOf(cluster, "n2"), hash)) === null,
   );
-  // The time of four blocks.
+  // Wait as long as four blocks would take.
   await pause(4000);
   for (const side of [one, other]) assert.ok((await finalized(side)).timestamp <= cut);
   assert.equal(await blockOf(one, hash), null);

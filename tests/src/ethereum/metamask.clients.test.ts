@@ -21,16 +21,19 @@ import { RECIPIENT } from "./client-sessions.ts";
 import { ObservedChain } from "./observed-chain.ts";
 
 const PROJECT = fileURLToPath(new URL("../../metamask", import.meta.url));
-/** Modules of Node for which a dependency has a use only in Node. */
+/** Node modules to leave out of the browser bundle. A dependency imports them, but only uses them under Node. */
 const EXTERNAL = ["http", "https", "url", "zlib"];
 
-/** A transfer as the wallet lists it. If the estimate of the gas failed, the wallet would take much more. */
+/**
+ * How the wallet lists a confirmed transfer. The gas shows that estimation worked, because the wallet would otherwise
+ * use a much higher limit.
+ */
 const CONFIRMED = { status: "confirmed", type: "0x2", gas: "0x5208" };
-/** The wallet asks for a new block each 20 s. */
+/** The deadline is long because the wallet polls for a new block only every 20 s. */
 const PATIENCE_MS = 4 * DEADLINE_MS;
 
 async function openWallet(t: TestContext): Promise<Page> {
-  // The wallet is bundled beside its own packages: those of the workspaces have other versions.
+  // Bundle the wallet in a directory with its own packages, because the workspaces have different versions of them.
   const directory = temporaryDirectory(t);
   fs.cpSync(PROJECT, directory, {
     recursive: true,
@@ -40,7 +43,7 @@ async function openWallet(t: TestContext): Promise<Page> {
   const html = '<!doctype html><script src="/page.js"></script>';
   const options = { globalName: "wallet", external: EXTERNAL };
   const url = await servePage(t, path.join(directory, "wallet.js"), html, options);
-  // The controllers also ask servers of their maker, and go on without an answer.
+  // Block all other hosts. The controllers also call MetaMask's own servers, and carry on when they get no answer.
   const args = ["--no-sandbox", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*"];
   const browser = await chromium.launch({ executablePath: CHROMIUM, args });
   t.after(() => browser.close());

@@ -29,7 +29,10 @@ interface Contract {
 type Call = readonly [name: string, args?: readonly unknown[], value?: bigint];
 
 const MULTICALL = "0xcA11bde05977b3631167028862bE2a173976CA11";
-/** Precompiled contracts: the first returns its input, the second fails for this one. */
+/**
+ * Two precompiled contracts as call targets. The first returns its input, and the second fails on the input that these
+ * tests send.
+ */
 const [ECHO, FAILING] = ["4", "9"].map((digit) => `0x${digit.padStart(40, "0")}`);
 const require = createRequire(import.meta.url);
 const { abi, evm } = compile();
@@ -66,7 +69,11 @@ async function start(t: TestContext) {
   }).extend(publicActions);
 }
 
-/** Each way to make these calls of `[target, data]`. @param flag - Whether failures are allowed, or successes required. */
+/**
+ * Returns a call of each Multicall3 function that executes this list of `[target, data]` pairs.
+ *
+ * @param flag - The function's boolean argument, which either allows failures or requires success.
+ */
 function aggregations(list: readonly (readonly unknown[])[], flag: boolean): readonly Call[] {
   const paid = list.map(([to, data]) => [to, flag, 2n, data]);
   return [

@@ -1,6 +1,6 @@
 /**
- * A chain with validators, which are killed and observed: no node may ever replace a block that any node has called final, nor one
- * with many others after it.
+ * Kills a chain's validators and checks its safety. No node may ever replace a block that any node has called final, or
+ * a block that many later blocks build on.
  */
 
 import assert from "node:assert/strict";
@@ -11,16 +11,18 @@ import type { Cluster, NodeName } from "@quorate/testkit/cluster";
 import { until } from "@quorate/testkit/wait";
 import { RECIPIENT } from "./client-sessions.ts";
 
-/** Proof of work finds a block in some seconds, but sometimes needs much longer. */
+/**
+ * The deadline is long because proof of work, which usually finds a block within seconds, sometimes needs much longer.
+ */
 const DEADLINE_MS = 120_000;
-/** A block with so many others after it stays, although proof of work calls it final much later. */
+/** A block at this depth must never be replaced, although proof of work only calls it final much later. */
 const SETTLED = 20n;
-/** Blocks that the others create while a node is down. */
+/** Number of blocks that the other nodes create while a node is down. */
 const MISSED = 3n;
 
 export class ObservedChain {
   private readonly cluster: Cluster;
-  /** Heights of the blocks that must stay, by hash. */
+  /** The blocks that must never be replaced: maps each one's hash to its height. */
   private readonly settled = new Map<Hex, bigint>();
 
   constructor(cluster: Cluster) {
@@ -47,12 +49,12 @@ export class ObservedChain {
     await this.reaches(name, height);
   }
 
-  /** Waits until a node has so many more blocks. */
+  /** Waits until a node's chain has grown by `blocks`. */
   async grows(name: NodeName, blocks: bigint): Promise<void> {
     await this.reaches(name, (await this.heightOf(name)) + blocks);
   }
 
-  /** Waits until each node has a block that must stay, and compares the nodes. */
+  /** Waits until every node has a settled block, which must never be replaced, and then compares the nodes. */
   async agrees(): Promise<void> {
     const { names } = this.cluster;
     for (const name of names) {
@@ -65,7 +67,10 @@ export class ObservedChain {
     assert.equal(balances.size, 1);
   }
 
-  /** Asserts that each node has the blocks that must stay. Then it keeps only the last of them, which implies the others. */
+  /**
+   * Asserts that every node still has all settled blocks. Afterwards it remembers only the highest, because that block
+   * implies the earlier ones.
+   */
   async keepsBlocks(): Promise<void> {
     const settled = [...this.settled].toSorted(([, a], [, b]) => Number(a - b));
     for (const name of this.cluster.names) {
@@ -93,13 +98,16 @@ export class ObservedChain {
     await until(`${name} has block ${height}`, attempt, DEADLINE_MS);
   }
 
-  /** Records blocks of a node that must stay. Resolves to whether there are any after the first. */
+  /**
+   * Records a node's settled blocks, which must never be replaced. Resolves to whether its chain is long enough to have
+   * any beyond the genesis block.
+   */
   async observe(name: NodeName): Promise<boolean> {
     const client = this.client(name);
     const height = (await client.getBlockNumber()) - SETTLED;
     const blocks = [await client.getBlock({ blockTag: "finalized" })];
     if (height > 0n) blocks.push(await client.getBlock({ blockNumber: height }));
-    // `keepsBlocks` compares them with the blocks of all nodes.
+    // `keepsBlocks` later checks these blocks against every node.
     for (const { number, hash } of blocks) this.settled.set(hash, number);
     return height > 0n;
   }

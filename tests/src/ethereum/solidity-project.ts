@@ -15,7 +15,7 @@ import type { Hex } from "viem";
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const DEADLINE_MS = 280_000;
 
-/** Each method resolves when its tool has succeeded. */
+/** Runs Foundry and Hardhat Ignition on a copy of the project. Each method resolves when its tool has succeeded. */
 export class SolidityProject {
   private readonly directory: string;
   private readonly key: Hex;
@@ -51,7 +51,7 @@ export class SolidityProject {
     return { salted, token };
   }
 
-  /** Resolves to the output. */
+  /** Runs a command of Foundry's `cast`, and resolves to its output. */
   cast(url: string, command: string, ...args: readonly string[]): Promise<string> {
     const key = command === "send" ? ["--private-key", this.key] : [];
     return this.run(foundryProgram("solidity", "cast"), [
@@ -83,7 +83,7 @@ export class SolidityProject {
   }
 
   private async run(program: string, args: readonly string[], variables = {}): Promise<string> {
-    // The tools keep caches and their consent to telemetry in the home directory.
+    // Point HOME at the project's copy, because the tools store their caches and telemetry consent there.
     const all = { ...variables, HOME: this.directory, CI: "true" };
     const running = new Program(program, args, all, { cwd: this.directory });
     const { status, stdout, stderr } = await running.complete("", DEADLINE_MS);

@@ -30,7 +30,10 @@ export function testTools(kind: string): void {
   });
 }
 
-/** Kills `n3` when the first transaction of a tool is on its way. Proof of stake needs all of three validators, so there it returns. */
+/**
+ * Kills `n3` while a tool's first transaction is in flight. Under proof of stake, `n3` is restarted, because that chain
+ * needs all three validators.
+ */
 async function killThird(cluster: Cluster, chain: ObservedChain, kind: string): Promise<void> {
   const hasSent = async (account: number): Promise<boolean> => {
     const address = privateKeyToAddress(keyOf(account));
@@ -89,7 +92,7 @@ async function useIgnition(
   const client = chain.client("n2");
   const sender = privateKeyToAddress(keyOf(account));
   const address = await project.ignite(chain.url("n1"), strategy);
-  // The token gives all to the account or contract that creates it.
+  // The token's whole supply goes to the account or contract that deploys it.
   const creator = strategy === "basic" ? sender : CREATEX;
   const token = { address, abi } as const;
   assert.equal(

@@ -29,7 +29,7 @@ export function damagedChunk(random: Random, chunk: Uint8Array): Uint8Array {
   for (let left = 1 + random.below(6); left > 0 && bytes.length > 0; left--) {
     const at = random.below(bytes.length);
     bytes[at] = random.chance(1, 2) ? random.below(256) : EXTREMES[random.below(EXTREMES.length)]!;
-    // Lengths and counts are often four bytes.
+    // Sometimes overwrite four bytes at once, because length and count fields are often that wide.
     if (random.chance(1, 4) && at + 4 <= bytes.length)
       bytes.writeUInt32BE(random.next() >>> random.below(32), at);
   }

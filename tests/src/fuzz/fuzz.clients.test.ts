@@ -41,7 +41,10 @@ const KILLING_SECONDS = 240;
 const KILL_EVERY_MS = 60_000;
 /** Maximum memory of a node during the attack, its data included. */
 const MEMORY_MB = 512;
-/** This limit detects only a node that hangs, since machines differ in speed. */
+/**
+ * Limit on the 99th percentile of write latency. Machines differ in speed, so it is loose and only detects a node that
+ * hangs.
+ */
 const WORST_P99_MS = 15_000;
 
 /** The key that encrypts gossip in the secured cluster. */
@@ -89,7 +92,7 @@ async function fuzz(t: TestContext, cluster: Cluster): Promise<void> {
   for (const [i, target] of targets.entries()) fuzzer.attack(target, new Random(SEED).fork(i));
   const killEveryMs = SECONDS < KILLING_SECONDS ? Infinity : KILL_EVERY_MS;
   const memory = await watch(cluster, (SECONDS / 2) * 1000, killEveryMs).catch(async (error) => {
-    // Both would keep this process alive.
+    // Stop the fuzzer and the probe, because either would keep this process alive.
     await Promise.allSettled([fuzzer.stop(), probe.stop()]);
     throw error;
   });
@@ -106,7 +109,10 @@ async function fuzz(t: TestContext, cluster: Cluster): Promise<void> {
   assert.ok(attacked.p99 < WORST_P99_MS, `p99 of ${attacked.p99} ms`);
 }
 
-/** Checks that all nodes run and keep their memory limit, and kills them in turn. */
+/**
+ * Checks that all nodes keep running and stay within the memory limit. It also kills one node after another, every
+ * `killEveryMs`.
+ */
 async function watch(cluster: Cluster, durationMs: number, killEveryMs: number): Promise<number> {
   const end = performance.now() + durationMs;
   let most = 0;

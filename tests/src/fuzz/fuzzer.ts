@@ -15,7 +15,7 @@ export interface Target {
   readonly protocol: "tcp" | "udp";
   /** The certificate of an authorized client. */
   readonly tls?: ConnectionOptions | undefined;
-  /** The chunks of one connection. */
+  /** Generates the chunks to send on one connection. */
   session(random: Random): Session;
 }
 
@@ -27,7 +27,7 @@ const CONNECT_MS = 5_000;
 const PAUSE_MS = Number(process.env["QUORATE_FUZZ_PAUSE_MS"] ?? 100);
 
 export class Fuzzer {
-  /** Connections or datagrams, by the name of the target. */
+  /** Number of connections or datagrams sent so far to each target, keyed by its name. */
   readonly sent: Map<string, number> = new Map();
   private readonly silent = new Map<string, number>();
   private readonly datagrams = dgram.createSocket("udp4");
@@ -80,7 +80,7 @@ export class Fuzzer {
     await Promise.race([connected, closed, pause(CONNECT_MS)]);
     const silent = this.silent.get(target.name) ?? 0;
     if (silent < SILENT && random.chance(1, 10)) return this.keepSilent(target.name, socket);
-    // An attacker that does not read, so that the node has to buffer its answers.
+    // Sometimes act as an attacker that never reads, so that the node has to buffer its responses.
     if (random.chance(1, 4)) socket.pause();
     else socket.resume();
     for (const chunk of target.session(random)) {
@@ -106,7 +106,7 @@ export class Fuzzer {
   }
 }
 
-/** Damages one of some sessions. */
+/** Returns a generator that picks one of the sessions at random and damages it. */
 export function oneOf(sessions: readonly Session[]): (random: Random) => Session {
   return (random) => damaged(random, sessions[random.below(sessions.length)]!);
 }

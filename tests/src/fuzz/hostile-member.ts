@@ -63,7 +63,10 @@ export class HostileMember {
     }).clusterId;
   }
 
-  /** Frames from `from` to `to`, which has been connected to the real node of that name. */
+  /**
+   * Generates the frames of one connection that impersonates `from`. The node `to` has been connected to the real
+   * `from` before.
+   */
   session(random: Random, from: NodeName, to: NodeName): Session {
     const file = path.join(this.cluster.dataDir(to), "members.json");
     const known = JSON.parse(fs.readFileSync(file, "utf8")) as Readonly<Record<string, never>>;
@@ -87,7 +90,7 @@ export class HostileMember {
       try {
         return encode(codec, this.distortion.next() as Message);
       } catch (error) {
-        // Some values are out of the range of their fields.
+        // Skip a message that cannot be encoded because a distorted value is out of its field's range.
         if (!(error instanceof InvariantViolation)) throw error;
       }
     }

@@ -4,7 +4,7 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import type { Etcd3 } from "etcd3";
 
-/** Longer than an election on a very busy machine. */
+/** Timeout of a write. It is longer than an election takes on a very busy machine. */
 const CALL_MS = 60_000;
 const THINK_MS = 10;
 
@@ -15,15 +15,15 @@ export class Probe {
   private stopping = false;
   private readonly loop: Promise<void>;
 
-  /** @param clients - One for each node. If one does not answer, the next one is used. */
+  /** @param clients - One client for each node. If a node does not answer, the probe uses the next. */
   constructor(clients: readonly Etcd3[]) {
     this.clients = clients;
     this.loop = this.run();
-    // Reported by `stop`.
+    // Avoid an unhandled rejection. `stop` reports the loop's error.
     this.loop.catch(() => {});
   }
 
-  /** Percentiles of the latency in milliseconds since the last call. */
+  /** Returns the latency percentiles, in milliseconds, of the writes since the previous `take`. */
   take(): { readonly calls: number; readonly p50: number; readonly p99: number } {
     const sorted = this.latencies.toSorted((a, b) => a - b);
     this.latencies = [];

@@ -13,8 +13,8 @@ import { create, multi, setData } from "../../../services/zookeeper/dist/state/r
 import type { Session } from "./bytes.ts";
 
 /**
- * Read as the range of a deletion, these end before they begin: damage must not turn a write into a deletion of what
- * other clients have written.
+ * The key sorts after the value. If a mutation turns a put into a range deletion, the range is therefore empty, and it
+ * cannot delete what other clients have written.
  */
 const KEY = Buffer.from("~fuzz");
 const VALUE = Buffer.from("!".repeat(40));
@@ -36,7 +36,7 @@ export function httpSessions(): readonly Session[] {
   ];
 }
 
-/** Calls of gRPC methods, each session with several. */
+/** Valid gRPC sessions for the etcd port, each with several calls. */
 export async function etcdSessions(): Promise<readonly Session[]> {
   const put = message([1, KEY], [2, VALUE]);
   const range = message([1, KEY], [2, Buffer.from("~z")], [3, 10]);
@@ -142,7 +142,7 @@ export function zookeeperSessions(): readonly Session[] {
   ];
 }
 
-/** For the RPC port of Serf. */
+/** Valid sessions for Serf's RPC port. */
 export function rpcSessions(): readonly Session[] {
   const call = (command: string, body?: object): Uint8Array =>
     Buffer.concat([
@@ -163,7 +163,10 @@ export function rpcSessions(): readonly Session[] {
   ];
 }
 
-/** For the gossip port over TCP: one message each, to be {@link sealed} if the nodes have a key. */
+/**
+ * Valid TCP sessions for the gossip port, with one message each. They must be encrypted with {@link sealed} if the
+ * nodes have a key.
+ */
 export function gossipStreams(): readonly Session[] {
   const source = { name: "n9", address: "127.0.0.1:1" };
   const state = { type: "pushPull", reply: false, members: MEMBERS, state: STATE } as const;
@@ -178,7 +181,7 @@ export function gossipStreams(): readonly Session[] {
   );
 }
 
-/** The same for datagrams. */
+/** Valid UDP datagrams for the gossip port. */
 export function gossipPackets(): readonly Session[] {
   const packets = [PARTS.slice(0, 6), PARTS.slice(6), ...PARTS.map((part) => [part])];
   return packets.flatMap((parts) =>
@@ -188,7 +191,10 @@ export function gossipPackets(): readonly Session[] {
   );
 }
 
-/** Encrypts a message of a stream: damage before the encryption reaches the decoder. */
+/**
+ * Encrypts a gossip stream message. The fuzzer damages a message before encrypting it, so that the damage reaches the
+ * decoder.
+ */
 export function sealed(plain: Uint8Array, keyring: Keyring): Uint8Array {
   const head = Buffer.alloc(5);
   head[0] = 10;

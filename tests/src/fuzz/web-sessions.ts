@@ -1,11 +1,14 @@
 /**
- * Requests of correct clients over HTTP and WebSocket, JSON also with variants that contain unexpected values, and DNS
- * queries.
+ * Seed inputs for the fuzzer: valid HTTP requests, WebSocket sessions and DNS queries. JSON bodies also come in
+ * variants that contain unexpected values.
  */
 
 import type { Session } from "./bytes.ts";
 
-/** Replacements for each value of a body, since input with flipped bits rarely passes the JSON parser. */
+/**
+ * Unexpected values to substitute into JSON bodies. They are needed because input with flipped bits rarely gets past
+ * the JSON parser.
+ */
 const ODD = [null, -1, 2 ** 53, 1e308, "", "0x", "0x" + "f".repeat(64), "\0", [], {}, [[[]]], true];
 
 const SESSION = "0".repeat(32);
@@ -59,7 +62,7 @@ const ETHEREUM_CALLS: readonly (readonly [method: string, ...params: unknown[]])
   ["debug_traceTransaction", `0x${"2".repeat(64)}`, {}],
 ];
 
-/** Locks, also over WebSocket, and transactions, on the HTTP port of a node. */
+/** Sessions for a node's HTTP port: calls of the lock service (also over WebSocket) and of the transaction service. */
 export function serviceSessions(): readonly Session[] {
   const calls = [
     ...Object.entries(LOCK_CALLS).map(([name, body]) => [`/chubby/${name}`, body] as const),
@@ -102,7 +105,7 @@ export function documentSessions(): readonly Session[] {
   return [
     [upgrade("/documents/fuzz"), ...frames],
     [upgrade("/documents/fuzz"), frames[3]!],
-    // A connection that is refused.
+    // The node refuses this connection because of its `schema` parameter.
     [upgrade("/documents/fuzz?schema=none"), ...frames],
   ];
 }

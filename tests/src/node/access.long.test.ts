@@ -86,7 +86,7 @@ test("a node takes the place of a member that was added for its address, with it
     const operator = connectSecurely(cluster.etcd("n1"), securityOf(cluster).credentials);
     const peerURLs = [`https://${cluster.peer("n4")}`];
     await until("an operator adds a member", async () => {
-      // An earlier attempt may have succeeded without a response.
+      // Check the member list first, because an earlier attempt may have succeeded although its response was lost.
       const { members } = await operator.cluster.memberList({});
       if (members.length > 3) return true;
       await operator.cluster.memberAdd({ peerURLs });
@@ -117,7 +117,7 @@ test("SIGHUP renews certificates and ends the connections of revoked ones, witho
     const read = (by: Etcd3 | undefined): Promise<unknown> => by!.get("key").string();
     try {
       await read(client);
-      // A damaged file has no effect.
+      // Reloading a damaged revocation list must not change who has access.
       fs.writeFileSync(files["--client-crl-file"], "nothing");
       node.signal("SIGHUP");
       await until("the node complains", () => /were not renewed/.test(node.errorLines.join()));
@@ -152,7 +152,9 @@ function openAddress(): string | undefined {
   return all.find(({ internal, family }) => !internal && family === "IPv4")?.address;
 }
 
-/** The status of a POST request for a change of members, sent for a page at `host`. */
+/**
+ * Sends a POST request for a membership change as a browser would from a page at `host`, and returns the HTTP status.
+ */
 function changeFrom(address: string, host: string): Promise<number | undefined> {
   const headers = {
     host,

@@ -1,4 +1,7 @@
-/** Flipped bits on the disks of real processes: each costs what it has hit, and nobody has to intervene. */
+/**
+ * Flips bits on the disks of real node processes. The damage must affect only the data that it hit, and the cluster
+ * must recover without an operator.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -16,7 +19,7 @@ import { connect } from "../etcd/client.ts";
 import { flipBit, flipValue, walFiles } from "./disk.ts";
 
 const KEYS = 150;
-/** Without a scrub, a client is the first to meet the damage. */
+/** Flags that turn off the background scrub, so that a client's request is the first to encounter the damage. */
 const NO_SCRUB = ["--scrub-ms", "0"];
 
 const markerOf = (key: number | string): string => `<value ${key}>`;
@@ -50,7 +53,9 @@ function events(cluster: Cluster, name: NodeName, type: string, group = "etcd"):
   return metric(cluster, name, `events_total{group="${group}",type="${type}"}`);
 }
 
-/** Has all nodes take a checkpoint, so that a restart does not write the values again from the log. */
+/**
+ * Makes all nodes take a checkpoint, so that a restart does not undo the damage by replaying the values from the log.
+ */
 async function checkpoint(cluster: Cluster, group: string): Promise<void> {
   const defrag = async (name: NodeName): Promise<void> => {
     const { status, stderr } = await command(cluster, name, "consensus", "defrag", group);
@@ -70,7 +75,7 @@ async function fill(cluster: Cluster): Promise<void> {
   await checkpoint(cluster, "etcd");
 }
 
-/** Kills all nodes, and damages on each the values that `keysOf` names. */
+/** Kills all nodes, and on each one damages the values of the keys that `keysOf` returns for it. */
 async function damage(
   cluster: Cluster,
   keysOf: (index: number) => readonly (number | string)[],
@@ -90,7 +95,8 @@ test("members that have each lost other values fetch only those, for a get, a co
       await works(cluster, name);
       await using(cluster, name, async (client) => {
         assert.equal(await client.get(`key${index}`).string(), valueOf(index));
-        // Each member applies these commands, so the one that has lost the value meets it in the log.
+        // Every member applies these commands, so the member with the damaged value runs into it while applying the
+        // log.
         const [compared, replaced] = [10 + ((index + 1) % 3), 20 + index];
         const txn = client.if(`key${compared}`, "Value", "==", valueOf(compared));
         assert.ok((await txn.then(client.put("compared").value("yes")).commit()).succeeded);
@@ -126,7 +132,7 @@ test("the scrub repairs values that no client reads, and replaces a damaged chec
       );
     }
     for (const [count, kind] of (["checkpoint", "segment"] as const).entries()) {
-      // The scrub passes over a segment that no group needs, so the log gets a record after the last checkpoint.
+      // Write a record after the last checkpoint, because the scrub skips log segments that no group still needs.
       await works(cluster, "n1");
       flipBit(walFiles(cluster.dataDir("n1"), kind).at(-1)!);
       await until(`n1 replaces its ${kind}`, async () => {
@@ -148,7 +154,7 @@ test("a member that finds its checkpoint damaged at a start sets its data aside 
     await fill(cluster);
     await cluster.kill("n3");
     flipBit(walFiles(cluster.dataDir("n3"), "checkpoint").at(-1)!);
-    // Service managers and Kubernetes restart a process after this status.
+    // The node exits with status 75, after which service managers and Kubernetes restart it.
     assert.equal(await cluster.launch("n3").ended(), 75);
     await cluster.start("n3");
     await until("n3 votes again", async () =>

@@ -1,4 +1,7 @@
-/** The files in `deploy/`: what they start serves, and a member that has lost its volume takes part again. */
+/**
+ * Tests the files in `deploy/`. The clusters that they start must serve, and a member that has lost its volume must
+ * rejoin.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -41,7 +44,7 @@ function snapshotOf(file: string): Image {
   };
 }
 
-/** Writes a key, also while a leader is being elected. */
+/** Writes a key, and retries while a leader is being elected. */
 function write(endpoint: string, key: string): Promise<boolean> {
   return withClient(endpoint, `${key} is written`, async (client) => {
     await client.put(key).value("1");
@@ -66,7 +69,10 @@ async function withClient(
   }
 }
 
-/** Kills a member and removes its volume. It returns under its name, with the data and a vote. */
+/**
+ * Kills a member and deletes its volume. Checks that the member rejoins under the same name, gets the data back and
+ * votes again.
+ */
 async function losesVolume(
   deployment: Deployment,
   [lost, ...others]: readonly string[],
@@ -84,7 +90,7 @@ async function losesVolume(
   // That was the leader's view. Both survivors have the promotion once they have a later write.
   await write(endpoint(lost!), "promoted");
   await hasKey(endpoint(others[1]!), "promoted");
-  // Without its vote there would be no majority now.
+  // Kill another member. A majority now exists only if the recovered member votes.
   await deployment.kill(others[0]!);
   await write(endpoint(lost!), "written");
   await hasKey(endpoint(lost!), "kept");
@@ -227,7 +233,7 @@ test("the members of the unit file serve, reload their settings, and stop withou
     ([, name = "", hostName = ""]) => {
       const text = example
         .replace(/"name": "\w+"/, `"name": "${name}"`)
-        // The tests put their own address in place of this one.
+        // Use 0.0.0.0 as the host, which the test harness replaces with the member's own address.
         .replace(/"host": "[\d.]+"/, '"host": "0.0.0.0"');
       const file = { path: command[command.indexOf("--config") + 1]!, text };
       const mount = command[command.indexOf("--data-dir") + 1]!;

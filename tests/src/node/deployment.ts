@@ -24,11 +24,11 @@ export function readDeployment(file: string): string {
 export interface Contained {
   readonly command: readonly string[];
   readonly environment: Variables;
-  /** The host name by which the others connect to it. */
+  /** The host name by which the other containers connect to this one. */
   readonly hostName: string;
-  /** The directory of its data. */
+  /** The path at which the container's data volume is mounted. */
   readonly mount: string;
-  /** A file that it reads. */
+  /** A file that is mounted into the container. */
   readonly file?: { readonly path: string; readonly text: string };
 }
 
@@ -38,7 +38,7 @@ export class Deployment {
   private readonly places = new Map<string, { readonly host: string; readonly volume: string }>();
   private readonly contained: ReadonlyMap<string, Contained>;
   private readonly processes = new Map<string, Program>();
-  /** For `quorate` in commands. */
+  /** A directory on the PATH that provides the `quorate` command. */
   private readonly programs = path.join(this.directory, "bin");
 
   constructor(contained: ReadonlyMap<string, Contained>) {
@@ -67,7 +67,7 @@ export class Deployment {
     this.processes.set(name, new Program(program, args, this.variables(name)));
   }
 
-  /** Runs another command in the same place, such as a health check. */
+  /** Runs another command, such as a health check, with a container's address, directory and variables. */
   run(name: string, [program = "", ...args]: readonly string[]): Promise<Ran> {
     const translated = args.map((text) => this.translated(name, text));
     return run(program, translated, "", undefined, this.variables(name));
@@ -83,7 +83,7 @@ export class Deployment {
     fs.rmSync(this.places.get(name)!.volume, { recursive: true });
   }
 
-  /** Restarts a process whenever it ends, as the engines of containers do, until `isReady` is true. */
+  /** Restarts a process whenever it exits, as a container engine does, until `isReady` returns true. */
   async ready(name: string, isReady: () => Promise<boolean>): Promise<void> {
     await until(`${name} is ready`, async () => {
       if (this.process(name).isEnded) this.start(name);
@@ -100,13 +100,13 @@ export class Deployment {
     const given = Object.entries(this.contained.get(name)!.environment);
     return {
       ...Object.fromEntries(given.map(([key, text]) => [key, this.translated(name, text ?? "")])),
-      // The default token of this user is not shared between containers.
+      // Give each container its own home directory, so that they do not share the default token stored there.
       HOME: `${this.places.get(name)!.volume}.home`,
       PATH: `${this.programs}:${process.env["PATH"] ?? ""}`,
     };
   }
 
-  /** A text of the files, with the addresses and directories of this machine. */
+  /** Replaces the addresses and directories in a text from the deployment files with those on this machine. */
   private translated(name: string, text: string): string {
     const { host, volume } = this.places.get(name)!;
     const { mount, file } = this.contained.get(name)!;

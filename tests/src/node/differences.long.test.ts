@@ -1,4 +1,4 @@
-/** Members with other releases and other states. */
+/** Tests clusters whose members run different releases, or whose replicated states have diverged. */
 
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
@@ -166,7 +166,8 @@ test("no service shows a discarded state to its clients", (t) =>
     resolver.setServers([address(9)]);
     const left = once(client, "disconnected");
 
-    // The pause holds back the snapshots. n2 refuses if it has no recent report of n1.
+    // Pausing n1 holds back its snapshots. The request is retried, because n2 refuses it unless it has a recent report
+    // from n1.
     await until("n2 discards all states", async () => {
       cluster.process("n1").pause();
       const asked = await Promise.all(GROUPS.map((group) => refresh(cluster.http("n2"), group)));

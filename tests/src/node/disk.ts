@@ -43,7 +43,7 @@ export function flipBit(file: string): () => void {
   return flip;
 }
 
-/** Flips one bit of the large value that contains `marker`, wherever the files of a stopped node have it. */
+/** Finds the large value that contains `marker` in a stopped node's files, and flips one bit in every occurrence. */
 export function flipValue(dataDir: string, marker: string): void {
   const directory = path.join(dataDir, "values");
   let flips = 0;
@@ -57,7 +57,7 @@ export function flipValue(dataDir: string, marker: string): void {
   if (flips === 0) throw new Error(`no value in ${directory} contains ${marker}`);
 }
 
-/** Length without the trailing zeros: segments are preallocated. */
+/** Returns a file's length without its trailing zeros, because log segments are preallocated. */
 function writtenBytes(file: string): number {
   const content = fs.readFileSync(file);
   let end = content.length;
@@ -86,7 +86,7 @@ export function mountSmall(directory: string, bytes: number): SmallDisk | undefi
   return mounted ? new SmallDisk(directory) : undefined;
 }
 
-/** A small disk for tests of a full disk. */
+/** A mounted disk with little space, for testing what happens when a disk fills up. */
 export class SmallDisk {
   private readonly directory: string;
 
@@ -115,7 +115,7 @@ export function mountFreezable(
   return made && mount("-o", "loop", image, directory) ? new FreezableDisk(directory) : undefined;
 }
 
-/** A frozen disk thaws after this time at the latest, since a process that writes to it cannot be killed. */
+/** A frozen disk thaws by itself after this time, because a process that is blocked writing to it cannot be killed. */
 const MAX_FROZEN_S = 120;
 
 /** A disk that can hang: writes do not complete. */

@@ -6,7 +6,9 @@ import { fileURLToPath } from "node:url";
 
 import type { Cluster } from "@quorate/testkit/cluster";
 
-/** The option `prepare` of a cluster that starts with the data of an archive. */
+/**
+ * Returns a function for a cluster's `prepare` option, which unpacks the named archive into the cluster's directory.
+ */
 export function unpack(name: "earlier-release" | "earlier-services"): (cluster: Cluster) => void {
   const archive = fileURLToPath(new URL(`../../data/${name}.tar.gz`, import.meta.url));
   return ({ directory }) => {

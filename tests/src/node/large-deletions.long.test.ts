@@ -1,4 +1,7 @@
-/** Deletions of 40,000 keys. A member answers in the middle of one, but shows clients all keys or none. */
+/**
+ * Tests deletions of 40,000 keys. A member keeps answering requests during such a deletion, but clients see either all
+ * of the keys or none.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,12 +16,14 @@ import { post, zookeeperAt } from "./requests.ts";
 const KEYS = 40_000;
 const AT_ONCE = 2000;
 const CLOSE_SESSION = -11;
-/** The timeout is far above the pauses of a busy machine. */
+/** Sets the election timeout far above the pauses that a busy machine causes. */
 const FLAGS = ["--election-ms", "10000"];
 
 /**
- * @param stat - The figure in the status of a node that counts the keys.
- * @param count - Reads their number as a client.
+ * Asserts that a node applies a large deletion in several steps, while clients see it as atomic.
+ *
+ * @param stat - The name of the statistic in the node's status that counts the keys.
+ * @param count - Reads the number of keys as a client sees it.
  */
 async function assertSliced(
   cluster: Cluster,
@@ -50,7 +55,7 @@ async function assertSliced(
 }
 
 function revisionOf(header: unknown): number {
-  return Number((header as { revision: string }).revision); // Every response of etcd has it.
+  return Number((header as { revision: string }).revision); // Every etcd response has a revision.
 }
 
 function* batches<T>(item: (number: number) => T): Generator<T[]> {
@@ -67,7 +72,7 @@ test("etcd deletes a prefix and the keys of a lease in slices, and compacts them
         post(`${cluster.etcd("n1")}/v3/${path}`, request);
       const all = { key: btoa("k"), range_end: btoa("l") };
       let lastPut = 0;
-      // The first key is deleted first, and may be missing only in a later revision.
+      // Probe the first key, which is the first to be deleted. It may only be missing at a revision after the last put.
       const count = async () => {
         const { kvs, header } = await call("kv/range", { key: btoa("k0"), serializable: true });
         if (kvs === undefined) assert.ok(revisionOf(header) > lastPut);

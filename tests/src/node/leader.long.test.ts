@@ -17,7 +17,7 @@ testOnEngines("a leader that was paused and resumed serves no stale reads", (eng
     for (let round = 0; round < 2; round++) {
       const leader = await cluster.leader();
       cluster.process(leader).pause();
-      // The other nodes elect a new leader, which only they can report.
+      // The other nodes elect a new leader. Only they can report it, because the paused node does not answer.
       await until("another node leads", async () => (await cluster.leader()) !== leader);
       await load.moves(150);
       cluster.process(leader).resume();

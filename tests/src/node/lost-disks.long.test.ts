@@ -18,7 +18,7 @@ import { until } from "@quorate/testkit/wait";
 
 import { fill, works } from "../etcd/checks.ts";
 
-/** The exit status of a node that may succeed after a restart. */
+/** The exit status for a temporary failure (EX_TEMPFAIL): the node may succeed if it is restarted. */
 const PASSING = 75;
 
 function copy(from: string, to: string): void {
@@ -26,7 +26,7 @@ function copy(from: string, to: string): void {
   fs.cpSync(from, to, { recursive: true, filter: (file) => !fs.statSync(file).isSocket() });
 }
 
-/** Waits until the others have recorded the present start of a member. */
+/** Waits until the other members have connected to a member, and so have recorded its current start. */
 async function known(cluster: Cluster, name: NodeName): Promise<void> {
   for (const other of cluster.others(name)) {
     await until(`${other} is connected`, async () => (await cluster.status(other)).peers[name]);
@@ -74,7 +74,8 @@ testOnEngines("a rolled-back directory never votes again, and --rejoin sets it a
       assert.match(n2.errorLines.join(), /never take part.*older copy.*--rejoin/);
     }
 
-    // n3 remembers the finding by itself, even after its restart and if the directory has forgotten it.
+    // n3 itself remembers that it has rejected n2's disk, even if n3 restarts and n2's directory has lost its
+    // `REJECTED` file.
     const recorded = path.join(cluster.dataDir("n3"), "members.json");
     const identity = path.join(dataDir, "identity.json");
     await until("n3 has dialled n2", async () => {
@@ -110,7 +111,7 @@ test("with TLS, a member rejoins with the certificate of its host, and its old d
     cluster.launch("n3");
     await hasRejoined(cluster, "n3");
 
-    // The new disk is needed for the majority.
+    // With n1 killed, a majority exists only if the member with the new disk votes.
     await cluster.kill("n1");
     await cluster.serving("n2", "n3");
     await cluster.start("n1");
@@ -147,7 +148,8 @@ test("a member that loses its disk and reaches nobody at first does not take its
   }));
 
 test("an empty member finds a cluster that has another token than its settings, even after silence", () => {
-  // As after a restore, only the data of the members has the token.
+  // Pass the token only to the nodes in this set. After a restore, too, the token is only in the members' data and not
+  // in their flags.
   const withToken = new Set<NodeName>(NAMES);
   const flagsOf = (name: NodeName): readonly string[] => {
     return withToken.has(name) ? ["--cluster-token", "restored"] : [];

@@ -9,11 +9,12 @@ export function members(http: string, ...args: readonly string[]): Promise<Ran> 
   return quorate("members", ...args, "--endpoints", http);
 }
 
-/** Repeats a change until it succeeds, such as during an election or while a learner lags behind. */
+/** Retries a membership change until it succeeds. It can fail during an election, or while a learner lags behind. */
 export async function change(http: string, ...args: readonly string[]): Promise<string> {
   return until(`members ${args.join(" ")}`, async () => {
     const { status, stdout, stderr } = await members(http, ...args);
-    // An earlier attempt may have succeeded without a response.
+    // "Already has that role" counts as success, because an earlier attempt may have succeeded although its response
+    // was lost.
     if (status !== 0 && !stderr.includes("already has that role")) throw new Error(stderr);
     return stdout;
   });

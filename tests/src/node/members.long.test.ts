@@ -20,7 +20,7 @@ testOnEngines(
       const [other] = cluster.others(leader);
       const http = cluster.http(other!);
 
-      // The node waits until it is a member. The change is requested from a follower.
+      // The new node waits until it has been added as a member. We send that change to a follower.
       cluster.launchAdded("n4", cluster.peer(other!));
       const added = await change(http, "add", "n4", "--address", cluster.peer("n4"), "--learner");
       assert.match(added, /^n4 is a member at \S+; it will vote when it is promoted\n/);
@@ -31,7 +31,7 @@ testOnEngines(
 
       await cluster.process(leader).killed();
       await load.moves(50);
-      // Requested from the new member: any member accepts changes.
+      // Send these changes to the new member, because any member must accept them.
       await change(cluster.http("n4"), "remove", leader);
       await change(cluster.http("n4"), "add", "n5", "--address", cluster.peer("n5"));
       await outgrowLog(cluster, other!);
@@ -40,7 +40,7 @@ testOnEngines(
       await installsSnapshot(cluster.http("n5"));
       await load.moves(50);
 
-      // A new member starts again without --join.
+      // Once it has joined, a member can restart without --join.
       await cluster.process("n4").killed();
       cluster.launchAdded("n4");
       await cluster.takesPart("n4", "voters");

@@ -28,7 +28,7 @@ async function get(target: string): Promise<string> {
   return `${response.status} ${await response.text()}`;
 }
 
-/** The status and the body of the response, also if it is an error or a stream. */
+/** Posts a request, and returns the response's status and body even if it is an error or a stream. */
 async function tryPost(target: string, request: object): Promise<string> {
   const headers = { "Content-Type": "application/json" };
   const body = JSON.stringify(request);
@@ -75,7 +75,7 @@ testOnEngines(
       const [etcd, http] = [cluster.etcd("n1"), cluster.http("n1")];
       await fill(cluster, "n1", KEYS);
       const { appliedIndex } = (await cluster.status("n1")).group;
-      // A member records its commit index together with the next entry.
+      // Write a few more entries, because a member only persists its commit index together with the next entry.
       await fill(cluster, "n1", 20, 10, "later/");
       await restartAlone(cluster);
 
@@ -186,7 +186,7 @@ test("the other services of a member that restarts alone show nothing either, ex
     ]);
     assert.match(answers[0], NOT_CAUGHT_UP);
     assert.match(answers[1], /^503/);
-    // Documents run in a thread of their own.
+    // No group may report statistics yet. That includes the documents service, which runs in its own thread.
     for (const { stats } of (await cluster.status("n1")).groups) assert.deepEqual(stats, {});
     const file = path.join(cluster.directory, "backup");
     await quorate("backup", file, "--serializable", "--endpoints", http);

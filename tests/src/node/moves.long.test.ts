@@ -103,7 +103,7 @@ test("a node killed during a move and one that was paused reach the same generat
       const leader = await cluster.leader();
       const victim = victimLeads ? leader : cluster.others(leader)[0]!;
       const to = round % 2 === 0 ? "paxos" : "raft";
-      // Without --wait, the command would wait until the killed node is back.
+      // Limit the wait, because the command would otherwise wait until the killed node is back.
       const asked = consensus(cluster, "move", "etcd", "--to", to, "--wait", "1").catch(
         () => undefined,
       );
@@ -171,7 +171,7 @@ test("after a move a node joins and votes, and one that was down catches up", (t
       await load.moves(50);
     };
     await round("zab", 2, "n3", "n4");
-    // A quorum of four voters has three, so the new node's vote is needed from here on.
+    // With four voters a quorum is three, so the new node's vote is needed from here on.
     await round("paxos", 3, "n1", "n5");
     await Promise.all([cluster.process("n1").killed(), cluster.process("n2").killed()]);
     await load.moves(50);

@@ -1,4 +1,7 @@
-/** A service that computes for long, takes much memory or cannot start does not harm the others. */
+/**
+ * Checks that a service does not harm the other services on its node when it computes for a long time, uses much memory
+ * or fails to start.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,7 +16,7 @@ import { until } from "@quorate/testkit/wait";
 import { ObservedChain } from "../ethereum/observed-chain.ts";
 
 const LARGE = manyMaps(20_000);
-/** For a member to merge it, on a busy machine. */
+/** Deadline for a member to merge the large update, even on a busy machine. */
 const MERGE_MS = 120_000;
 const ALONE = ["n1"] as const;
 
@@ -26,7 +29,7 @@ async function get(cluster: Cluster, name: NodeName, route: string): Promise<str
   return (await fetch(`http://${cluster.http(name)}${route}`)).text();
 }
 
-/** For the nodes that start during the test. */
+/** Limits the heap of every node that starts during the test. */
 function limitHeap(t: TestContext, megabytes: number): void {
   process.env["NODE_OPTIONS"] = `--max-old-space-size=${megabytes}`;
   t.after(() => delete process.env["NODE_OPTIONS"]);
@@ -35,10 +38,10 @@ function limitHeap(t: TestContext, megabytes: number): void {
 test("etcd serves while a call checks pairings, which ends at its time limit", () =>
   withCluster({ names: ALONE, services: "etcd,ethereum" }, async (cluster) => {
     let answer: string | undefined;
-    // Some twelve seconds of work.
+    // This call would take about twelve seconds to execute.
     const call = callPairings(new ObservedChain(cluster).url("n1"), 1200);
     void call.then((text) => (answer = text));
-    // Enough writes that the call has begun before the last one.
+    // Send enough writes that the long call is certain to have begun before the last one.
     for (let count = 0; count < 50; count++) await put(cluster, "n1");
     assert.match(await get(cluster, "n1", "/health"), /"true"/);
     assert.equal(answer, undefined);
@@ -61,7 +64,7 @@ test("a large document causes no election, not even in its own group", () =>
 test("with a small heap, documents are closed or refused", (t) => {
   limitHeap(t, 80);
   return withCluster({ names: ALONE, services: "etcd,documents" }, async (cluster) => {
-    // Together they take more than the heap when open.
+    // When all five documents are open, they need more memory than the heap has.
     const update = manyMaps(4000);
     for (let count = 0; count < 5; count++) {
       assert.equal(await storeUpdate(cluster.http("n1"), `${count}`, update), "");

@@ -7,22 +7,22 @@ import { EtcdStore } from "../../../services/etcd/dist/state/store.js";
 const store = EtcdStore.prototype;
 const { applyInSlices, versionOf } = Object.getOwnPropertyDescriptors(store);
 
-/** Lets the commands for users and roles need this version. */
+/** Makes the commands for users and roles require this version of the state machine. */
 function requireForAuth(version) {
   store.versionOf = (command) => (command[0] === TAG.auth ? version : versionOf.value(command));
 }
 
 const releases = {
-  /** Users and roles are its new feature. */
+  /** A newer release, in which users and roles are the new feature of version 2. */
   next() {
     store.version = 2;
     requireForAuth(2);
   },
-  /** Lacks a feature that the present release has added without a version. */
+  /** A release that lacks a feature which the current release added without raising the version. */
   lacking() {
     requireForAuth(undefined);
   },
-  /** Stores a wrong value. */
+  /** A buggy release that stores a wrong value. */
   faulty() {
     store.applyInSlices = function (command) {
       const text = Buffer.from(command).toString("latin1").replace("right", "wrong");

@@ -1,4 +1,6 @@
-/** An outage, or a shortage that would lead to one, explains itself in the log, in `status` and in `doctor`. */
+/**
+ * Checks that the log, `status` and `doctor` explain an outage, and also a resource shortage that would lead to one.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

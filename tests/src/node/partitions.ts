@@ -1,4 +1,4 @@
-/** What the tests with a partitioned network share. */
+/** Helpers for the tests that partition the network. */
 
 import {
   type Cluster,

@@ -9,7 +9,7 @@ import { create } from "../../../services/zookeeper/dist/client/requests.js";
 import { connect } from "../etcd/client.ts";
 import { post, zookeeperAt } from "./requests.ts";
 
-/** No election begins while the node is cut off. */
+/** The election timeout is so long that no election begins while the node is cut off. */
 const OPTIONS = {
   services: "etcd,zookeeper,chubby,transactions",
   flags: ["--election-ms", "10000"],
@@ -55,7 +55,7 @@ test("after SIGTERM a node answers the calls that it has accepted, and ends thos
       async () => (await groupAt(name, 0)).stats["pending"] === 2,
     );
     const ended = cluster.process(name).terminate();
-    // The signal arrives before the answers of the other nodes.
+    // Delay the network, so that the stop signal reaches the node before the other nodes' responses do.
     cluster.network.throttle({ delayMs: 30 });
     cluster.network.repair("late");
     assert.equal((await calls)[4].outcome, "committed");

@@ -1,4 +1,4 @@
-/** Destructive commands on a cluster that does not need them. */
+/** Checks that destructive recovery commands are refused on a cluster that does not need them. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -10,7 +10,10 @@ import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 import { fill } from "../etcd/checks.ts";
 
-/** Runs a command until it is refused for this reason. On a busy machine, a member may answer too late to give it. */
+/**
+ * Retries a command until it is refused with the expected reason. On a busy machine, a member may answer too late for
+ * the command to report that reason.
+ */
 async function refused(command: readonly string[], reason: RegExp): Promise<void> {
   await until(`${command[0]} is refused`, async () => {
     const { status, stderr } = await quorate(...command);

@@ -14,7 +14,7 @@ import { agree, fill, lead, works } from "../etcd/checks.ts";
 import { connect, outcomeOf } from "../etcd/client.ts";
 import { fingerprint, flipBit, mountSmall, moveToDisk, walFiles } from "./disk.ts";
 
-/** The exit status of a node that may succeed after a restart. */
+/** The exit status for a temporary failure (EX_TEMPFAIL): the node may succeed if it is restarted. */
 const PASSING = 75;
 
 /** Asserts that a process ends with this status and one line that matches. */

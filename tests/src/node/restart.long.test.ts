@@ -1,4 +1,4 @@
-/** A node can start again once the fault that stopped it has passed, and `quorate up` does that. */
+/** Checks that a node can start again once the fault that stopped it has passed, and that `quorate up` restarts it. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -30,7 +30,7 @@ test("a node that stopped because of a full disk serves again when there is free
     const value = "x".repeat(40_000);
     let written = 0;
     while (!up.stdout.includes('"exited"')) {
-      // The stopped node may have been the leader.
+      // The write may fail with an unknown outcome, because the stopped node may have been the leader.
       await client
         .put(`key/${written++}`)
         .value(value)
@@ -53,7 +53,7 @@ test("a node that stopped because of a full disk serves again when there is free
 
 test("a recovery that does not fit on the disk frees the space that it has used", async (t) => {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-restart-"));
-  // The first segment of a log has 4 MiB.
+  // The disk has room for the log's first segment, which takes 4 MiB, but little else.
   const disk = mountSmall(directory, 6 << 20);
   if (disk === undefined) return t.skip("this user may not mount a small disk");
   const start = (...args: readonly string[]): Program => {

@@ -1,4 +1,4 @@
-/** Members compare the settings that affect results. */
+/** Checks that members notice when they disagree on a setting that affects the results of commands. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

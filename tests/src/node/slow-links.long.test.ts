@@ -1,4 +1,7 @@
-/** Large writes on links of 10 Mbit/s or less: no election, and no value on a link twice. */
+/**
+ * Sends large writes over links of 10 Mbit/s or less. They must not cause an election, and no value may cross a link
+ * twice.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +12,7 @@ import { installsSnapshot } from "../etcd/checks.ts";
 import { post } from "./requests.ts";
 
 const SPEED = { bitsPerSecond: 10e6, delayMs: 20 };
-/** The timeout is far above the pauses of a busy machine. */
+/** Sets the election timeout far above the pauses that a busy machine causes. */
 const FLAGS = ["--election-ms", "2000"];
 const MB = 1_000_000;
 
@@ -18,7 +21,7 @@ function put(cluster: Cluster, name: NodeName, bytes: number): Promise<unknown> 
   return post(`${cluster.etcd(name)}/v3/kv/put`, { key: btoa("key"), value });
 }
 
-/** No link has carried much more than these bytes, and the leader is the same. */
+/** Asserts that there was no election, and that no link has carried much more than `bytes`. */
 async function assertCalm(cluster: Cluster, term: number, bytes: number): Promise<void> {
   await cluster.caughtUp(...cluster.names);
   for (const from of cluster.names) {
@@ -35,7 +38,7 @@ testOnEngines("large writes cross a slow link once, and cause no election", (eng
     const leader = await cluster.leader();
     const follower = cluster.others(leader)[0]!;
     const { term } = (await cluster.status(leader)).group;
-    // The value takes 4 s, which is twice the election timeout.
+    // At this speed the value takes 4 s to transfer, which is twice the election timeout.
     cluster.network.throttle({ ...SPEED, bitsPerSecond: 3e6 });
     await put(cluster, leader, 1.5 * MB);
     await assertCalm(cluster, term, 1.5 * MB);
@@ -54,7 +57,8 @@ test("a snapshot crosses a slow link once, and causes no election", () =>
       const { term } = (await cluster.status(leader)).group;
       const late = cluster.others(leader)[0]!;
       await cluster.process(late).killed();
-      // More than the log that a leader keeps in memory. The last three values stay.
+      // Write more than the leader keeps of its log in memory. Compaction leaves only the last three values in the
+      // store.
       for (let i = 0; i < 24; i++) {
         await put(cluster, leader, MB);
         if (i >= 2) await post(`${cluster.etcd(leader)}/v3/kv/compaction`, { revision: i });

@@ -8,7 +8,10 @@ import { until } from "@quorate/testkit/wait";
 import { works } from "../etcd/checks.ts";
 import { post } from "./requests.ts";
 
-/** The timeout is far above the pauses of a busy machine, and still gives the shortest wait for a stalled leader. */
+/**
+ * This election timeout is far above a busy machine's pauses, yet low enough that the wait for a stalled leader stays
+ * at its minimum.
+ */
 const FLAGS = ["--election-ms", "1000"];
 
 function put(cluster: Cluster, name: NodeName, bytes: number): Promise<unknown> {
@@ -26,7 +29,7 @@ testOnEngines(
       const [follower = leader, other = leader] = cluster.others(leader);
       await works(cluster, leader);
       for (const to of [follower, other]) cluster.network.wire(leader, to).mtu = 1400;
-      // Its outcome does not matter, and is unknown to the client.
+      // Ignore the result of this write. Its outcome is unknown to the client, and does not matter here.
       const large = put(cluster, leader, 5000).catch(() => {});
 
       await until("the health check fails", async () => {

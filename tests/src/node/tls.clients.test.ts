@@ -1,4 +1,7 @@
-/** etcdctl and `quorate` with a cluster with certificates that were made by the commands in docs/operating/certificates.md. */
+/**
+ * Runs etcdctl and `quorate` against a cluster whose certificates were made with the commands in
+ * docs/operating/certificates.md.
+ */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -11,7 +14,10 @@ import { quorate } from "@quorate/testkit/node-process";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { until } from "@quorate/testkit/wait";
 
-/** Runs the commands of the page for nodes on this machine. Returns the directory of the files. */
+/**
+ * Runs the certificate commands from the documentation, adapted to nodes on this machine. Returns the directory with
+ * the files.
+ */
 function createDocumentedCertificates(cluster: Cluster): string {
   const page = fs.readFileSync(
     new URL("../../../docs/operating/certificates.md", import.meta.url),

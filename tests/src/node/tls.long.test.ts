@@ -27,7 +27,7 @@ async function operate(cluster: Cluster, ...words: readonly string[]): Promise<s
   return until(words.join(" "), async () => {
     const place = words.includes("--endpoints") ? [] : cluster.endpointsFor(words[0]!);
     const ran = await quorate(...words, ...place, ...securityOf(cluster).flags);
-    // Retried while there is no leader. An earlier attempt may have succeeded.
+    // The command is retried while there is no leader. "Already has that role" means that an earlier attempt succeeded.
     if (ran.status === 0 || ran.stderr.includes("already has that role")) return ran.stdout || " ";
     throw new Error(ran.stderr + ran.stdout);
   });
@@ -126,7 +126,7 @@ test("both ends log why a connection was rejected", () =>
       [own.slice(2), /--cert and --key must be given together/, ""],
     ];
     for (const [flags, words, logged] of cases) {
-      // Faults in files are detected before any connection is made.
+      // A bad certificate file is detected before any connection is made, so one command is enough to test such a case.
       for (const command of logged === "" ? COMMANDS.slice(0, 1) : COMMANDS) {
         const ran = await quorate(...command, ...cluster.endpointsFor(command[0]), ...flags);
         assert.equal(ran.status, 1);
@@ -191,7 +191,7 @@ test("certificates are renewed node by node while the cluster serves", () =>
         }).then(() => written++);
       assert.equal(await cluster.process(name).terminate(), 0);
       for (let count = 0; count < 10; count++) await write();
-      // New certificates are made for each start.
+      // The test cluster issues new certificates at every start.
       await cluster.start(name);
       await write();
       assert.notEqual(await serialAt(cluster.etcd(name), security), before);

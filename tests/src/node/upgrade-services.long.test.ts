@@ -13,7 +13,10 @@ import { unpack } from "./earlier-data.ts";
 import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 
-/** The script writes the first before the checkpoints, and the second after them. */
+/**
+ * The names of the test data. The script writes `checkpoint` before the nodes take their checkpoints, and `log`
+ * afterwards.
+ */
 const WRITTEN = ["checkpoint", "log"] as const;
 
 async function checkZooKeeper(cluster: Cluster, name: NodeName): Promise<void> {
@@ -37,7 +40,7 @@ async function checkLockService(endpoints: readonly string[]): Promise<void> {
     for (const each of WRITTEN) {
       const file = await cell.read(`/config/${each}`);
       assert.equal(new TextDecoder().decode(file?.contents), each);
-      // The session of the earlier holder expires, with its ephemeral file.
+      // This lock is granted when the earlier holder's session expires, which also deletes its ephemeral file.
       await cell.lock(`/locks/${each}`);
       await until("the ephemeral file is deleted", async () => {
         return (await cell.read(`/nodes/${each}`)) === undefined;

@@ -20,7 +20,7 @@ import { unpack } from "./earlier-data.ts";
 
 const prepare = unpack("earlier-release");
 
-/** Checks what the script has written. */
+/** Checks that the cluster has the data that `tests/data/make.sh` wrote. */
 async function checkContent(cluster: Cluster): Promise<void> {
   const file = path.join(cluster.directory, "hash.json");
   const [{ HashKV }] = JSON.parse(fs.readFileSync(file, "utf8")) as [{ HashKV: HashKv }];

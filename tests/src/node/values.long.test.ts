@@ -1,4 +1,4 @@
-/** Closed documents and large nodes of ZooKeeper, on the disks of real processes. */
+/** Tests how real node processes store closed documents and large znodes on disk. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

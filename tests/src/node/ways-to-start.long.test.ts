@@ -1,4 +1,4 @@
-/** However a node is started, it has the same settings and operations. */
+/** Checks that a node has the same settings and operations, no matter how it is started. */
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -88,7 +88,8 @@ for (const [way, start] of Object.entries(WAYS)) {
     };
     const read = { request_range: { key: "YQ==" } };
     assert.match(await call("kv/txn", { success: [read, read] }), /too many operations/);
-    // Other clients are refused before the member is looked up.
+    // "Member not found" shows that the client counts as an operator. Any other client is refused before the member is
+    // looked up.
     assert.match(await call("cluster/member/remove", { ID: "1" }), /member not found/);
   });
 }

@@ -18,7 +18,7 @@ async function post(address: string, path: string, body: object, token = ""): Pr
   return fetch(`http://${address}${path}`, { method: "POST", headers, body: JSON.stringify(body) });
 }
 
-/** Creates a node of ZooKeeper through a member, and returns how far its `ctime` is ahead. */
+/** Creates a znode through a member, and returns by how many milliseconds its `ctime` is ahead of the real time. */
 async function ctimeAheadMs(t: TestContext, cluster: Cluster, name: NodeName): Promise<number> {
   const client = await until(() => RawClient.connect(t, cluster.base(name) + 3, cluster));
   const { op, record } = create(`/${name}`);
@@ -70,7 +70,7 @@ test("a chain that needs a validator goes on while its clock is ahead, also afte
     const chain = new ObservedChain(cluster);
     await cluster.kill("n1");
     cluster.setClock("n3", HOUR_MS);
-    // The engine receives the time every five seconds.
+    // Wait for seven blocks, because the chain's engine only receives the time every five seconds.
     await chain.grows("n2", 7n);
     await cluster.kill("n3");
     await cluster.start("n3");

@@ -1,4 +1,4 @@
-/** The code in pages and docstrings, as programs that check the results in their comments. */
+/** Turns the code in guides and docstrings into programs that assert the results stated in their comments. */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -6,7 +6,7 @@ import path from "node:path";
 import { ROOT } from "./installed-package.ts";
 
 const { exports } = JSON.parse(fs.readFileSync(path.join(ROOT, "package/package.json"), "utf8"));
-/** What programs import: `quorate`, `quorate/clocks` and so on, without those that need a driver. */
+/** The package's entry points (`quorate`, `quorate/clocks` and so on), except those that need a database driver. */
 export const ENTRY_POINTS: readonly string[] = Object.keys(exports)
   .filter((subpath) => !["./package.json", "./pg", "./mysql2"].includes(subpath))
   .map((subpath) => `quorate${subpath.slice(1)}`);
@@ -27,7 +27,10 @@ export function blocksOf(file: string): readonly string[] {
   return Array.from(page.matchAll(/^```(?:js|ts)\n(.*?)^```/gms), ([, code]) => code!);
 }
 
-/** A line `expression; // literal` throws unless both are equal, also within `console.log`. The result needs no module of Node. */
+/**
+ * Rewrites each line of the form `expression; // literal` into an assertion that the two are equal. The expression may
+ * be wrapped in `console.log`. The resulting code imports no Node module.
+ */
 export function withChecks(code: string): string {
   const line = /^(?:console\.log\((.+)\)|(.+)); \/\/ ((?:[\d"'[{]|true|false).*)$/gm;
   const checked = code.replaceAll(line, (_, logged?: string, plain?: string, literal?: string) => {
@@ -40,7 +43,7 @@ export function withChecks(code: string): string {
     }`;
 }
 
-/** The examples of the guide to the libraries, by the name of a file for each. */
+/** Returns the examples from the libraries guide, keyed by the file name under which each is to be saved. */
 export function guideExamples(): ReadonlyMap<string, string> {
   const blocks = blocksOf("docs/guides/libraries.md");
   return new Map(

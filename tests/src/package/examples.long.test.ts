@@ -112,7 +112,10 @@ function instructionsIn(text: string): { packages: string[]; command: string; ou
   return { packages, command, output: output.replaceAll(/^\/\/ ?/gm, "") };
 }
 
-/** Quorate is copied, so that it finds its optional peers only in the folder. Other packages are those of the workspaces. */
+/**
+ * Makes a package available in an example's folder. Quorate is copied, so that it finds its optional peer dependencies
+ * only in that folder. Other packages come from the workspaces.
+ */
 function provide(name: string, folder: string): void {
   const target = path.join(folder, "node_modules", name);
   if (name === "quorate") {
@@ -123,7 +126,7 @@ function provide(name: string, folder: string): void {
   if (fs.existsSync(target) || !fs.existsSync(source)) return;
   fs.mkdirSync(path.dirname(target), { recursive: true });
   fs.symlinkSync(source, target);
-  // npm puts them beside the package, where Quorate finds those of Ethereum's machine.
+  // Provide the dependencies at the top level too, as npm does. Quorate looks there for the EVM's dependencies.
   const { dependencies = {} } = JSON.parse(fs.readFileSync(`${source}/package.json`, "utf8"));
   for (const dependency of Object.keys(dependencies)) provide(dependency, folder);
 }

@@ -9,13 +9,13 @@ import { fileURLToPath } from "node:url";
 import { Program, type Ran, run } from "@quorate/testkit/programs";
 
 export const ROOT: string = fileURLToPath(new URL("../../..", import.meta.url));
-/** Each command begins a program or several, on a machine that may be busy. */
+/** Timeout of a command. It is long because a command may start several programs on a busy machine. */
 export const COMMAND_MS = 120_000;
 
 export class InstalledPackage {
   readonly directory: string = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-package-"));
 
-  /** Makes the package from the current build and installs it without the network, so without `lmdb`. */
+  /** Packs the current build and installs it offline, which leaves out `lmdb`. */
   async install(): Promise<void> {
     const packer = path.join(ROOT, "tools/pack.mjs");
     const packed = await run("node", [packer, this.directory], "", COMMAND_MS);
@@ -44,7 +44,7 @@ export class InstalledPackage {
     return run("sh", ["-c", `cd "$0" && ${command}`, this.directory], "", COMMAND_MS);
   }
 
-  /** Starts a command of the README that runs until it is stopped: without `npx`, which does not pass signals on. */
+  /** Starts a long-running command from the README. It drops `npx`, which does not forward signals. */
   start(command: string): Program {
     const program = `cd "$0" && PATH="$PWD/node_modules/.bin:$PATH" && exec ${command.replace(/^npx /, "")}`;
     return new Program("sh", ["-c", program, this.directory]);

@@ -1,4 +1,6 @@
-/** The protocols and the lab, from the installed package: their documentation, and bundles of them. */
+/**
+ * Tests the protocol libraries and the lab from the installed package: their documented examples, and bundling them.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -104,7 +106,7 @@ test("the tutorial compiles and passes, and types follow from the classes", asyn
   await installed.succeeds(
     `node ${compiler} --strict --target es2022 --module nodenext ${types} maximum.test.mts typed.cts`,
   );
-  // Within a test, this variable would turn off the report and the status of another runner.
+  // Unset NODE_TEST_CONTEXT, which would suppress the nested test runner's report and exit status.
   const report = await installed.succeeds("env -u NODE_TEST_CONTEXT node --test maximum.test.mjs");
   assert.match(report, /pass 5\n/);
 });

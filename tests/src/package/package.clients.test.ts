@@ -1,4 +1,4 @@
-/** The package with the tools of others: runtimes, test runners, bundlers, a browser, and etcdctl. */
+/** Tests the package with third-party tools: runtimes, test runners, bundlers, a browser, and etcdctl. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -136,7 +136,7 @@ test("a node replaces an etcd", async (t) => {
     `export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=${host}:2379\n${commands}`,
   );
   assert.equal(stdout, "OK\ngreeting\nhello\n", stderr);
-  // Passwords are hashed in a thread, which needs a file of its own.
+  // Adding a user checks that the worker thread for password hashing, which needs its own file, is found.
   const added = await installed.shell(
     `ETCDCTL_API=3 etcdctl --endpoints ${host}:2379 user add ada:secret`,
   );

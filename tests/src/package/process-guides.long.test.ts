@@ -37,7 +37,7 @@ describe("the guide's example works", { concurrency: 2 }, () => {
   });
 
   test("two-phase commit", async (t) => {
-    // On a busy machine, the members may start further apart than a coordinator waits for votes by default.
+    // Raise the vote timeout, because on a busy machine the members may start further apart than the default allows.
     const code = exampleOf("Two-phase commit", PROCESSES).replace(
       "TwoPhaseCommit()",
       "TwoPhaseCommit({ voteMs: 60000 })",

@@ -12,7 +12,7 @@ const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 test("SIGTERM to npm start ends the whole cluster", async (t) => {
   const dataDir = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-start-"));
   t.after(() => fs.rmSync(dataDir, { recursive: true, force: true }));
-  // Skips the build, since other tests use its output.
+  // `--ignore-scripts` skips the build, because other tests are using its output.
   const npm = ["start", "--ignore-scripts", "--", "--json", "--port-base", "0"];
   const child = spawn("npm", [...npm, "--nodes", "1", "--data-dir", dataDir], {
     cwd: ROOT,

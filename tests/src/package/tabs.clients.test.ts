@@ -52,7 +52,7 @@ before(async () => {
 });
 after(async () => {
   await browser?.close();
-  // esbuild ends with its input.
+  // esbuild's server exits when its standard input is closed.
   await server?.complete();
   installed.remove();
 });
@@ -116,7 +116,10 @@ test("lines typed into any tab appear in all, a second tab of one name is refuse
   await showsAll([pages[0]!, emptied], [...lines, "more"]);
 });
 
-/** An append with the length that it has returned, if any, or a read with all the lines that it has seen. */
+/**
+ * An operation in the history: an append with the length it returned (if it returned), or a read with all the lines it
+ * saw.
+ */
 type Op = { readonly append: string; readonly length?: number } | { readonly read: string };
 
 const LOG: Model<readonly string[], Op> = {
@@ -223,7 +226,8 @@ test("IndexedDB and the transports pass the conformance suites in a browser, whi
     const channels = {};
     const portsOf = (name, cluster) => Object.fromEntries(["a", "b", "c"].filter((peer) => peer !== name).map((peer) =>
       [peer, (channels[cluster + [name, peer].sort()] ??= new MessageChannel())[name < peer ? "port1" : "port2"]]));
-    // The kernel's rules are the same on every transport, and the tests in Node cover them.
+    // Skip the tests of the kernel's rules (K1, K2, …). They do not depend on the transport, and the Node tests cover
+    // them.
     const own = (create) => transportConformance(create).filter(({ title }) => !/^K\\d/.test(title));
     window.cases = [
       ...storageConformance(all.indexedDbStorage),

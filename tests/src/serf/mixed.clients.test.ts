@@ -7,7 +7,10 @@ import { detectionBounds, lan, plainWire } from "@quorate/gossip";
 import { type Kind, SerfCluster, type StartOptions } from "@quorate/testkit/peers/serf";
 import { until, DEADLINE_MS } from "@quorate/testkit/wait";
 
-/** Short suspicions. Broadcasts are transmitted only twice and may miss a member: not for tests of events. */
+/**
+ * Serf's local profile, which has short suspicion timeouts. It is unsuitable for tests of events, because a broadcast
+ * is transmitted only twice and may miss a member.
+ */
 const LOCAL = { flags: ["-profile=local"] } as const;
 
 /** Time until a command is repeated if it has not reached all members. */
@@ -16,7 +19,10 @@ const GOSSIP_MS = 1000;
 /** Factor for the protocol's time limits on a busy machine. */
 const BUSY = 2;
 
-/** Starts agents. Each joins the one before it with `chain`, the first one without. */
+/**
+ * Starts agents of the given kinds. With `chain`, each joins through the previous agent. Otherwise all join through the
+ * first.
+ */
 async function startAll(
   cluster: SerfCluster,
   kinds: string,
@@ -58,7 +64,7 @@ async function ask(
       assert.equal(response, expected[by], `what ${by} responds to ${name}`);
     }
     const all = Object.keys(answers.Responses).length === responders.length;
-    // Members acknowledge before they respond.
+    // Responses imply acknowledgements, because a member acknowledges a query before it responds.
     if ((all && answers.Acks.length >= responders.length) || seconds * 1000 * BUSY > DEADLINE_MS) {
       assert.deepEqual(answers.Responses, expected, `responses to ${name}`);
       return answers;
@@ -124,7 +130,7 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
           detectionMs < bounds.unconfirmedMs,
           "a suspicion without confirmations takes longer",
         );
-        // The agent still answers: the next probe is the first that can fail.
+        // Check that the victim still answers, so that no probe before this moment can have failed.
         const askedAt = performance.now();
         await cluster.members(victim);
         await cluster.kill(victim);
@@ -142,7 +148,7 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
         );
         t.diagnostic(`detected after ${tookMs.map(Math.round).join(", ")} ms`);
         assert.ok(Math.min(...tookMs) >= bounds.minMs, "not before the suspicion timeout");
-        // Through an agent of the other implementation.
+        // The victim rejoins through an agent of the other implementation.
         await cluster.start(victim[0] as Kind, victim, { join: [returnsBy] });
         await cluster.allAlive();
       }));
@@ -158,8 +164,8 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
       await cluster.agree("q2 left, q4 alive, r1 alive, r3 alive", ["r1", "r3", "q4"]);
       await cluster.serf("q4", "force-leave", "-prune", "q2");
       await cluster.agree("q4 alive, r1 alive, r3 alive", ["q4"], 0);
-      // With HashiCorp's agents each push/pull increases the time of q2's leave, so that the operator's
-      // command may be older and has to be repeated (gossip-G44).
+      // Retry the operator's command. With HashiCorp's agents, each push/pull advances the Lamport time of q2's leave,
+      // so the command may carry an older time and be ignored (gossip-G44).
       await until("q2 is removed at all members", async () => {
         try {
           await cluster.agree("q4 alive, r1 alive, r3 alive", ["r1", "r3", "q4"], GOSSIP_MS);

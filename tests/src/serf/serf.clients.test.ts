@@ -42,8 +42,8 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
       await Promise.all([cluster.kill("b"), cluster.kill("c")]);
       // Each program continues with the other's file.
       const received = cluster.received("c").length;
-      // HashiCorp's agent writes a line only with a later one, so a crash loses its last events. One of
-      // them is delivered again if it arrives by gossip before the agent has rejoined.
+      // HashiCorp's agent flushes a line to its snapshot only when it writes a later one, so a crash loses its last
+      // events. Such an event is delivered again if it arrives by gossip before the agent has rejoined.
       const lost = received - clock("c");
       await cluster.start("r", "b", { flags: snapshot("b") });
       await cluster.start("q", "c", { flags: snapshot("c") });
@@ -102,7 +102,7 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
 
       await cluster.kill("q2");
       await cluster.agree("q2 failed, q3 alive, r1 alive", ["r1", "q3"]);
-      // The new keys are in its keyring file.
+      // The restarted agent reads the new keys from its keyring file.
       await start("q", "q2", ["q3"]);
       await cluster.allAlive();
       await cluster.start("q", "q4", { flags: [password] });
@@ -142,7 +142,7 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
         const { status, stdout } = await cluster.try("q1", "rtt", auth, "r2", "q1");
         return status === 0 && /Estimated r2 <-> q1 rtt: [\d.]+ ms/.test(stdout);
       });
-      // The timeout of this command is fixed, and may be too short on a busy machine.
+      // Retry, because this command's timeout is fixed and may be too short on a busy machine.
       await until("all can be reached", async () =>
         /Successfully contacted all live nodes/.test(
           (await cluster.try("q1", "reachability", auth)).stdout,
@@ -201,7 +201,7 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
       await until("n3 is a member", async () => (await agentOfN3()) === "7045 alive");
       await nodes.process("n3").killed();
       nodes.launch("n3", { "--serf-port": "7105" });
-      // After 30 s the others would forget the old address in any case.
+      // The deadline must be under 30 s, because after that the others would forget the old address anyway.
       const deadlineMs = 20_000;
       const hasReturned = async (): Promise<boolean> => (await agentOfN3()) === "7105 alive";
       await until("n3 has returned", hasReturned, deadlineMs);

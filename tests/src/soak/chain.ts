@@ -13,7 +13,7 @@ import { Clients, THINK_MS, type Workload } from "./workload.ts";
 export function validatorFlags(name: NodeName, directory: string): readonly string[] {
   const keyFile = path.join(directory, `${name}.keystore`);
   const passwordFile = path.join(directory, `${name}.password`);
-  // The usual cost of scrypt would add a second to each start of a node.
+  // Use a cheap scrypt setting, because the default would add a second to each start of a node.
   const keystore = encryptKeystoreJsonSync(validatorOf(name), name, { scrypt: { N: 2 } });
   fs.writeFileSync(keyFile, keystore, { mode: 0o600 });
   fs.writeFileSync(passwordFile, name, { mode: 0o600 });
@@ -28,7 +28,10 @@ function validatorOf(name: NodeName): Wallet {
   return new Wallet(id(name));
 }
 
-/** Payments through each node. Settled blocks stay, are the same on all nodes, and are not from the future. */
+/**
+ * A workload that sends payments through each node. It checks that settled blocks are never replaced, are the same on
+ * all nodes, and have no timestamp in the future.
+ */
 export function payments(chain: ObservedChain): Workload {
   const heights = NAMES.map(() => 0);
   const steps = NAMES.map((name, at) => {

@@ -1,4 +1,7 @@
-/** Faults of what a node has stored. The nodes run with `--rejoin`, and must repair each of them without an operator. */
+/**
+ * Faults that damage a node's stored data. The nodes run with `--rejoin`, and must recover from each fault without an
+ * operator.
+ */
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -129,7 +132,7 @@ function filesOf(directory: string, suffix: string): readonly string[] {
     .map((file) => path.join(directory, file));
 }
 
-/** The directory itself stays, because a disk may be mounted there. */
+/** Deletes a directory's contents. The directory itself stays, because a disk may be mounted there. */
 function empty(directory: string): void {
   for (const entry of fs.readdirSync(directory)) {
     fs.rmSync(path.join(directory, entry), { recursive: true });

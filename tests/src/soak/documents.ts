@@ -1,4 +1,7 @@
-/** Editors that each make one edit and leave, so that no copy can replace what the cluster has lost. */
+/**
+ * The documents workload. Each editor makes one edit and leaves, so that no client replica can restore an edit that the
+ * cluster has lost.
+ */
 
 import assert from "node:assert/strict";
 
@@ -12,11 +15,13 @@ import { Clients, type Round, THINK_MS, type Workload } from "./workload.ts";
 
 const EDITOR_MS = 10_000;
 
-/** A synced editor has all acknowledged edits, once each, and all nodes have the same text. */
+/** Checks that a synced editor sees every acknowledged edit exactly once, and that all nodes have the same text. */
 export function documents({ cluster, name }: Round): Workload {
   const acknowledged: string[] = [];
   let edits = 0;
-  /** Resolves to the text that the editor has found. */
+  /**
+   * Connects a new editor to a node and, if `word` is given, inserts it. Resolves to the text that the editor found.
+   */
   const visit = async (node: NodeName, word?: string): Promise<string> => {
     const earlier = [...acknowledged];
     const doc = new Y.Doc();

@@ -117,7 +117,10 @@ export const PROCESS_FAULTS: Readonly<Record<string, Fault>> = {
   },
 };
 
-/** An update for Yjs with so many maps of ten numbers. Built in steps, since the clients run in the same process. */
+/**
+ * Builds a Yjs update with `count` maps of ten numbers. It works in steps, so that it does not block the clients in the
+ * same process.
+ */
 async function rowsOfNumbers(count: number): Promise<Uint8Array> {
   const doc = new Y.Doc();
   const fields = Array.from({ length: 10 }, (_, at) => [`field${at}`, at] as const);

@@ -9,7 +9,7 @@ import type { Hosts } from "@quorate/testkit/hosts";
 import { type Fault, patiently, type Stage } from "./workload.ts";
 
 export const HOST_FAULTS: Readonly<Record<string, Fault>> = {
-  // A member restarts while each look-up takes longer than a handshake between members may.
+  // A member restarts while every DNS lookup takes longer than the timeout of a handshake between members.
   "slow-names": onHosts(async ({ cluster, victim }, { nameServer }) => {
     nameServer.delayMs = 6000;
     await cluster.kill(victim);

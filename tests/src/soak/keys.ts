@@ -32,7 +32,7 @@ function save({ directory }: Cluster, name: string, history: readonly unknown[])
   fs.writeFileSync(path.join(directory, `${name}.jsonl`), lines.join(""));
 }
 
-/** etcd is linearizable, keeps acknowledged writes, and is the same on all nodes. */
+/** A workload that checks that etcd is linearizable, keeps acknowledged writes, and has the same data on all nodes. */
 export function registers({ cluster, name }: Round): Workload {
   const load = new Load(cluster, { prefix: `${name}/`, thinkMs: THINK_MS });
   load.start();
@@ -66,7 +66,7 @@ export function revisions({ cluster }: Round): Workload {
   return new Clients(steps, THINK_MS / 5);
 }
 
-/** ZooKeeper's writes and synced reads are linearizable. */
+/** A workload that checks that ZooKeeper's writes and synced reads are linearizable. */
 export async function znodes(round: Round): Promise<Workload> {
   const { cluster, name } = round;
   const servers = {
@@ -138,7 +138,7 @@ export async function watches({ cluster, name, after }: Round): Promise<Workload
   };
 }
 
-/** A lease of etcd does not expire early, and its keys end together. */
+/** A workload that checks that an etcd lease does not expire early, and that its keys are deleted together. */
 export function leases({ cluster, name, after }: Round): Workload {
   const steps = NAMES.map((node) => {
     const client = connectTo(cluster.etcd(node));

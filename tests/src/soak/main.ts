@@ -1,4 +1,4 @@
-/** `npm run soak -- [--minutes 60] [--faults kill,wrong-clock]`. See tests/README.md. */
+/** The soak test's command line: `npm run soak -- [--minutes 60] [--faults kill,wrong-clock]`. See tests/README.md. */
 
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
@@ -25,13 +25,13 @@ if (!(durationMs >= 0) || faults.some((name) => !known.includes(name))) {
   process.exit(EXIT.usage);
 }
 
-// An exit in the middle of a fault could leave a disk mounted and frozen.
+// On a signal, finish the current fault first. Exiting in the middle of one could leave a disk mounted and frozen.
 const stopping = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stopping.abort());
 
 const hasHosts = values["in-namespaces"];
 if (hasHosts) {
-  // The operator token is sent to other hosts only if its file is named.
+  // Name the token file explicitly, because only then do commands send the operator token to other hosts.
   process.env["QUORATE_OPERATOR_TOKEN_FILE"] ??= defaultTokenFile();
 } else {
   const [program, ...args] = inOwnNamespaces([...process.argv, "--in-namespaces"]) ?? [];
@@ -59,5 +59,5 @@ try {
   console.error(isSafe ? "UNAVAILABLE, but no guarantee was violated:" : "VIOLATION:", error);
   process.exitCode = isSafe ? EXIT.unavailable : EXIT.violation;
 }
-// Clients of a round that has failed may still retry.
+// Exit explicitly, because the clients of a failed round may still be retrying.
 process.exit();

@@ -20,7 +20,8 @@ const STORES = ["etcd", "zookeeper", "chubby"] as const;
 let added = 0;
 
 export const OPERATIONS: Readonly<Record<string, Fault>> = {
-  // The backup is restored beside the cluster, because a restore in its place would rightly lose the clients' later writes.
+  // The backup is restored into a separate cluster, because restoring it in place would, correctly, discard the
+  // clients' later writes.
   async "backup-and-restore"({ cluster, name, victim }) {
     const [key, value] = [`${name}/saved`, randomUUID()];
     for (const store of STORES) {

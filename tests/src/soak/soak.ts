@@ -1,6 +1,7 @@
 /**
- * Three processes with all services, under a light load and one fault after the other. A round has each fault once, and
- * clients with data of their own. It is judged at its end and then forgotten, so memory does not grow with the duration.
+ * The soak test runs three node processes with all services under a light load, and injects one fault after another.
+ * Each round injects every fault once and uses fresh clients with their own data. A round's histories are checked at
+ * its end and then discarded, so memory does not grow with the test's duration.
  */
 
 import assert from "node:assert/strict";
@@ -54,7 +55,7 @@ interface Report {
   readonly reason: string;
   readonly groups: readonly { readonly name: string; readonly term: number }[];
   readonly differences: readonly string[];
-  /** By service. */
+  /** The reason why each failed service has failed, keyed by service. */
   readonly failures: Readonly<Record<string, string>>;
   readonly gossip: Readonly<Record<string, string>>;
   readonly counters: { readonly residentBytes: number };
@@ -128,9 +129,9 @@ class Soak {
   private readonly options: SoakOptions;
   private readonly chain: ObservedChain;
   private readonly begunMs = performance.now();
-  /** Numbers of faults and other events. */
+  /** How often each fault and each other notable event has occurred. */
   private readonly counts = new Map<string, number>();
-  /** By group, after the last fault. */
+  /** Each consensus group's term after the last fault. */
   private terms = new Map<string, number>();
 
   constructor(cluster: Cluster, disk: FreezableDisk | undefined, options: SoakOptions) {
@@ -182,7 +183,7 @@ class Soak {
         if (verify !== undefined) await patiently(`the check of ${name}`, verify);
       }
       for (const name of NAMES) {
-        // A node repairs this by itself.
+        // Search the log for diverged state, because a node repairs a divergence by itself and would otherwise hide it.
         const [line] = /^.*the state differs.*$/m.exec(this.cluster.log(name)) ?? [];
         assert.equal(line, undefined, `the digests of ${name} equal those of the others: ${line}`);
       }
@@ -229,7 +230,9 @@ class Soak {
     this.print(`  lasted ${lasted}, all served ${recovery} later; ${state}`);
   }
 
-  /** Waits until all nodes are healthy and all clients go on. Resolves to a description of the nodes. */
+  /**
+   * Waits until all nodes are healthy and all workloads make progress again. Resolves to a description of the nodes.
+   */
   private async recovers(workloads: ReadonlyMap<string, Workload>): Promise<string> {
     const reports = await patiently("all nodes are healthy", () => {
       return Promise.all(NAMES.map((name) => this.healthyReport(name)));
@@ -282,7 +285,11 @@ class Soak {
   }
 }
 
-/** @throws the first violation, or else any other error. */
+/**
+ * Stops all workloads.
+ *
+ * @throws the first violated guarantee or, if there is none, any other error.
+ */
 async function stopAll(workloads: ReadonlyMap<string, Workload>): Promise<void> {
   const stops = Array.from(workloads, ([name, { stop }]) => {
     return within(`the clients of ${name} stop`, stop(), PATIENCE_MS);

@@ -9,21 +9,27 @@ import { within } from "@quorate/testkit/wait";
 import type { ObservedChain } from "../ethereum/observed-chain.ts";
 import type { FreezableDisk } from "../node/disk.ts";
 
-/** Clients that work during one round, on data of their own. An `AssertionError` of theirs is a violated guarantee. */
+/**
+ * A set of clients that work on their own data during one round. If they throw an `AssertionError`, a guarantee was
+ * violated.
+ */
 export interface Workload {
   /** Number of operations that have succeeded. */
   readonly progress: () => number;
-  /** Stops the clients and judges what they have seen. Needs no node. */
+  /** Stops the clients and checks the history that they have seen. It works even if no node is up. */
   readonly stop: () => Promise<void>;
-  /** Compares that with the nodes. It is repeated after errors other than an `AssertionError`. */
+  /**
+   * Compares what the clients have seen with the nodes' data. It is retried after any error other than an
+   * `AssertionError`.
+   */
   readonly verify?: () => Promise<void>;
 }
 
 export interface Round {
   readonly cluster: Cluster;
-  /** Differs from round to round: `round-1`. */
+  /** The round's unique name, such as `round-1`. */
   readonly name: string;
-  /** Closes something when the round has ended. */
+  /** Registers a cleanup function to run when the round has ended. */
   readonly after: (close: () => unknown) => void;
   /** Counts an event that is allowed, but worth knowing. */
   readonly note: (event: string) => void;
@@ -50,10 +56,16 @@ export const TXN_OPS = 1000;
 /** Pause between two operations of a client, which keeps the load light. */
 export const THINK_MS = 1000;
 const RETRY_MS = 250;
-/** Time after which a cluster without faults counts as unavailable, also on an overloaded machine. */
+/**
+ * How long a cluster without faults may fail to serve before it counts as unavailable. It allows for an overloaded
+ * machine.
+ */
 export const PATIENCE_MS = 180_000;
 
-/** Passes the name of the operator token's file on to a `quorate` command, which inherits no variable `QUORATE_…` in tests. */
+/**
+ * Returns the variable that tells a `quorate` command where the operator token is. In tests, commands do not inherit
+ * `QUORATE_…` variables.
+ */
 export function operatorVariables(): Variables {
   return { QUORATE_OPERATOR_TOKEN_FILE: process.env["QUORATE_OPERATOR_TOKEN_FILE"] };
 }
@@ -76,7 +88,9 @@ export async function patiently<T>(what: string, attempt: () => Promise<T>): Pro
   }
 }
 
-/** Clients that each repeat a step. A step may fail, since nodes do; a failed assertion ends its client. */
+/**
+ * Runs clients that each repeat one step. A step may fail, because nodes fail, but a failed assertion stops its client.
+ */
 export class Clients {
   private succeeded = 0;
   private isStopping = false;
@@ -87,13 +101,21 @@ export class Clients {
     this.loops = steps.map((step) => this.repeat(step, thinkMs));
   }
 
-  /** @throws AssertionError of a client */
+  /**
+   * Returns the number of successful steps.
+   *
+   * @throws AssertionError if a client has seen a violation
+   */
   readonly progress = (): number => {
     if (this.violation !== undefined) throw this.violation;
     return this.succeeded;
   };
 
-  /** @throws AssertionError of a client */
+  /**
+   * Stops the clients.
+   *
+   * @throws AssertionError if a client has seen a violation
+   */
   readonly stop = async (): Promise<void> => {
     this.isStopping = true;
     await Promise.all(this.loops);

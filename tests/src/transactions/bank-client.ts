@@ -42,7 +42,7 @@ async function work(transactions: Transactions, isStopping: () => boolean): Prom
     if (first === undefined) continue;
     const others = places.length === 1 ? places : places.slice(1);
     const amount = randomInt(1, 10);
-    // For some transfers between the databases, one of them decides.
+    // For some transfers that involve only the SQL databases, let one of the databases record the commit decision.
     const decidedBy = places.includes("etcd") ? undefined : [undefined, ...places][randomInt(3)];
     try {
       const { tx, outcome } = await transactions.run(
@@ -56,13 +56,13 @@ async function work(transactions: Transactions, isStopping: () => boolean): Prom
         `${JSON.stringify({ tx, outcome, places } satisfies ReportedTransfer)}\n`,
       );
     } catch (error) {
-      // Nothing was committed.
+      // If `run` rejects, the transaction has committed nothing.
       process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     }
   }
 }
 
-/** The program is also imported for its constants. */
+/** Run only when started as a program, because tests also import this file for its constants. */
 if (process.argv[2] === "run") {
   let isStopping = false;
   process.stdin.resume().once("end", () => (isStopping = true));

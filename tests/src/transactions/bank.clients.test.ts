@@ -12,7 +12,7 @@ import { Bank } from "./bank.ts";
 const SECONDS = Number(process.env["QUORATE_BANK_SECONDS"] ?? 60);
 
 async function leaderOf(cluster: Cluster, group: string): Promise<(typeof NAMES)[number]> {
-  // On a busy machine a node may answer late.
+  // Retry, because a node may answer late on a busy machine.
   const { groups } = (await until("n1 answers", () => cluster.ask(cluster.http("n1")))) as {
     readonly groups: readonly { readonly name: string; readonly leader: (typeof NAMES)[number] }[];
   };

@@ -106,7 +106,8 @@ export class Bank {
       if (outcome !== "committed") continue;
       for (const place of places) {
         if (place === "etcd") continue;
-        // A database that decides gives the transaction its name.
+        // If a database records the decision, the transaction's id already ends with its name, and its branch has that
+        // same id.
         const isThere = branches.has(`${tx}.${place}`) || (tx.endsWith(place) && branches.has(tx));
         assert.ok(isThere, `${tx} at ${place}`);
       }

@@ -19,7 +19,7 @@ const SPACES = ["left", "right"] as const;
 const ACCOUNTS = 10;
 const CLIENTS = 3;
 const KILLS = 2;
-/** Commits before each kill, and before the restart. */
+/** Number of commits to wait for before each kill, and before each restart. */
 const ROUND = 15;
 
 interface GroupStatus {
@@ -30,7 +30,7 @@ interface GroupStatus {
 
 async function groupsOf(cluster: Cluster): Promise<readonly GroupStatus[]> {
   const status = await until("n1 answers", () => cluster.ask(cluster.http("n1")));
-  // The format of the response is tested with the `status` command.
+  // The cast is safe because the tests of the `status` command check the response's format.
   return (status as { readonly groups: readonly GroupStatus[] }).groups;
 }
 
@@ -57,7 +57,7 @@ async function transferWithKills(cluster: Cluster, transactions: Transactions): 
   const state = { isStopping: false };
   const clients = Array.from({ length: CLIENTS }, async () => {
     while (!state.isStopping) {
-      // A run that rejects has committed nothing, which the receipts show.
+      // If `run` rejects, the transaction has committed nothing. The audit of the receipts verifies that.
       const result = await transactions.run(transfer).catch(() => undefined);
       if (result !== undefined) reported[result.outcome].push(result.tx);
     }

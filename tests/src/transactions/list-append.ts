@@ -10,7 +10,7 @@ import { Transactions } from "@quorate/transactions/client";
 import type { Cluster, NodeName } from "@quorate/testkit/cluster";
 
 const CLIENTS = 4;
-/** Transactions of a client between two kills. */
+/** Number of transactions that each client runs between two kills. */
 const ROUND = 25;
 
 /**
@@ -43,21 +43,21 @@ export async function appendDuringKills(
   assert.ok(history.length > (CLIENTS * ROUND * kills) / 2, `${history.length} committed`);
 }
 
-/** In microseconds. */
+/** The current time in microseconds. */
 function now(): number {
   return Math.round(performance.now() * 1000);
 }
 
 /** The history of transactions that append to lists in different key spaces and read them. */
 export class ListAppend {
-  /** Without the transactions that have committed nothing. */
+  /** The recorded transactions. Those that are known to have committed nothing are left out. */
   readonly history: Transaction[] = [];
   private readonly transactions: Transactions;
   private readonly spaces: readonly string[];
   private readonly prefix: string;
   private elements = 0;
 
-  /** @param prefix - Of the keys of all lists. */
+  /** @param prefix - A prefix for the keys of all lists. */
   constructor(transactions: Transactions, spaces: readonly string[], prefix = "") {
     this.transactions = transactions;
     this.spaces = spaces;
@@ -89,7 +89,7 @@ export class ListAppend {
       if (outcome === "committed") this.history.push({ type: "txn", value, call, ret });
       else this.history.push({ type: "txn", value, call });
     } catch {
-      // Nothing was committed.
+      // If `run` rejects, the transaction has committed nothing, so it is left out of the history.
     }
   }
 

@@ -10,11 +10,11 @@ import { OrmBank, type Database } from "./orm-bank.ts";
 
 /** Duration of the transfers, during which processes are killed. */
 const SECONDS = Number(process.env["QUORATE_BANK_SECONDS"] ?? 15);
-/** Pause after each kill, so that a long run leaves the processors to others. */
+/** Pause after each kill, so that a long run leaves CPU time for other programs. */
 const REST_MS = Number(process.env["QUORATE_BANK_REST_MS"] ?? 0);
-/** Number of commits between two kills, at least. */
+/** Minimum number of commits between two kills. */
 const BURST = 20;
-/** The run goes on until recovery has had work, for at most this many kills. */
+/** The test keeps killing until recovery has had to resolve a branch, but stops after this many kills. */
 const MOST_KILLS = 100;
 const REPORT_MS = 60_000;
 
@@ -38,7 +38,7 @@ test("without a cluster, a bank with two ORMs keeps its sum while its copies and
     () => killServer("checking"),
     killCopy,
     () => killServer("savings"),
-    // No copy is left to recover, and a database fails with prepared branches.
+    // Kill both application instances, so that none is left to run recovery, and a database that has prepared branches.
     () => Promise.all([killCopy(), killCopy(), killServer("loans")]),
     () => killServer("loans"),
   ];

@@ -27,7 +27,7 @@ interface Line {
   readonly outcome?: "committed" | "aborted" | "unknown";
   readonly tx?: string;
   readonly reason?: string;
-  /** The outcome of a branch that recovery has ended. */
+  /** The outcome of an in-doubt branch that recovery has resolved. */
   readonly recovered?: string;
 }
 
@@ -52,7 +52,7 @@ export class OrmBank {
     await this.everywhere(...TABLES);
   }
 
-  /** `checking` has PostgreSQL's default settings. */
+  /** Starts a database. `checking` runs with PostgreSQL's default, in which prepared transactions are disabled. */
   startServer(place: Database): Promise<void> {
     return this.servers[place].start(place === "checking" ? ["max_prepared_transactions=0"] : []);
   }
@@ -88,7 +88,10 @@ export class OrmBank {
     return stdout;
   }
 
-  /** Waits until a running copy has ended all branches. Checks the sum, each transfer and the locks. */
+  /**
+   * Waits until a running instance has resolved all in-doubt branches. Then checks the total balance, each transfer and
+   * the locks.
+   */
   async audit(): Promise<void> {
     await until("nothing is in doubt", () => this.administer("list"), 90_000);
     const balances = (await this.everywhere("SELECT balance FROM accounts")).map((row) =>

@@ -17,7 +17,7 @@ export class OrmProject {
     symlinkSync(peerFile("orms", "node_modules"), path.join(this.directory, "node_modules"));
   }
 
-  /** Starts a Node that all ORMs support. It finds `quorate` in this clone. */
+  /** Starts a program on a Node version that all ORMs support. Its imports of `quorate` resolve to this clone. */
   start(args: readonly string[], variables: Variables = {}): Program {
     const node = peerFile("node-24", "env/bin/node");
     const all = { ...variables, QUORATE_CLONE: CLONE.href, NODE_COMPILE_CACHE: "compiled" };

@@ -32,7 +32,8 @@ for (const [file, title] of Object.entries(FILES)) {
     const program = project.start(["--test-force-exit", `test/${file}.test.js`], {
       ORDERS_URL: addressOf(postgres),
       STOCK_URL: addressOf(mariadb),
-      // Values of time must not depend on the options that only one of two connections has.
+      // Use a time zone other than UTC, to catch timestamps that depend on options which only one of two connections
+      // has.
       TZ: "America/New_York",
     });
     t.after(() => program.kill());

@@ -13,7 +13,7 @@ const SERVICES = { services: "etcd,transactions" } as const;
 const SINGLE = { names: ["n1"] } as const;
 const KILLS = 4;
 
-/** `home` decides the transactions, and a key space of `far` takes part. */
+/** Runs `body` with two clusters. `home` decides the transactions, and a key space in `far` is a participant. */
 function withClusters(
   options: { readonly home?: ClusterOptions; readonly far?: ClusterOptions },
   body: (home: Cluster, far: Cluster) => Promise<void>,
@@ -86,7 +86,7 @@ test("only the cluster of a transaction ends its branches in another cluster", a
       outcome: "committed",
     });
 
-    // Recovery in both clusters runs during the time that a client has to end its branches.
+    // While we wait out the time that a client has to finish its branches, recovery runs in both clusters.
     await settled(home);
     assert.deepEqual(await inDoubt(), { txs: [stranger] });
     assert.equal((await command(far, "tx", "list")).stdout, "no transaction is in doubt\n");

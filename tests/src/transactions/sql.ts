@@ -1,4 +1,4 @@
-/** Statements outside the transactions under test. */
+/** Runs SQL statements directly on a database, outside the transactions under test. */
 
 import type { MariaDbServer } from "@quorate/testkit/peers/mariadb";
 import { PostgresServer } from "@quorate/testkit/peers/postgres";
@@ -7,7 +7,7 @@ import pg from "pg";
 
 type Server = PostgresServer | MariaDbServer;
 
-/** With the password. */
+/** Returns a server's connection URL, including the password. */
 export function addressOf({ url, password }: Server): string {
   return Object.assign(new URL(url), { password }).href;
 }

@@ -59,9 +59,10 @@ export async function evaluate(
     response.end(body);
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as AddressInfo; // The browser listens on a port, not on a pipe.
+  const { port } = server.address() as AddressInfo; // The server listens on TCP, not on a pipe.
   const profile = fs.mkdtempSync(path.join(os.tmpdir(), "quorate-browser-"));
-  // In its own process group: the command may be a script, and the browser starts more processes.
+  // Start the browser in its own process group, so that we can kill all of it: the command may be a script, and the
+  // browser starts more processes.
   const page = spawn(
     browser,
     [...FLAGS, `--user-data-dir=${profile}`, `http://127.0.0.1:${port}/`],

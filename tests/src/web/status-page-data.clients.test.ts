@@ -49,7 +49,10 @@ after(async () => {
   assert.deepEqual(problems, []);
 });
 
-/** No serious violation of axe, and nothing wider than the window. `QUORATE_SCREENSHOTS` names a directory for pictures. */
+/**
+ * Asserts that axe finds no serious accessibility violation and that nothing is wider than the window. If
+ * `QUORATE_SCREENSHOTS` names a directory, screenshots are saved there.
+ */
 async function checkLooks(name: string): Promise<void> {
   const directory = process.env["QUORATE_SCREENSHOTS"];
   for (const [colorScheme, width, height] of [
@@ -171,7 +174,7 @@ test("locks have their holders and waiters by name, and the charts have axes", a
     );
     await row.locator("[data-label='Held by']").getByText("web-1").waitFor();
     held.push(client.lock("invoices", () => {}, { value: "web-2" }));
-    // In Chubby only a holder can write its name.
+    // In Chubby only the holder can write its name into the lock file, so a waiter is shown by its session.
     await row
       .locator("[data-label=Waiting]")
       .getByText(group === "chubby" ? /session \d/ : "web-2")
@@ -200,7 +203,7 @@ test("locks have their holders and waiters by name, and the charts have axes", a
   for (const end of ends) end();
   await Promise.all(held);
   await page.getByText("invoices").first().waitFor({ state: "detached" });
-  // The file still has the name of the last holder.
+  // The lock file still contains the previous holder's name, which the page must not show for the new holder.
   await clients.chubby.lock("invoices", () =>
     page.getByText(/invoices held by session \d+$/).waitFor(),
   );

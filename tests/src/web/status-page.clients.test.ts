@@ -31,7 +31,7 @@ test("the status page transfers the leadership, refuses a dangerous removal, and
         .first()
         .waitFor();
 
-      // Elements stay while other values change, so that an address can be selected.
+      // The page must keep its elements while other values update, so that a user can select an address.
       const address = await page.locator("#members .addresses").first().elementHandle();
       const uptime = page.locator("#members [data-label=Uptime]").first();
       const before = await uptime.innerText();
@@ -51,7 +51,7 @@ test("the status page transfers the leadership, refuses a dangerous removal, and
       const command = `npx quorate members remove ${leader} --endpoints ${cluster.http(other!)}`;
       await page.getByText(command, { exact: true }).waitFor();
 
-      // A double click is no confirmation.
+      // A double click must not count as the confirmation.
       await page.getByRole("button", { name: "Remove" }).dblclick();
       await page.getByRole("button", { name: `Remove ${leader} for good?` }).waitFor();
 

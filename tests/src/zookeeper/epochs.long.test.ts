@@ -6,7 +6,7 @@ import { until } from "@quorate/testkit/wait";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 import * as zk from "@quorate/zookeeper/client";
 
-/** The upper half of the zxid of a write at a server. */
+/** Writes at a server, and returns the epoch: the upper half of the write's zxid. */
 function epochAt(ensemble: Ensemble, id: number): Promise<number> {
   return until(`server ${id} accepts a write`, async () => {
     const times = { sessionMs: 10_000, timeoutMs: 10_000, lastZxid: 0 };

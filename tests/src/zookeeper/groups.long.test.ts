@@ -18,7 +18,7 @@ function prepare(t: TestContext): Ensemble {
   return ensemble;
 }
 
-/** Resolves to the code of a request that creates a node. */
+/** Tries to create a znode through a server, and resolves to the reply's error code. */
 async function write(
   t: TestContext,
   ensemble: Ensemble,
@@ -62,7 +62,7 @@ test("a minority with most of the weight serves, and a majority without it does 
   const serves = async (id: number) =>
     /Mode: (leader|follower)/.test(await ensemble.word(id, "srvr"));
   await until("2 and 3 have no leader", async () => !(await serves(2)) && !(await serves(3)));
-  // Several elections would end in this time.
+  // Keep checking for as long as several elections would take.
   for (const end = Date.now() + 4000; Date.now() < end;) {
     assert.deepEqual([await serves(2), await serves(3)], [false, false]);
   }

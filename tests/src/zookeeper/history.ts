@@ -29,7 +29,7 @@ const RECOVER_MS = 100;
 
 type Answer = Parameters<Recorder["complete"]>[2];
 
-/** The session has ended or moved to another connection: the request had no effect. */
+/** Thrown when the session has expired or moved to another connection, which means that the request had no effect. */
 class Expired extends ConnectionClosed {}
 const EXPIRED = new Set([-112, -118]);
 
@@ -39,7 +39,7 @@ type Servers = Pick<Ensemble, "host" | "port" | "directory"> & {
 };
 
 interface HistoryOptions {
-  /** Of the names of the nodes. */
+  /** A suffix for the znodes' names. */
   readonly suffix?: string;
   readonly thinkMs?: number;
 }
@@ -79,7 +79,7 @@ export class ZooKeeperHistory {
     }
     for (const id of [1, 2, 3])
       for (const name of [`${id}/a`, `${id}/b`]) this.loops.push(this.run(id, name));
-    // `check` reports their errors.
+    // Avoid unhandled rejections. `check` reports the loops' errors.
     for (const loop of this.loops) loop.catch(() => {});
   }
 

@@ -1,4 +1,4 @@
-/** The test suite of kazoo with eventlet and gevent, which repeats the tests of clients. */
+/** Runs the part of kazoo's test suite that repeats its client tests with the eventlet and gevent handlers. */
 
 import { test } from "node:test";
 

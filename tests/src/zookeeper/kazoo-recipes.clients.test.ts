@@ -39,7 +39,7 @@ test("kazoo's lock works with sslQuorum and weights while the leader is killed",
       return `ssl.quorum.${name}.location=${file}`;
     },
   );
-  // Any two servers are a quorum.
+  // With these weights, any two servers form a quorum.
   const groups = ["quorate.engine=zab", "group.1=1:2:3", "weight.1=2", "weight.2=2"];
   await ensemble.start("sslQuorum=true", ...stores, ...groups);
   const leader = await ensemble.leader();

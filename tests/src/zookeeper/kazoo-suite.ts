@@ -13,7 +13,10 @@ import { run } from "@quorate/testkit/programs";
 
 export const PYTHON = "/usr/bin/python3";
 export const KAZOO_TESTS = "/usr/lib/python3/dist-packages/kazoo/tests";
-/** Tests that run apart from the others, since each part has to end within the limit of a test. */
+/**
+ * kazoo's test files for eventlet and gevent. They run separately from the rest, so that each part finishes within a
+ * test's time limit.
+ */
 export const KAZOO_HANDLERS: readonly string[] = ["eventlet", "gevent"].map(
   (handler) => `${KAZOO_TESTS}/test_${handler}_handler.py`,
 );

@@ -24,7 +24,11 @@ const [own, trusted] = [new Authority("own"), new Authority("trusted")];
 const stranger = { ...own.issue({ names: [HOST] }), ca: own.pem };
 const member = { ...trusted.issue({ names: [HOST] }), ca: own.pem };
 
-/** @param flags - For `openssl pkcs12 -export`. */
+/**
+ * Writes a PKCS #12 key store and the configuration that uses it.
+ *
+ * @param flags - Extra flags for `openssl pkcs12 -export`.
+ */
 async function configure(
   t: TestContext,
   flags: readonly string[] = [],

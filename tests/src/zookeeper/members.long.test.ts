@@ -13,13 +13,13 @@ import { until } from "@quorate/testkit/wait";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 
 const Op = { getData: 4, reconfig: 16, auth: 100 } as const;
-/** Of the user `super` with the password `test`. */
+/** The setting that defines the user `super` with the password `test`. */
 const SUPER = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
 const SETTINGS = ["reconfigEnabled=true", SUPER];
 const Code = { badArguments: -8, newConfigNoQuorum: -13, badVersion: -103 } as const;
 const FOUNDERS = [1, 2, 3];
 
-/** Resolves to the code of the reply and the configuration in it. */
+/** Sends a `reconfig` request, and resolves to the reply's error code and configuration. */
 async function reconfigure(
   client: RawClient,
   change: { readonly joining?: string; readonly leaving?: string; readonly version?: number },
@@ -33,7 +33,7 @@ async function reconfigure(
   return [code, code === 0 ? (body.binary() ?? "") : ""];
 }
 
-/** Connects to a server, again if it closes the connection because it has just lost its leader. */
+/** Connects to a server. It retries, because a server that has just lost its leader closes the connection. */
 function connect(t: TestContext, ensemble: Ensemble, id: number, lastZxid = 0): Promise<RawClient> {
   const { host } = ensemble;
   return until(`server ${id} accepts a client`, () => {
@@ -79,7 +79,7 @@ async function holds(t: TestContext, ensemble: Ensemble, id: number, path: strin
 /** Waits until a server runs without being a member. */
 async function waitsToJoin(ensemble: Ensemble, id: number): Promise<void> {
   await until(`server ${id} waits to join`, async () => {
-    // A member without a leader has the same answers to the words.
+    // Check the voters too, because a member without a leader gives the same answers to the four-letter words.
     assert.deepEqual((await statusAt(ensemble, id)).groups[0]!.voters, []);
     assert.match(await ensemble.word(id, "srvr"), /not currently serving/);
     return (await ensemble.word(id, "ruok")) === "imok";
@@ -213,7 +213,8 @@ test("a reconfig that would leave no quorum is rejected, and has no effect", asy
     assert.deepEqual(await reconfigure(client, change), [code, ""]);
   }
   await lists(ensemble, 2, FOUNDERS);
-  // One after the other, these removals would leave the servers 1 and 3.
+  // Both servers must be removed in one step. Removing them one at a time would pass through an ensemble of servers 1
+  // and 3.
   assert.equal((await reconfigure(client, { leaving: "2,3" }))[0], 0);
   await lists(ensemble, 1, [1]);
 });
@@ -227,13 +228,14 @@ test("one reconfig replaces all servers, also the one that has received it", asy
     ensemble.launch(id);
     await until(`server ${id} runs`, () => fetch(`http://${ensemble.host}:${3880 + id}/`));
   }
-  // The client sends no pings, so its session could expire while the servers start.
+  // Connect only now. This client sends no pings, so its session could expire while the servers start.
   const client = await connectAdministrator(t, ensemble);
   const { op, record } = create("/kept");
   assert.equal((await client.request(op, record)).code, 0);
   const joining = [4, 5].map((id) => `server.${id}=${ensemble.member(id)}`).join();
   const reply = await reconfigure(client, { joining, leaving: "1,2,3" }).catch(() => undefined);
-  // The server may stop or lose its leader before its reply. Only the reply allows to stop the removed servers at once.
+  // The server may stop or lose its leader before it replies. Without a reply, we must wait for the change to complete
+  // before stopping the removed servers.
   if (reply !== undefined) assert.equal(reply[0], 0);
   else {
     await until("only 4 and 5 are members", async () => {
@@ -312,7 +314,8 @@ test("of concurrent reconfigs with the same version, one succeeds", async (t) =>
   await lists(ensemble, 1, FOUNDERS);
   const [, before] = await reconfigure(clients[0]!, {});
   const version = Number.parseInt(before.split("version=")[1]!, 16);
-  // A new election port needs no change of the log's members, which would reject some of the requests itself.
+  // Change only an election port. That does not change the log's membership, so the log cannot be what rejects some of
+  // the concurrent requests.
   const changes = clients.map((client, index) => {
     const joining = `server.3=${ensemble.member(3)}${index}`;
     return reconfigure(client, { joining, version });
@@ -345,7 +348,8 @@ test("a member with 0.0.0.0 in its line is queried at the host that the others c
   t.after(() => ensemble.stop());
   await ensemble.start(...SETTINGS);
   const client = await connectAdministrator(t, ensemble);
-  // The same line results if server 3 is the first leader, and has it in its `zoo.cfg`.
+  // A wildcard address also gets into the configuration if server 3 is the first leader and has that line in its
+  // `zoo.cfg`.
   const joining = `server.3=${ensemble.member(3).replace(ensemble.host, "0.0.0.0")}`;
   assert.equal((await reconfigure(client, { joining }))[0], 0);
   assert.equal((await reconfigure(client, { leaving: "2" }))[0], 0);

@@ -20,7 +20,7 @@ import {
 
 const Op = { getData: 4, getAcl: 6, auth: 100 } as const;
 const NODE_EXISTS = -110;
-/** A Stat has 68 bytes. */
+/** Size of a Stat record in 32-bit integers (68 bytes). */
 const STAT_INTS = 17;
 /** The user `super` with the password `test`. */
 const SUPER = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
@@ -34,7 +34,10 @@ function apache(t: TestContext): Ensemble {
   return server;
 }
 
-/** A server that answers `srvr` may still close connections of clients for a moment. */
+/**
+ * Connects to a server, with retries. A server that already answers `srvr` may still close client connections for a
+ * moment.
+ */
 function connect(t: TestContext, port: number, host: string): Promise<RawClient> {
   return until("the server accepts a client", () => RawClient.connect(t, port, { host }));
 }
@@ -120,6 +123,6 @@ test("a tree moves from Apache ZooKeeper to this service and back", async (t) =>
   const reader = await connect(t, restored.port(1), restored.host);
   const { op, record } = create("/app/s-", { flags: 2 });
   const added = await reader.request(op, record);
-  // The fourth child that was ever created there.
+  // The sequence number continues from the parent's count of all children that were ever created under it.
   assert.equal(added.body.text(), "/app/s-0000000004");
 });

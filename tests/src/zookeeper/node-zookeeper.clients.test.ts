@@ -11,7 +11,7 @@ import zookeeper, { type Client, type Event } from "node-zookeeper-client";
 
 const { CreateMode } = zookeeper;
 const NODES = 40;
-/** The reply was lost with the connection. The client does not repeat the request itself. */
+/** The error for a reply that was lost with its connection. The client library does not retry such a request. */
 const CONNECTION_LOSS = "CONNECTION_LOSS";
 
 type Callback<T> = (error: unknown, value: T) => void;
@@ -24,7 +24,7 @@ async function connect(ensemble: Ensemble): Promise<Client> {
   return client;
 }
 
-/** Calls the client until the reply arrives. */
+/** Retries a call until its reply arrives. */
 async function retry<T>(call: (callback: Callback<T>) => void): Promise<T> {
   for (;;) {
     const [error, value] = await new Promise<[unknown, T]>((resolve) => {

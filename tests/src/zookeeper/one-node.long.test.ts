@@ -1,4 +1,4 @@
-/** A `zoo.cfg` and `quorate serve` start the same node: each has the operations and the settings of the other. */
+/** Checks that a `zoo.cfg` and `quorate serve` start the same kind of node, with the same operations and settings. */
 
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
@@ -39,7 +39,7 @@ function prepare(t: TestContext): Ensemble {
   return ensemble;
 }
 
-/** Resolves to the code of the reply. */
+/** Sends one request to a server, and resolves to the reply's error code. */
 async function ask(
   t: TestContext,
   host: string,

@@ -1,4 +1,6 @@
-/** An ensemble under writes, with the steps of ZooKeeper's routines. */
+/**
+ * An ensemble under a write load, with helpers for ZooKeeper's usual operating procedures, such as a rolling restart.
+ */
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -46,7 +48,10 @@ export class Operated extends Ensemble {
     return ensemble;
   }
 
-  /** Gives each of these servers a file with `members`, and starts it. The next one follows when it serves. */
+  /**
+   * Does a rolling restart: gives each of these servers a `zoo.cfg` with `members` and starts it. The next server
+   * follows once the previous one serves.
+   */
   async roll(
     ids: readonly number[],
     members: readonly number[],

@@ -112,7 +112,7 @@ test("a server completes no handshake with a port that shows a certificate inste
   }
   launch(ensemble, 1);
   await until("server 1 dials both ports", () => failed.size === 2);
-  // So it does not matter which authorities the server trusts.
+  // The handshake fails for lack of a shared cipher, so it does not matter which authorities the server trusts.
   assert.deepEqual(new Set(failed.values()), new Set(["ERR_SSL_NO_SHARED_CIPHER"]));
   assert.equal(handshakes, 0);
 });

@@ -72,7 +72,7 @@ test("servers with sslQuorum serve, survive the loss of the leader, and add a se
 
   launch(ensemble, 4, valid, ...settings);
   await logs(ensemble, 4, /waits until a reconfiguration adds it/);
-  // Three of four must answer at their election ports, so the new server is one of them.
+  // Three of the four servers must answer at their election ports, so this succeeds only if the new server answers too.
   await until("the ensemble adds server 4", async () => {
     const client = await RawClient.connect(t, ensemble.port(survivor), { host });
     const { code } = await client.request(RECONFIG, (out) => {
@@ -107,7 +107,7 @@ test("a certificate of another authority is rejected, also without hostnameVerif
 test("a certificate for another host is rejected in both directions", async (t) => {
   const { ensemble, valid } = prepare(t);
   launch(ensemble, 1, valid);
-  // The name of the member does not count.
+  // The certificate must name the server's host. Naming its member id ("3") is not enough.
   launch(ensemble, 3, authority.issue({ names: ["elsewhere.example", "3"] }));
   const reason = `its certificate is for DNS:elsewhere.example, DNS:3, not for ${ensemble.host}`;
   await logs(ensemble, 1, new RegExp(`cannot communicate .*: ${reason}`));

@@ -1,4 +1,7 @@
-/** Routines with a single server, with half of the servers, and with new addresses, while a client writes. */
+/**
+ * Tests rare operating procedures while a client writes: with a single server, with half of the servers, and with new
+ * addresses.
+ */
 
 import assert from "node:assert/strict";
 import path from "node:path";

@@ -1,4 +1,7 @@
-/** ZooKeeper's routines without `reconfigEnabled`: edited files, restarts in turn and empty disks, while a client writes. */
+/**
+ * Tests ZooKeeper's operating procedures without `reconfigEnabled` while a client writes: edited files, rolling
+ * restarts and empty disks.
+ */
 
 import assert from "node:assert/strict";
 import { cpSync, rmSync, statSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** The guide: an ensemble of ZooKeeper 3.9 with TLS and users moves to Quorate and back, with the same files. */
+/**
+ * Follows the migration guide: a ZooKeeper 3.9 ensemble with TLS and users moves to Quorate and back, with the same
+ * files.
+ */
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -25,13 +28,16 @@ import { RawClient, type Reply } from "../../../services/zookeeper/dist/gateway/
 const SERVERS = [1, 2, 3];
 const NO_AUTH = -102;
 const PROTECTED = ["/x509", "/sasl", "/digest"];
-/** Such data is kept on disk. */
+/** Znode data that is large enough for Quorate to keep it on disk. */
 const LARGE = "data".repeat(1000);
 const STAT_INTS = 17;
 const LOGIN = "org.apache.zookeeper.server.auth.DigestLoginModule required";
 const QUICK_START = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"];
 
-/** As in ZooKeeper's manual, the certificates are self-signed. The quorum has the second one, which names no host. */
+/**
+ * Creates the key stores and trust stores. As in ZooKeeper's manual, the certificates are self-signed. The quorum uses
+ * the second certificate, which names no host.
+ */
 async function createStores({ directory, host }: Ensemble): Promise<void> {
   const keytool = async (store: string, ...flags: string[]): Promise<void> => {
     const file = ["-keystore", path.join(directory, store), "-storepass", "password"];
@@ -67,7 +73,7 @@ async function createStores({ directory, host }: Ensemble): Promise<void> {
       subject,
     );
     await keytool(store, "-exportcert", ...certificate);
-    // With RC2, as Java 8 writes it.
+    // Write this trust store in the legacy format with RC2, as Java 8 does.
     await keytool(
       "trust.p12",
       "-J-Dkeystore.pkcs12.legacy",
@@ -104,7 +110,7 @@ async function prepare(t: TestContext): Promise<Ensemble> {
       `secureClientPortAddress=${host}`,
       "sslQuorum=true",
       "ssl.ciphersuites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_AES_128_GCM_SHA256",
-      // The servers write their snapshots at different times.
+      // Give each server a different `snapCount`, so that they write their snapshots at different times.
       `snapCount=${4 * id}`,
       ...stores("ssl", directory, "server.jks", "trust.p12"),
       ...stores("ssl.quorum", directory, "client.p12", "trust.jks"),
@@ -140,7 +146,8 @@ async function shell(
   const { stdout, stderr } = await run(
     "java",
     [...QUICK_START, ...properties, ...main, ...server],
-    // On a busy machine the first handshake can time out, which fails the first command.
+    // Send two throwaway commands first. On a busy machine the first handshake can time out, which fails the first
+    // command.
     `ls /\nls /\n${commands.join("\n")}\nquit\n`,
   );
   return stdout + stderr;
@@ -186,7 +193,7 @@ async function inspect(t: TestContext, ensemble: Ensemble): Promise<readonly unk
   return found;
 }
 
-/** Adds entries to the queue, the last of which end with their session. */
+/** Appends three entries to the queue. The last one is ephemeral. */
 async function append(t: TestContext, ensemble: Ensemble, id: number): Promise<void> {
   const client = await connect(t, ensemble, id);
   for (const flags of [SEQUENTIAL, SEQUENTIAL, SEQUENTIAL | EPHEMERAL]) {

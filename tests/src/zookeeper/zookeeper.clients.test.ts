@@ -19,9 +19,9 @@ import { ZooKeeperHistory } from "./history.ts";
 const JARS = "/usr/share/java/*";
 const RECIPES = fileURLToPath(new URL("../../java/CuratorRecipes.java", import.meta.url));
 const DEADLINE_MS = 280_000;
-/** Enough for each fault on a leader and on another server. */
+/** How long the history is recorded: long enough for each fault to hit both a leader and a follower. */
 const HISTORY_MS = 25_000;
-/** Each takes a second or more. */
+/** Number of zkCli.sh commands to run. Each takes a second or more. */
 const COMMANDS = 15;
 
 test("Curator's recipes work while servers are killed, paused and cut off", async (t) => {

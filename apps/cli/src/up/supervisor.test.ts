@@ -12,7 +12,7 @@ test("a node that cannot start is restarted after longer and longer pauses", asy
   const taken = net.createServer().listen(0, "127.0.0.1");
   t.after(() => taken.close());
   await once(taken, "listening");
-  const { port } = taken.address() as AddressInfo; // It listens on a port, not on a pipe.
+  const { port } = taken.address() as AddressInfo; // The server listens on TCP, not on a pipe.
   const directory = temporaryDirectory(t);
   const flags = {
     "--name": "n1",

@@ -107,7 +107,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   get machine(): M {
-    return this.execution.machine as M; // The constructor has passed it on.
+    return this.execution.machine as M; // The constructor gave `execution` a machine of type `M`.
   }
 
   /** Index of the last entry that the state machine has applied. */
@@ -236,7 +236,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   onTimer(ctx: Ctx<L, R>, timer: ReplicaVocabulary<L, R>["Timer"]): void {
-    if (timer === "values") return; // `onIdle` follows.
+    if (timer === "values") return; // This timer only exists to trigger the `onIdle` call that follows.
     if (timer === "apply") return this.applyUnlessBlocked(ctx);
     if (timer === "pieces") return this.receiver.onTimeout(ctx);
     if (timer !== "retry")

@@ -65,7 +65,7 @@ class Sliced extends Unsliced {
 }
 
 type Member = Replica<VirtualLogVocabulary, number>;
-const machineOf = ({ machine }: Member) => machine as Unsliced; // `create` has made it.
+const machineOf = ({ machine }: Member) => machine as Unsliced; // `create` gives every member such a machine.
 
 /** Applies the long command between two short ones, while every node is read. */
 function run(engine: EngineName, Machine: typeof Unsliced) {

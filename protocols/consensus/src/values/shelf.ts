@@ -94,7 +94,7 @@ export class Shelf implements StateMachine<number> {
   }
 
   install(sink: SnapshotSink): void {
-    this.state = (sink as RowSnapshotSink<ShelfState>).rows; // `receive` has created it.
+    this.state = (sink as RowSnapshotSink<ShelfState>).rows; // `receive` created this sink.
   }
 
   digest(): number {

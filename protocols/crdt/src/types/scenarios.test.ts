@@ -360,6 +360,6 @@ test("a time above the maximum, or later than the latest time in the header, is 
   const c = new Replica(lww.string, "c");
   edit(c, (r) => r.set("x"), 100);
   const bytes = c.encode();
-  bytes[5] = 99; // The header's time, less than that of the write.
+  bytes[5] = 99; // Sets the header's time to before the write's time.
   assert.throws(() => b.merge(bytes), { code: "malformed" });
 });

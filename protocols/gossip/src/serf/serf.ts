@@ -409,7 +409,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
       const key = wire.unpackKey(payload) ?? new Uint8Array(0);
       return ctx.outputEagerly({ type: "keyRequest", ltime, id, operation, key });
     }
-    if (name === "ping") return; // The acknowledgement is the response.
+    if (name === "ping") return; // A ping needs no response beyond the acknowledgement.
     if (name !== "conflict") {
       return ctx.note({ type: "ignored", what: query.name, reason: "unknown" });
     }

@@ -307,7 +307,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   install(state: SnapshotSink): void {
-    this.replace((state as RowSnapshotSink<KeyspaceReader>).rows.keyspace); // `receive` has created it.
+    this.replace((state as RowSnapshotSink<KeyspaceReader>).rows.keyspace); // `receive` created this sink.
   }
 
   /**

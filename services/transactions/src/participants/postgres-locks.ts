@@ -59,7 +59,7 @@ export async function blockedStatements(
  * request of the extended protocol, so a pooler does not take the connection away in between.
  */
 export function afterRollback(client: pg.ClientBase, text: string): Promise<unknown> {
-  const query = new pg.Query({ text, queryMode: "extended" } as pg.QueryConfig); // The types omit the mode.
+  const query = new pg.Query({ text, queryMode: "extended" } as pg.QueryConfig); // pg's types omit `queryMode`.
   const submit = query.submit.bind(query);
   query.submit = (connection) => {
     connection.stream.cork();

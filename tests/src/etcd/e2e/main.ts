@@ -42,13 +42,13 @@ for (const name of names) {
 console.log(Array.from(counts, ([text, count]) => `${count} ${text}`).join("; "));
 if (logs !== undefined) console.log(`the output of the tests that are not ok is in ${logs}`);
 
-/** How an outcome differs from the list; undefined if it does not. */
+/** Describes how a test's outcome contradicts the list of known failures, or returns undefined if it is as expected. */
 async function faultOf(name: string, { result, output }: Outcome): Promise<string | undefined> {
   const expected = listed.get(name);
   if (result !== "failed") return expected === undefined ? undefined : `${result}, but is listed`;
   if (expected !== undefined)
     return new RegExp(expected).test(output) ? undefined : "failed, but not as listed";
-  // A port in use or a busy machine also fails the original.
+  // Run the test against the real etcd too, because a port in use or a busy machine would make that fail as well.
   const original = await runTest(name, [suiteFile("bin/etcd")]);
   return `failed, and is not listed (etcd ${original.result})`;
 }

@@ -9,11 +9,11 @@ import { Program, run } from "@quorate/testkit/programs";
 
 export interface Outcome {
   readonly result: "passed" | "failed" | "skipped";
-  /** Of the test, and of the programs that it has started. */
+  /** The output of the test and of the programs that it started. */
   readonly output: string;
 }
 
-/** Several tests wait for a line of the log without a timeout of their own. */
+/** Timeout for each test. Several tests wait for a log line without a timeout of their own. */
 const TIMEOUT_S = 90;
 
 export function suiteFile(name: string): string {
@@ -53,13 +53,16 @@ export async function runTest(name: string, etcd: readonly string[]): Promise<Ou
   }
 }
 
-/** The programs of a test have terminals of their own, so they are not in its process group. */
+/**
+ * Kills all processes that run in `directory`. Killing the test's process group would miss them, because each has its
+ * own terminal.
+ */
 function killIn(directory: string): void {
   for (const pid of fs.readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
     try {
       if (fs.readlinkSync(`/proc/${pid}/cwd`) === directory) process.kill(Number(pid), "SIGKILL");
     } catch {
-      // It has ended, or belongs to another user.
+      // The process has already exited, or belongs to another user.
     }
   }
 }

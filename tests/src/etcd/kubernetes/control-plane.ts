@@ -12,7 +12,7 @@ import { until } from "@quorate/testkit/wait";
 
 import type { StackedMember } from "./stacked-member.ts";
 
-/** For the start of the API server, and for controllers that retry with growing pauses. */
+/** A long deadline, for the API server's start and for controllers that retry with backoff. */
 export const LONG_MS = 90_000;
 
 export class ControlPlane {
@@ -35,7 +35,7 @@ export class ControlPlane {
     fs.writeFileSync(path.join(directory, "tokens"), "secret,admin,1,system:masters\n");
   }
 
-  /** Resolves when the API server is ready. */
+  /** Starts the API server, and resolves when it is ready. */
   async start(members: readonly StackedMember[], withinMs: number = LONG_MS): Promise<void> {
     const certificate = (name: string): string => members[0]!.certificate(name);
     const server = new Program(peerFile("kubernetes", "env/bin/kube-apiserver"), [
@@ -43,7 +43,8 @@ export class ControlPlane {
       `--etcd-cafile=${certificate("etcd/ca.crt")}`,
       `--etcd-certfile=${certificate("apiserver-etcd-client.crt")}`,
       `--etcd-keyfile=${certificate("apiserver-etcd-client.key")}`,
-      // Longer than a reconnection after the last progress notification, so that no watch falls behind the compaction.
+      // The interval exceeds the time from the last progress notification to a reconnect, so that no watch falls behind
+      // the compaction.
       "--etcd-compaction-interval=20s",
       `--bind-address=${this.host}`,
       `--advertise-address=${this.host}`,
@@ -78,7 +79,7 @@ export class ControlPlane {
     return stdout;
   }
 
-  /** Sends one request, which kubectl would repeat, and returns its status. */
+  /** Sends a single request to the API server and returns the HTTP status. Unlike kubectl, it does not retry. */
   request(method: string, url: string, body?: object): Promise<number> {
     const headers = { authorization: "Bearer secret", "content-type": "application/json" };
     const options = { method, headers, rejectUnauthorized: false };

@@ -71,7 +71,8 @@ void describe("Kubernetes", () => {
       return stderr.includes("required revision has been compacted");
     };
     await until("history is compacted", isCompacted, LONG_MS);
-    // This needs a version and progress notifications that Kubernetes trusts.
+    // Kubernetes serves consistent reads from its watch cache only if it trusts the server's version and progress
+    // notifications.
     const metrics = await plane.kubectl(["get", "--raw", "/metrics"]);
     assert.match(metrics, /watch_cache_consistent_read_total\{fallback="false",.*success="true"/);
   });
@@ -114,7 +115,7 @@ async function watchesThroughKills(
   const write = async (count: number): Promise<void> => {
     const names = Array.from({ length: count }, (_, i) => `map-${written.length + i}`);
     for (const name of names) {
-      // A write with an unknown outcome changes nothing when it is repeated.
+      // Retrying is safe even after an unknown outcome, because a server-side apply is idempotent.
       const apply = () => plane.kubectl(["apply", "--server-side", "-f", "-"], configMap(name));
       await until(`${name} is written`, apply, LONG_MS);
     }

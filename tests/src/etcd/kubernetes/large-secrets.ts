@@ -19,7 +19,7 @@ export async function restartsWithSecrets(
   for (const name of ["large", "empty"]) await plane.kubectl(["create", "namespace", name]);
   const data = { data: randomBytes(1_000_000).toString("base64") };
   for (let i = 0; i < MEGABYTES; i++) {
-    // A conflict follows an attempt with an unknown outcome.
+    // Accept 409 (conflict) too: it means that an earlier attempt with an unknown outcome has created the Secret.
     const create = async () =>
       [201, 409].includes(
         await plane.request("POST", SECRETS, { metadata: { name: `s${i}` }, data }),
@@ -41,7 +41,7 @@ export async function restartsWithSecrets(
   };
   await Promise.all([plane.start(members, WAIT_MS), killDuringList()]);
 
-  // As Helm and a kubelet ask. Both get 429 until the cache is filled.
+  // Send the same requests as Helm and a kubelet. Both get status 429 until the API server has filled its cache.
   const byLabel = "/api/v1/namespaces/empty/secrets?labelSelector=owner%3Dhelm";
   await until(
     "a list is served",

@@ -12,7 +12,10 @@ import { Program, run } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 import { parse } from "yaml";
 
-/** kubeadm refuses to advertise a loopback address, so this one is replaced in its manifest. It is never contacted. */
+/**
+ * A stand-in address for kubeadm, which refuses to advertise a loopback address. We replace it in the generated
+ * manifest, so it is never contacted.
+ */
 const PLACEHOLDER = "192.0.2.1";
 
 interface Probe {
@@ -67,7 +70,11 @@ export class StackedMember {
     return path.join(this.directory, "pki", name);
   }
 
-  /** Lets kubeadm write certificates and the manifest. @param first - The member with the cluster's authority. */
+  /**
+   * Lets kubeadm write the certificates and the manifest.
+   *
+   * @param first - The member that holds the cluster's certificate authority.
+   */
   async prepare(first: StackedMember): Promise<void> {
     if (first === this) await this.kubeadm("certs", "etcd-ca");
     else {
@@ -84,7 +91,8 @@ export class StackedMember {
     const printed = await this.kubeadm("etcd", "local", "--dry-run");
     const manifest = printed
       .slice(printed.indexOf("apiVersion:"))
-      // On a machine of its own, the member would be alone at 127.0.0.1.
+      // The manifest assumes that the member has 127.0.0.1 to itself. Here the members share a machine, so each uses
+      // its own address.
       .replaceAll("https://127.0.0.1:2379,", "")
       .replaceAll("127.0.0.1", this.host)
       .replaceAll(PLACEHOLDER, this.host);
@@ -92,7 +100,11 @@ export class StackedMember {
     this.container = pod.spec.containers[0];
   }
 
-  /** @param flags - In addition to those of the manifest, also for later starts. */
+  /**
+   * Starts the member with the manifest's command.
+   *
+   * @param flags - Flags to add to the manifest's. They are remembered for later starts.
+   */
   start(flags: readonly string[] = this.flags): void {
     this.flags = flags;
     this.process = new Program(process.execPath, [COMMAND, ...this.container!.command, ...flags]);
@@ -141,7 +153,7 @@ export class StackedMember {
       serverCertSANs: [host],
       peerCertSANs: [host],
     };
-    // Without a version, kubeadm would look for the latest one in the network.
+    // Give kubeadm a version, because it would otherwise look up the latest one on the network.
     const kubernetesVersion = (
       await run(peerFile("kubernetes", "env/bin/kubeadm"), ["version", "-o", "short"])
     ).stdout.trim();

@@ -6,9 +6,12 @@ import path from "node:path";
 import { Servers, withServers } from "@quorate/testkit/servers";
 import { Ensemble } from "@quorate/testkit/zookeeper-ensemble";
 
-/** For the start of a Java program on a busy machine, and for a fail-over that waits until a session expires. */
+/**
+ * A long deadline, for the start of a Java program on a busy machine and for a failover that waits for a session to
+ * expire.
+ */
 export const LONG_MS = 180_000;
-/** The least processor time for a program that runs for a minute. */
+/** The `java` command, with the flags that use the least CPU time for a program that runs only for a minute. */
 export const JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"] as const;
 
 export class Application extends Servers<string> {

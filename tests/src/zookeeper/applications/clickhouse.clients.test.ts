@@ -38,7 +38,7 @@ test("ClickHouse replicates each row once, although servers are killed during th
   withApplication(async (application) => {
     const query = (port: number, sql: string) => application.http(port, "/", sql);
     let replicas = 0;
-    // An attempt that fails may leave its name in ZooKeeper.
+    // Each attempt uses a new replica name, because a failed attempt may leave its name in ZooKeeper.
     const addReplica = (port: number, table: string): Promise<string> => {
       const attempt = (): Promise<string> => {
         const engine = `ReplicatedMergeTree('/t', '${++replicas}') ORDER BY n`;
@@ -51,7 +51,7 @@ test("ClickHouse replicates each row once, although servers are killed during th
     for (const port of PORTS) await addReplica(port, "t");
 
     let rows = 0;
-    // ClickHouse recognises an insert that is repeated after a failure by its hash in ZooKeeper.
+    // Retrying an insert is safe, because ClickHouse deduplicates inserts by a hash that it keeps in ZooKeeper.
     const insertAtBoth = async (): Promise<void> => {
       for (const port of PORTS) {
         const sql = `INSERT INTO t VALUES (${++rows})`;
@@ -68,7 +68,7 @@ test("ClickHouse replicates each row once, although servers are killed during th
     });
     await Promise.all([inserting, killing.finally(() => (faults.areOver = true))]);
 
-    /** The number of rows with repetitions, once none is missing. */
+    /** Waits until no row is missing from a table, and returns its row count including duplicates. */
     const countIn = (port: number, table: string): Promise<number> => {
       const attempt = async (): Promise<number | undefined> => {
         const counts = await query(port, `SELECT uniqExact(n), count() FROM ${table}`);
@@ -78,8 +78,8 @@ test("ClickHouse replicates each row once, although servers are killed during th
       return until(`${table} at ${port} has all rows`, attempt, LONG_MS);
     };
     for (const port of PORTS) await countIn(port, "t");
-    // After an insert with an unknown outcome, its replica shows a part that ZooKeeper may not have, until a later check. A
-    // new replica has only the parts in ZooKeeper.
+    // Count the rows on a new replica, which has only the parts that ZooKeeper knows. After an insert with an unknown
+    // outcome, the original replica may show a part that is not in ZooKeeper, until a later check removes it.
     await addReplica(PORTS[0]!, "late");
     assert.equal(await countIn(PORTS[0]!, "late"), rows);
   }));

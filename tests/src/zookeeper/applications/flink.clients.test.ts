@@ -64,7 +64,7 @@ function launch(application: Application, name: string, main: string, port: numb
   ]);
 }
 
-/** Resolves to the id of the job. */
+/** Submits the Flink job, and resolves to its id. */
 async function submit(application: Application): Promise<string> {
   const [port] = MANAGERS;
   const hasSlot = async () =>
@@ -106,7 +106,7 @@ test("a Flink job continues its checkpoints while the servers are killed in turn
     const job = await submit(application);
 
     let last = 0;
-    /** Waits for two further checkpoints: the first may precede the call. */
+    /** Waits for two more checkpoints. One is not enough, because it may have begun before this call. */
     const continues = async (port: number): Promise<Checkpoints> => {
       const next = async (): Promise<Checkpoints | undefined> => {
         const page = await application.http(port, `/jobs/${job}/checkpoints`);

@@ -7,7 +7,10 @@ import { until } from "@quorate/testkit/wait";
 
 import { withApplication } from "./application.ts";
 
-/** Waits until the primary has confirmed twice that it holds the lock: the first time may precede the call. */
+/**
+ * Waits until the primary has logged twice more that it holds the lock. Once is not enough, because that check may have
+ * begun before this call.
+ */
 async function keepsLock(primary: Replica): Promise<void> {
   const confirmations = (): number => primary.log.split("the leader with the lock").length;
   const before = confirmations();

@@ -39,10 +39,14 @@ function launchMaster(application: Application, port: number): void {
   ]);
 }
 
-/** Waits for one active master with the worker, and one that stands by. Resolves to the port of the first. */
+/**
+ * Waits until one master is active and has the worker, and the other is on standby. Resolves to the active master's
+ * port.
+ */
 function activeMaster(application: Application): Promise<number> {
   const attempt = async (): Promise<number | undefined> => {
-    // With any ZooKeeper, an active master ends when it loses its connection.
+    // Restart any master that has exited. An active Spark master exits when it loses its connection, with Apache
+    // ZooKeeper too.
     for (const port of MASTERS) {
       if (application.process(`${port}`).isEnded) launchMaster(application, port);
     }
