@@ -1,8 +1,8 @@
-# The `quorate` command: docker build -f deploy/Dockerfile -t quorate .
+# Builds an image with the `quorate` command: docker build -f deploy/Dockerfile -t quorate .
 FROM node:22-bookworm-slim AS build
 WORKDIR /source
 COPY . .
-# Packages of the host may be for another system.
+# Discard any packages copied from the host, because they may have been built for another system.
 RUN rm -rf node_modules && npm run pack
 
 FROM node:22-bookworm-slim
@@ -13,12 +13,12 @@ RUN npm install --global --no-audit --no-fund /tmp/quorate-*.tgz \
 USER 1000
 VOLUME /var/lib/quorate
 ENV QUORATE_DATA_DIR=/var/lib/quorate
-# Created at the first start, unless a file is mounted there.
+# The node creates the operator token at its first start, unless a file is mounted at this path.
 ENV QUORATE_OPERATOR_TOKEN_FILE=/etc/quorate/operator-token
 ENV QUORATE_HOST=0.0.0.0
-# Status and operations, the other members, clients of etcd.
+# Port 7000 serves status and operations, 7001 the other members, and 7002 etcd clients.
 EXPOSE 7000 7001 7002
-# A full member must stay reachable, so that clients can delete keys and compact.
+# The check ignores the out-of-space alarm. A full member must stay reachable, so that clients can delete keys and compact.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s \
   CMD ["node", "-e", "fetch('http://127.0.0.1:7000/health?exclude=NOSPACE').then(({ ok }) => process.exit(ok ? 0 : 1))"]
 ENTRYPOINT ["quorate"]

@@ -9,7 +9,7 @@ x-member: &member
     dockerfile: deploy/Dockerfile
   restart: unless-stopped
   stop_grace_period: 15s
-  # Three times the quota on memory, plus 512 MiB.
+  # Allow three times the member's memory quota, plus 512 MiB.
   mem_limit: 2g
 
 x-environment: &environment

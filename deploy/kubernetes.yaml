@@ -1,17 +1,17 @@
 # Three members of a cluster, each with a volume of its own:
 #   openssl rand -hex 32 | kubectl create secret generic quorate --from-file=operator-token=/dev/stdin
 #   kubectl apply -f deploy/kubernetes.yaml
-# Clients in the same namespace use http://quorate-client:2379. After the loss of its volume, a pod becomes a new member in place
-# of its former one. See docs/operating/deployment.md for certificates.
+# Clients in the same namespace use http://quorate-client:2379. A pod that loses its volume joins as a new member, which
+# replaces its former one. See docs/operating/deployment.md for certificates.
 apiVersion: v1
 kind: Service
 metadata:
   name: quorate
   labels: { app: quorate }
 spec:
-  # Gives each pod an address that stays: quorate-0.quorate, quorate-1.quorate, quorate-2.quorate.
+  # Gives each pod a stable DNS name: quorate-0.quorate, quorate-1.quorate, quorate-2.quorate.
   clusterIP: None
-  # Members need each other to become ready.
+  # Publish pods before they are ready, because members must reach each other to become ready.
   publishNotReadyAddresses: true
   selector: { app: quorate }
   ports:
@@ -38,7 +38,7 @@ spec:
   selector:
     matchLabels: { app: quorate }
 ---
-# Without certificates, every host that reaches the peer port can act as a member.
+# Restricts access to the peer port. Without certificates, every host that reaches it can act as a member.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -63,7 +63,7 @@ metadata:
 spec:
   serviceName: quorate
   replicas: 3
-  # A single member has no majority, so it would never be ready.
+  # Start all pods at once. Started alone, the first member would have no majority and would never become ready.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: quorate }
@@ -101,7 +101,7 @@ spec:
             - { name: http, containerPort: 7000 }
             - { name: peer, containerPort: 7001 }
             - { name: etcd, containerPort: 7002 }
-          # A pod without data listens only once the others have accepted it.
+          # A pod without data starts to listen only after the other members have accepted it.
           # A restart would not help a pod that waits for a majority, so these two probes only check that it responds.
           startupProbe:
             httpGet: { path: "/livez?exclude=serializable_read", port: etcd }
@@ -116,7 +116,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
           resources:
-            # Three times the quota on memory, plus 512 MiB.
+            # Allow three times the member's memory quota, plus 512 MiB.
             requests: { cpu: 500m, memory: 2Gi }
             limits: { memory: 2Gi }
           securityContext:
@@ -128,7 +128,7 @@ spec:
             - { name: operator, mountPath: /etc/quorate, readOnly: true }
       volumes:
         - name: operator
-          # The mode 0440: readable for fsGroup.
+          # 288 is the file mode 0440, which lets the pod's fsGroup read the secret.
           secret: { secretName: quorate, defaultMode: 288 }
   volumeClaimTemplates:
     - metadata:
@@ -137,5 +137,5 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests:
-            # Four times the quota of 2 GiB, plus 512 MiB.
+            # Allow at least four times the storage quota of 2 GiB, plus 512 MiB.
             storage: 10Gi

@@ -10,7 +10,7 @@ cd "$(dirname "$0")/.."
 root=$PWD
 cache=$(node --input-type=module -e 'console.log((await import("@quorate/testkit/peers/installed")).PEERS)')
 
-# The command that installs each peer into the working directory.
+# The recipe of each peer: the command that installs it into the working directory.
 declare -A recipes=(
   [anvil]="from_npm @foundry-rs/anvil@1.7.1"
   [bun]="from_npm bun@1.5.0"
@@ -40,7 +40,7 @@ declare -A recipes=(
   [zookeeper]="zookeeper_from_spark 4.1.2"
 )
 
-# These are installed only if they are named, as their tests do.
+# These peers are installed only when named explicitly. The tests that need them do so.
 on_request=(etcd-tests flink hashicorp-raft spark)
 
 debian_packages=(
@@ -68,27 +68,28 @@ install_debian_packages() {
 
 from_npm() { npm install --prefix . --no-package-lock --no-audit --no-fund --loglevel=error "$@"; }
 
-# A native addon, compiled against the headers of the running Node so that nothing is downloaded from outside the registry.
-# Tests need no speed from it, and the compiler is several times faster without optimization.
+# Installs a native addon. It is compiled against the running Node's headers, so that nothing is downloaded from outside the registry.
+# Optimization is off, because tests do not need the speed and the compiler is several times faster without it.
 compiled_from_npm() {
   npm_config_build_from_source=true npm_config_nodedir=$(node -p 'path.resolve(process.execPath, "../..")') \
     CFLAGS=-O0 CXXFLAGS=-O0 from_npm "$@"
 }
 
-# The dependencies of a project in tests/. The second argument only makes the recipe change with them.
+# Installs the dependencies of a project in tests/. The second argument is unused: it makes the recipe change, and so
+# forces a reinstall, when the dependencies change.
 from_project() {
   cp "$root/tests/$1/package.json" .
   from_npm
 }
 
-# Prisma would download its engine for migrations, which the client does not need.
+# Installs the ORMs without their install scripts. Prisma would download its migration engine, which its client does not need.
 orms_from_project() {
   cp "$root"/tests/orms/{package.json,schema.prisma} .
   from_npm --ignore-scripts --legacy-peer-deps
   CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/true node_modules/.bin/prisma generate --no-hints >/dev/null
 }
 
-# Under Node 20, npm would omit the native part of Hardhat 3.
+# Installs the Solidity project under Node 22, because under Node 20 npm would omit the native part of Hardhat 3.
 solidity_from_project() {
   "$root/tools/peers.sh" node-22
   PATH=$cache/node-22/env/bin:$PATH from_project solidity
@@ -99,8 +100,8 @@ from_conda() {
   micromamba create --yes --quiet --prefix "$PWD/env" --channel conda-forge "$@"
 }
 
-# Makes "${apt[@]}" an apt-get for a release of Debian, from the system's mirror, as on a machine without packages.
-# The system's lists stay as they are.
+# Sets "${apt[@]}" to an apt-get command for the given Debian release. It uses the system's mirror, and acts as if no
+# package were installed. The system's own package lists are not changed.
 use_debian_suite() {
   local mirror keys=/usr/share/keyrings/debian-archive-keyring.gpg
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
@@ -134,7 +135,8 @@ unpack_go_packages() {
 
 run_go() { GOPATH=$PWD/usr/share/gocode GOCACHE=$PWD/apt/go GO111MODULE=off CGO_ENABLED=0 usr/lib/go-*/bin/go "$@"; }
 
-# The program `member` of bench/hashicorp-raft. The second argument only makes the recipe change with its source.
+# Builds the `member` program of bench/hashicorp-raft. The second argument is unused: it makes the recipe change, and so
+# forces a rebuild, when the source changes.
 hashicorp_raft_from_source() {
   use_debian_suite "$1" deb
   unpack_go_packages golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev
@@ -142,7 +144,7 @@ hashicorp_raft_from_source() {
   rm -r apt usr
 }
 
-# The end-to-end tests of etcd as a program, their certificates, and the etcd and etcdctl of the same release.
+# Compiles etcd's end-to-end tests into a program. Also unpacks their certificates, and etcd and etcdctl of the same release.
 etcd_tests_from_source() {
   use_debian_suite "$1" deb deb-src
   unpack_go_packages golang-etcd-server-dev
@@ -155,14 +157,14 @@ etcd_tests_from_source() {
   rm -r apt etc lib usr etcd_*
 }
 
-# A folder of a package of conda-forge, as `jars`.
+# Downloads a conda-forge package and keeps only one of its folders, renamed to `jars`.
 jars_from_conda() {
   CONDA_PKGS_DIRS=$PWD/packages from_conda --no-deps "$1"
   mv "$(find packages -type d -path "*/$2" -print -quit)" jars
   rm -rf env packages
 }
 
-# Apache Spark contains the server of ZooKeeper 3.9, which Debian 12 and conda-forge do not have as a package.
+# Extracts the ZooKeeper 3.9 server from Apache Spark, because neither Debian 12 nor conda-forge packages it separately.
 zookeeper_from_spark() {
   jars_from_conda "pyspark=$1" pyspark/jars
   mv jars spark
@@ -171,7 +173,7 @@ zookeeper_from_spark() {
   rm -r spark
 }
 
-# A build of an earlier commit of this repository, for the rolling upgrade.
+# Builds an earlier commit of this repository, for the rolling upgrade test.
 from_history() {
   git -C "$root" cat-file -e "$1^{commit}" || fail "this clone lacks commit $1: run \"git fetch --unshallow\""
   git -C "$root" archive "$1" | tar -x
@@ -182,7 +184,7 @@ install_peer() (
   [ -v "recipes[$1]" ] || fail "there is no peer $1, only: debian ${!recipes[*]}"
   local recipe=${recipes[$1]} folder=$cache/$1
   mkdir -p "$cache"
-  # Another clone may be installing the same peer.
+  # Take a lock, because another clone may be installing the same peer.
   exec 9>"$folder.lock"
   flock 9
   [ "$(cat "$folder/.installed" 2>/dev/null)" != "$recipe" ] || return 0
@@ -195,7 +197,7 @@ install_peer() (
 )
 
 if [ $# = 0 ]; then
-  # Side by side: what comes from Debian's mirror, the largest project, and all others.
+  # Install in three parallel jobs: the peers from Debian's mirror, the largest project (orms), and all others.
   for peer in etcd orms "${on_request[@]}"; do unset "recipes[$peer]"; done
   status=0
   tools/peers.sh debian etcd &

@@ -148,8 +148,8 @@ test("a member that loses its disk and reaches nobody at first does not take its
   }));
 
 test("an empty member finds a cluster that has another token than its settings, even after silence", () => {
-  // Pass the token only to the nodes in this set. After a restore, too, the token is only in the members' data and not
-  // in their flags.
+  // Only the nodes in this set get the token as a flag. Removing one imitates a restore, after which the token is only
+  // in the members' data.
   const withToken = new Set<NodeName>(NAMES);
   const flagsOf = (name: NodeName): readonly string[] => {
     return withToken.has(name) ? ["--cluster-token", "restored"] : [];

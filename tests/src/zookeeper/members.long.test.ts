@@ -213,8 +213,7 @@ test("a reconfig that would leave no quorum is rejected, and has no effect", asy
     assert.deepEqual(await reconfigure(client, change), [code, ""]);
   }
   await lists(ensemble, 2, FOUNDERS);
-  // Both servers must be removed in one step. Removing them one at a time would pass through an ensemble of servers 1
-  // and 3.
+  // Removing both at once is accepted. Removing them one at a time would first leave servers 1 and 3, and 3 is down.
   assert.equal((await reconfigure(client, { leaving: "2,3" }))[0], 0);
   await lists(ensemble, 1, [1]);
 });

@@ -55,7 +55,7 @@ function launch(application: Application, name: string, main: string, port: numb
   const flags = ["--configDir", application.dataDir(name)];
   application.launch(name, [
     ...JAVA,
-    // Flink's option `pekko.startup-timeout` leaves this at 10 s.
+    // Set Pekko's timeout directly, because Flink's `pekko.startup-timeout` option leaves it at 10 s.
     `-Dpekko.remote.classic.startup-timeout=${LONG_MS}ms`,
     "-cp",
     peerFile("flink", "jars/*"),
