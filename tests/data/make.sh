@@ -8,8 +8,9 @@ here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$here/../.."
-bash tools/peers.sh earlier
+bash tools/peers.sh earlier etcd
 cd "$(node --input-type=module -e 'console.log((await import("@quorate/testkit/peers/installed")).PEERS)')/earlier"
+PATH=$PWD/../etcd/usr/bin:$PATH
 
 # Checkpoints are written soon, so that the directories contain checkpoints and logs.
 node apps/cli/bin/quorate.mjs up --data-dir "$work/data" --port-base 27000 --services etcd \
