@@ -47,7 +47,7 @@ const OPTIONS = {
   indexFormat: "table",
   parametersFormat: "table",
   useCustomAnchors: true,
-  // Otherwise only an entry point with an appendix would get a folder.
+  // Put all pages in one folder. Otherwise an entry point would get its own folder only if it has an appendix.
   flattenOutputFiles: true,
   logLevel: "Error",
 };
@@ -103,7 +103,7 @@ function compact(text) {
   return kept.join("");
 }
 
-/** The rows of a table of parameters that have a description, as a list. */
+/** Turns a table of parameters into a list, and keeps only the parameters that have a description. */
 function describedRows(table) {
   const rows = table.includes("| Description |")
     ? table.matchAll(/^\| ([`<.].*?) \| (?:.* \| )?(.*) \|$/gm)

@@ -5,7 +5,11 @@ import path from "node:path";
 /** The most classes from this repository that one inheritance chain may have. */
 const MAX_DEPTH = 3;
 
-/** @returns pairs of a file and its problem. */
+/**
+ * Finds inheritance chains that are too deep.
+ *
+ * @returns a pair of a file and a message for each problem.
+ */
 export function classProblems(files) {
   const classes = files.filter((file) => /\.tsx?$/.test(file)).flatMap(classesOf);
   const chainOf = (child) => {

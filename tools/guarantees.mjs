@@ -5,7 +5,7 @@ import { testFiles } from "./test-runner.mjs";
 
 const PAGE = "docs/guarantees.md";
 
-/** Yields pairs of a place and a problem. */
+/** Checks the table of guarantees, and yields a pair of a file and a message for each problem. */
 export function* guaranteeProblems() {
   const rows = readFileSync(PAGE, "utf8").match(/^\|.*/gm)?.slice(2) ?? [];
   if (rows.length === 0) yield [PAGE, "has no table"];

@@ -26,7 +26,7 @@ function ruleProblems(texts) {
       defined.set(id, file);
     }
   }
-  // Only prefixes of defined rules are checked, since other words look alike (`T-SQL99`).
+  // Only check citations whose prefix belongs to a defined rule, because other words look like rule ids (`T-SQL99`).
   const prefixes = new Set([...defined.keys()].map((id) => id.replace(/\d+$/, "")));
   for (const [file, text] of texts) {
     const cited = new Set(text.match(/(?<![\w./-])(?:[a-z][a-z-]*-[A-Z]{1,2}|K)\d+(?!\w)/g));

@@ -194,7 +194,7 @@ function checkWorkspace(directory) {
   else if (!readFileSync(readme, "utf8").includes("```")) problem(readme, "shows no example");
 }
 
-/** `services/etcd` → `services/*`. */
+/** Returns the wildcard pattern for a workspace's layer, which is its parent folder followed by a star. */
 function layerOf(directory) {
   return `${path.dirname(directory)}/*`;
 }

@@ -8,7 +8,7 @@ import path from "node:path";
 
 const at = process.argv.indexOf("--beside");
 
-/** The other checkout; undefined without the flag. */
+/** Path of the checkout that `--beside` names, or undefined without that flag. */
 export const OTHER_CHECKOUT: string | undefined = at < 0 ? undefined : find(process.argv[at + 1] ?? "");
 
 function find(given: string): string {

@@ -42,7 +42,7 @@ export default {
   },
   vite: {
     plugins: [searchRoles],
-    // The search index is one large file, which is loaded at the first search.
+    // Raise the warning limit for the search index. It is one large file, but is only loaded at the first search.
     build: { chunkSizeWarningLimit: 4000 },
   },
   themeConfig: {

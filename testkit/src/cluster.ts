@@ -21,7 +21,7 @@ import { until, DEADLINE_MS } from "./wait.ts";
 export const NAMES = ["n1", "n2", "n3"] as const;
 export type NodeName = `n${number}`;
 
-/** The part of `/status` about the replicated group that tests use. */
+/** The fields that tests use from a consensus group's entry in `/status`. */
 interface GroupStatus {
   readonly name: string;
   readonly engine: string;
@@ -233,7 +233,7 @@ export class Cluster extends Servers<NodeName, NodeProcess> {
     }
   }
 
-  /** Waits until a node serves and has this role in all groups. */
+  /** Waits until a node is healthy and is a voter (or a learner, as `part` says) in all groups. */
   async takesPart(name: NodeName, part: "voters" | "learners"): Promise<void> {
     await this.process(name).until(`${name} is among the ${part}`, async () => {
       const { healthy, groups } = await this.status(name);

@@ -115,7 +115,8 @@ export class Hosts {
 
   /** Drops the packets of more than 1,400 bytes between a host and the others, as a wrong MTU on the path does. */
   dropLargePackets(host: string): void {
-    // The kernel would otherwise pass several segments as one packet, to which it does not apply the limit.
+    // Turn off segmentation offload. The kernel would otherwise pass several segments as one packet, which bypasses the
+    // MTU limit.
     ip(`-n ${host} link set peers gso_max_segs 1`);
     ip(`link set ${host}-peers mtu 1400`);
   }

@@ -36,7 +36,7 @@ export async function storeUpdate(http: string, name: string, update: Uint8Array
   await once(socket, "open");
   socket.send(Buffer.concat([encoded([SYNC, UPDATE, update.length]), update]));
   return new Promise<string>((resolve) => {
-    // The node sends a stored update to all clients.
+    // The node broadcasts an update to all clients once it is stored, so the echo serves as the acknowledgement.
     socket.on("message", ({ length }: Buffer) => length > update.length && resolve(""));
     socket.on("close", (code, reason) => resolve(`${code} ${reason.toString()}`));
   }).finally(() => socket.terminate());

@@ -14,7 +14,7 @@ import type { Service, ServiceHost } from "@quorate/service";
 
 export const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
 
-/** What a fixture creates on a node. */
+/** The parts of a service that a test's `prepare` function creates on a node. */
 export interface Parts {
   /** The options of the HTTP port, if the service needs one. */
   readonly http?: ConstructorParameters<typeof HttpPort>[0];

@@ -41,7 +41,7 @@ const FAULT_MS = 2000;
 const CALM_MS = 1000;
 
 export class Ensemble extends Servers<number> {
-  /** The servers that found the ensemble. */
+  /** The ids of the ensemble's founding servers. */
   readonly ids: readonly number[];
   /** The version of Apache ZooKeeper that servers run when they are next started, or undefined for Quorate. */
   apache: EnsembleOptions["apache"];
@@ -123,7 +123,7 @@ export class Ensemble extends Servers<number> {
     writeFileSync(this.file(id), `${lines.join("\n")}\n`);
   }
 
-  /** The address of a server for the others, as in zoo.cfg. */
+  /** Returns the address at which the other servers reach a server, as written in a `server.N` line of zoo.cfg. */
   member(id: number): string {
     return `${this.host}:${peerPort(id)}:${electionPort(id)}`;
   }

@@ -54,7 +54,10 @@ export function toCommonJs(file, text, isProgram, shared) {
   return `${start}${code};module.exports=${list === undefined ? object : `[${list.join()}]`};`;
 }
 
-/** Imports the names of host-globals.cjs that a chunk uses, and so shadows the global ones. */
+/**
+ * Returns code that imports the names from host-globals.cjs that a chunk uses, so that they shadow the globals of the
+ * same name.
+ */
 function hostImport(code, statements) {
   const own = declaredIn(statements);
   const names = Object.keys(hostGlobals).filter((name) => code.includes(name) && !own.has(name));

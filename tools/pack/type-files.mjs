@@ -67,7 +67,7 @@ class TypeFiles {
     }
   }
 
-  /** Pairs of a path below the folder of types, and its content. */
+  /** Returns the files to write, as pairs of a path within the types folder and the file's content. */
   texts() {
     return Array.from(this.parts, ([file, parts]) => {
       const kept = parts.filter(({ isKept }) => isKept).map((part) => this.textOf(file, part));

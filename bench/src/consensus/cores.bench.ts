@@ -24,7 +24,7 @@ import { report, type Row } from "../report.ts";
 
 type EchoVocabulary = VocabularyOf<{ Message: number }>;
 
-/** The baseline: each event only passes a number on. */
+/** The baseline process, which does nothing but bounce numbers between two nodes. */
 class Echo implements Process<EchoVocabulary> {
   onStart(ctx: Context<EchoVocabulary>): void {
     for (let i = 0; i < 10; i++) ctx.sendEagerly(ctx.self === "a" ? "b" : "a", i);

@@ -137,7 +137,7 @@ class Counting {
   }
 }
 
-/** The cost of a load, the same on every machine. */
+/** Counts the cost of one batch under a load. The result is the same on every machine. */
 export function costOf({ engine, nodes, outstanding, pace }: Load): Cost {
   const names = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
   const counting = new Counting(engine);
@@ -170,7 +170,7 @@ export function costOf({ engine, nodes, outstanding, pace }: Load): Cost {
 /** Proposes batches at a leader and measures the time until each is committed completely. */
 class Batches {
   committed = 0;
-  /** Sum over all committed batches, in virtual milliseconds. */
+  /** Total time from proposal to commit over all committed batches, in virtual milliseconds. */
   elapsedMs = 0;
   private readonly simulation: ClusterSimulation;
   private readonly leader: NodeId;
@@ -201,7 +201,7 @@ class Batches {
     const { simulation } = this;
     this.ask();
     const next = simulation.now + ms;
-    // Events at the time of the next batch are handled together with it.
+    // Stop just short of the next batch, so that events due at that moment are handled together with the batch.
     simulation.runUntil(next - 1);
     simulation.passTo(next);
   }

@@ -20,7 +20,7 @@ export interface Replica {
 
 export interface Library {
   readonly name: string;
-  /** Starts a transaction for the following edits, if the library supports that. */
+  /** Creates a replica of an empty document. `onUpdate` receives the updates that the replica emits. */
   create(client: number, onUpdate?: (update: Uint8Array) => void): Replica;
   /** Decodes a document and reads its text. */
   load(bytes: Uint8Array): { text(): string };

@@ -88,8 +88,8 @@ function local(): readonly Row[] {
 }
 
 /**
- * One change, its delta, and the merge at another replica. The baseline encodes, decodes and sets a
- * value.
+ * Measures making one change, extracting its delta and merging it at another replica. The baseline encodes, decodes and
+ * sets a value.
  */
 function deltas(): readonly Row[] {
   const plain = (): unknown => {

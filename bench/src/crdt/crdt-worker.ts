@@ -88,7 +88,7 @@ function typeConcurrently(library: Library, trace: Trace, updates: Uint8Array[])
     }
     current = i;
     for (const at of missing.toSorted((a, b) => a - b)) {
-      // Updates that a replica reports after a merge are not its own.
+      // Iterate over a copy, because a replica also reports updates after a merge, and those are not its own edits.
       for (const update of made[at]!.slice()) replica.apply(update);
     }
     made[i]!.length = 0;

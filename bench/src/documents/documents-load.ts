@@ -84,7 +84,7 @@ class Person {
     this.socket.send(Buffer.concat([this.address, Buffer.from(types), encode(bytes, payload)]));
   }
 
-  /** Shows the cursor behind the last letter, as Tiptap does. */
+  /** Sends an awareness update that puts the cursor after the last typed letter, as Tiptap does. */
   moveCursor(): void {
     const { client, clock } = this;
     const place = { type: null, tname: "text", item: { client, clock: clock - 1 }, assoc: -1 };
@@ -95,7 +95,7 @@ class Person {
     this.send([AWARENESS], writer.finish());
   }
 
-  /** Types a letter, as an editor for Yjs sends it. Returns the key of the update. */
+  /** Sends one typed letter as a Yjs editor would. Returns the numeric key that identifies the update. */
   type({ client: author }: Content, [left, right]: Cursor): number {
     const { client } = this;
     const clock = this.clock++;
@@ -111,7 +111,10 @@ class Person {
   }
 }
 
-/** The client and the clock of each letter in an update. Hocuspocus merges those that arrive together. */
+/**
+ * Returns the key (client and clock) of each letter in an update. There may be several, because Hocuspocus merges
+ * updates that arrive together.
+ */
 function keysOf(update: Uint8Array): readonly number[] {
   if (update[0] === 1 && update[1] === 1) {
     const reader = new Reader(update.subarray(2));

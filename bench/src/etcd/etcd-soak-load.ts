@@ -105,7 +105,7 @@ export class SoakLoad {
     this.requests++;
   }
 
-  /** Half of the leases are revoked, and the others expire. */
+  /** Takes a lease and attaches a key to it. Half of these leases are revoked, and the others are left to expire. */
   private async holdLease(session: number): Promise<void> {
     const { id } = await this.call(METHODS.leaseGrant, METHODS.leaseGrant.request.create({ ttl: 5 }));
     const key = bytesOf(`session/${session}/${Date.now()}`);

@@ -16,7 +16,10 @@ import { measure, type Measured, type Operation, typical } from "./etcd-load.ts"
 
 const ROUNDS = Number(process.env["QUORATE_BENCH_ROUNDS"] ?? 5);
 const ROUND_MS = Number(process.env["QUORATE_BENCH_MS"] ?? 2000);
-/** On two busy cores, three processes take about this long to compile their hot paths. */
+/**
+ * Warm-up time for each operation. On two busy cores, three processes take about this long to JIT-compile their hot
+ * paths.
+ */
 const WARM_UP_MS = { put: 30_000, get: 5000 };
 const CLIENTS = [1, 64, 512];
 

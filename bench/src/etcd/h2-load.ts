@@ -9,7 +9,7 @@ import net, { type Socket } from "node:net";
 import { Writer } from "@quorate/kernel";
 
 export interface Call {
-  /** `/package.Service/Method`. */
+  /** The gRPC method's path, in the form `/package.Service/Method`. */
   readonly path: string;
   /** The request message, as protobuf bytes. */
   readonly request: Uint8Array;
@@ -85,7 +85,7 @@ class Run {
   ended = false;
   startedAt = 0;
   readonly samples: Float64Array = new Float64Array(MAX_SAMPLES);
-  /** The calls of each client, and the number of the next one. */
+  /** For each client, its encoded calls and the index of the call that it sends next. */
   private readonly scripts: readonly { readonly calls: readonly Buffer[]; next: number }[];
   private onSuccess: (() => void) | undefined;
 
@@ -254,7 +254,7 @@ function withFirstHeaders(frames: Buffer, authority: string): Buffer {
   return Buffer.concat([frame(HEADERS, END_HEADERS, headers), frames.subarray(end)]);
 }
 
-/** A frame of stream 0. */
+/** Builds an HTTP/2 frame for stream 0, the connection's control stream. */
 function frame(type: number, flags: number, body: Uint8Array = EMPTY): Buffer {
   const header = Buffer.alloc(HEADER_BYTES);
   header.writeUIntBE(body.length, 0, 3);

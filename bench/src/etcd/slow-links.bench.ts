@@ -54,7 +54,10 @@ async function measure(endpoints: Endpoints) {
   return results;
 }
 
-/** Routes the connections to a member by their sender, since all members of etcd dial the same address. */
+/**
+ * An etcd cluster with throttled links. All etcd members dial the same address for a given peer, so a router there
+ * picks the link by the connection's sender.
+ */
 class RoutedEtcd extends EtcdCluster {
   readonly network = new Network(this.names);
   private readonly routers: net.Server[] = [];

@@ -24,7 +24,11 @@ export class EthereumNode {
     return result;
   }
 
-  /** Several calls in one request. @throws Error if one of them fails */
+  /**
+   * Sends several JSON-RPC calls in one batch request.
+   *
+   * @throws Error if one of them fails
+   */
   async callAll(method: string, calls: readonly (readonly unknown[])[]): Promise<readonly unknown[]> {
     const body = calls.map((params, id) => ({ jsonrpc: "2.0", id, method, params }));
     const headers = { "Content-Type": "application/json" };

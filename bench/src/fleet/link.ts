@@ -49,7 +49,7 @@ export class Link<C extends Connection> {
     );
   }
 
-  /** Selects another endpoint at random, so that the clients of a member spread over the others. */
+  /** Switches to another endpoint at random, so that a failed member's clients spread over the remaining members. */
   private leave(): void {
     const { length } = this.endpoints;
     this.at = (this.at + 1 + Math.floor(Math.random() * (length - 1))) % length;

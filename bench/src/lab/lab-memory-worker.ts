@@ -77,7 +77,7 @@ function playSubject(
     steps: () => samples.after(simulation.steps),
   };
   const { finding, steps, served } = play(subject, run, { spectator, budget: last });
-  // The run must end because its budget is spent, and for no other reason.
+  // The simulator reports a spent event budget as a livelock. The run must have ended for that reason and no other.
   if (finding?.invariant !== "livelock") throw new Error(`${finding?.invariant}: ${finding?.text}`);
   if (served * 1_000 < steps) throw new Error(`only ${served} operations served`);
 }

@@ -34,10 +34,13 @@ const SETTINGS: { readonly [subject: string]: { readonly [name: string]: number 
   replica: { nodes: 5, sessions: 100 },
 };
 
-/** With the faults of this seed, every engine keeps serving. */
+/** The seed for the runs with faults. It was chosen because every engine keeps serving under its faults. */
 const SWARM_SEED = 4;
 
-/** Every subject with and without faults, and the workloads outside of the catalogue. */
+/**
+ * Lists all workloads: every protocol in the lab's catalogue with and without faults, plus the workloads outside the
+ * catalogue.
+ */
 export function everyWorkload(): readonly Workload[] {
   const subjects = catalogue.flatMap(({ name: subject }) =>
     ["calm", "swarm"].map((scenario) => ({

@@ -44,7 +44,7 @@ function fleet(scenario: string, nodes: number, enough: number): Measured {
   });
 }
 
-/** Runs a cluster in which one node knows a number until all know it. */
+/** Measures a gossip cluster in which one node starts with a number, until every node has learned that number. */
 function gossip(size: number): Measured {
   return measure(() => {
     const simulation = crowd(size);

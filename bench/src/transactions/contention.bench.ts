@@ -51,7 +51,7 @@ async function measure(
   const secret = `file:${passwordFile}`;
   const participants = { orders: { url: orders, secret }, stock: { url: mariadb.url, secret } };
   const clients = [0, 1].map(() => new Transactions({ participants, ...(endpoints && { endpoints }) }));
-  // The first run elects a leader and registers the databases.
+  // Run one unmeasured transaction first, which waits for a leader and registers the databases.
   for (const client of clients) await client.run((tx) => update(tx, 0), { timeoutMs: 60_000 });
   const counts = Object.keys(loads).map(() => ({ "rejected": 0, "longest ms": 0 }));
   const rounds = Object.entries(loads).map(([what, { callers, work, options }], i) => {

@@ -15,7 +15,7 @@ import { create, createAll, ZooKeeperSession } from "./zookeeper-session.ts";
 
 const PARENTS = 100;
 const CHILDREN = 10_000;
-/** Nodes in one transaction. */
+/** Number of znodes that are created in one transaction. */
 const PART = 1000;
 const DATA_BYTES = 100;
 const SETTLE_MS = 5000;

@@ -27,7 +27,11 @@ export function hasPeer(peer: string): boolean {
   return fs.existsSync(path.join(PEERS, peer, ".installed"));
 }
 
-/** The path of a file of a peer. @throws Error with the command that installs the peer, if it is missing. */
+/**
+ * Returns the path of a file in an installed third-party program.
+ *
+ * @throws Error with the command that installs the program, if it is missing.
+ */
 export function peerFile(peer: string, file: string): string {
   if (!hasPeer(peer)) throw new Error(`${peer} is not installed: run "npm run peers -- ${peer}"`);
   return path.join(PEERS, peer, file);

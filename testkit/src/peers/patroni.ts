@@ -15,7 +15,7 @@ export interface Member {
   readonly Member: string;
   readonly Role: string;
   readonly State: string;
-  /** The timeline, which rises with each fail-over. */
+  /** The PostgreSQL timeline number, which rises with each failover. */
   readonly TL: number;
 }
 

@@ -23,7 +23,7 @@ export interface Shown {
 export interface StartOptions {
   /** Agents to join, by name. */
   readonly join?: readonly string[];
-  /** Further flags, with one dash. */
+  /** Extra flags for the agent, written with a single dash as `serf` expects. */
   readonly flags?: readonly string[];
 }
 

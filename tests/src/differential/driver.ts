@@ -68,7 +68,10 @@ async function firstMismatch<Request>(
     .find((text) => !known.some((pattern) => pattern.test(text)));
 }
 
-/** A line for each field of `own` that differs from the value on which `theirs` agree. */
+/**
+ * Compares Quorate's response (`own`) with the originals' (`theirs`). Returns a line for each field on which the
+ * originals agree and Quorate differs.
+ */
 export function mismatches(
   path: string,
   own: unknown,

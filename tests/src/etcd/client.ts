@@ -17,7 +17,7 @@ const once: Policy = {
   _altReturn: undefined as never,
   onSuccess: () => ({ dispose: () => {} }),
   onFailure: () => ({ dispose: () => {} }),
-  // The client passes an abort signal only if a timeout policy exists.
+  // Supply an abort signal that never fires, because the client only passes its own if there is a timeout policy.
   execute: async (call) => call({ signal: new AbortController().signal }),
 };
 
@@ -33,7 +33,7 @@ export function connect(...endpoints: readonly string[]): Etcd3 {
   return dial({ hosts: endpoints.map((endpoint) => `http://${endpoint}`) });
 }
 
-/** As {@link connect}, over TLS. */
+/** Creates a client like {@link connect}, but over TLS. */
 export function connectSecurely(
   endpoint: string,
   credentials: NonNullable<IOptions["credentials"]>,

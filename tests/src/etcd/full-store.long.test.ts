@@ -12,7 +12,7 @@ import { until } from "@quorate/testkit/wait";
 const QUOTA = 1 << 20;
 const VALUE = Buffer.alloc(300_000);
 
-/** The paths that the files for containers and Kubernetes probe, with the names of their ports. */
+/** Returns the health probes in the Dockerfile and the Kubernetes manifest, as pairs of a port's name and a path. */
 function probes(): readonly (readonly ["http" | "etcd", string])[] {
   const read = (file: string): string => {
     return fs.readFileSync(new URL(`../../../deploy/${file}`, import.meta.url), "utf8");

@@ -22,7 +22,7 @@ const THINK_MS = 10;
 /** Pause after an error, so that a failed node does not fill the history with attempts. */
 const RECOVER_MS = 60;
 
-/** One clock for all clients, in microseconds. */
+/** The current time in microseconds, on the one clock that all clients share. */
 function now(): number {
   return Math.round(performance.now() * 1000);
 }
@@ -88,7 +88,7 @@ export class Load {
     assert.equal(this.unexpected, undefined, String(this.unexpected));
   }
 
-  /** Asserts that the nodes have all acknowledged writes, and that the history is linearizable. */
+  /** Asserts that no node is missing an acknowledged write, and that the history is linearizable. */
   async check(endpoints: readonly string[] = this.cluster.endpoints()): Promise<string> {
     for (const endpoint of endpoints) {
       const client = connect(endpoint);

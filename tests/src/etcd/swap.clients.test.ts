@@ -85,7 +85,7 @@ class Machines {
     }
   }
 
-  /** Steps 2 to 5 of the guide. */
+  /** Moves the cluster to another server program, by following steps 2 to 5 of docs/guides/etcd.md. */
   async moveTo(program: string, ...args: readonly string[]): Promise<void> {
     const hashOf = ({ status, stdout, stderr }: Ran): string => {
       assert.equal(status, 0, stderr);

@@ -38,7 +38,9 @@ export class ObservedChain {
     for (const name of names) await this.kill(name);
   }
 
-  /** Kills a node, and starts it again after some blocks and `work`. Resolves once it has all blocks. */
+  /**
+   * Kills a node, runs `work`, and restarts the node after it has missed some blocks. Resolves once it has caught up.
+   */
   async kill(name: NodeName, work?: () => Promise<void>): Promise<void> {
     const [other] = this.cluster.others(name) as [NodeName];
     await this.cluster.process(name).killed();

@@ -94,7 +94,10 @@ async function recorded(calls: readonly (readonly [string, Uint8Array])[]): Prom
   return written;
 }
 
-/** A Protocol Buffers message: numbers as varints, bytes with their length. */
+/**
+ * Encodes a Protocol Buffers message from pairs of a field number and a value. Numbers become varints, and bytes get a
+ * length prefix.
+ */
 function message(...fields: readonly (readonly [number, number | Uint8Array])[]): Uint8Array {
   const parts = fields.flatMap(([field, value]) =>
     typeof value === "number"

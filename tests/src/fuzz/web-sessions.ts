@@ -119,7 +119,10 @@ export function nameQueries(): readonly Session[] {
   ]);
 }
 
-/** The value, and variants with each part replaced by each unexpected value. */
+/**
+ * Returns a JSON value together with its variants. In each variant, one part is replaced by one of the unexpected
+ * values in `ODD`.
+ */
 function variations(value: unknown): unknown[] {
   const results = [value];
   if (typeof value !== "object" || value === null) return results;

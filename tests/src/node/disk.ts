@@ -65,7 +65,7 @@ function writtenBytes(file: string): number {
   return end;
 }
 
-/** Replaces a directory by a disk that `mount` mounts there, and copies the content to it. */
+/** Moves a directory onto its own disk: `mount` mounts the disk at the same path, and the content is copied onto it. */
 export function moveToDisk<Disk>(
   directory: string,
   mount: () => Disk | undefined,

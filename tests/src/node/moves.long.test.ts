@@ -118,7 +118,7 @@ test("a node killed during a move and one that was paused reach the same generat
         return false;
       });
       await load.moves(50);
-      // The node's settings still name the first engine.
+      // The node restarts with settings that still name the original engine, and must use the new one anyway.
       await cluster.start(victim);
       await load.moves(50);
       await everyoneOn(cluster, to, round + 2);

@@ -32,7 +32,9 @@ async function bundled(contents: string, options: BuildOptions = {}): Promise<st
   return outputFiles[0]!.text;
 }
 
-/** The examples in these folders of the package's types, by the name of their class or function. */
+/**
+ * Collects the `@example` code from these folders of the package's type declarations, keyed by class or function name.
+ */
 function examplesIn(folders: readonly string[]): ReadonlyMap<string, string> {
   const texts = folders.flatMap((folder) => {
     const directory = path.join(installed.directory, "node_modules/quorate/types", folder);

@@ -57,7 +57,7 @@ after(async () => {
   installed.remove();
 });
 
-/** The tabs of a new browser profile share its IndexedDB and its broadcast channels. */
+/** Creates a new browser profile. Its tabs share one IndexedDB and the same broadcast channels. */
 async function newProfile(t: TestContext): Promise<BrowserContext> {
   const profile = await browser!.newContext({ viewport: { width: 400, height: 380 } });
   t.after(() => profile.close());
@@ -145,7 +145,7 @@ test("the history is linearizable while tabs are closed and reopened", async (t)
     const begun = clock++;
     const id = String(begun);
     try {
-      // Long lines cause checkpoints, and snapshots for the tabs that were closed.
+      // The appended lines are long, which forces checkpoints and makes tabs that were closed catch up from a snapshot.
       const op = isRead
         ? {
             read: await page.evaluate<string>(

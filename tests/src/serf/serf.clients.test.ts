@@ -40,7 +40,7 @@ describe("a quorate agent in place of a serf agent", { concurrency: 3 }, () => {
         () => cluster.received("c").length === cluster.received("a").length,
       );
       await Promise.all([cluster.kill("b"), cluster.kill("c")]);
-      // Each program continues with the other's file.
+      // Swap the implementations, so that each restarts from a snapshot file that the other one wrote.
       const received = cluster.received("c").length;
       // HashiCorp's agent flushes a line to its snapshot only when it writes a later one, so a crash loses its last
       // events. Such an event is delivered again if it arrives by gossip before the agent has rejoined.

@@ -43,7 +43,7 @@ export const DISK_FAULTS: Readonly<Record<string, Fault>> = {
     assert.ok(await startsAnew(stage), `${victim} is rejected with an older copy of its disk`);
   },
 
-  // Each member loses another value, so no member has a whole state, but each value still has two good copies.
+  // Each member loses a different value, so no member has the whole state, but every value still has two good copies.
   async "damaged-values"(stage) {
     const { cluster, name, note } = stage;
     const values = NAMES.map((node) => {

@@ -16,7 +16,7 @@ import { type Fault, operatorVariables, PATIENCE_MS, patiently } from "./workloa
 
 const STORES = ["etcd", "zookeeper", "chubby"] as const;
 
-/** Members that were added so far. Each gets a new name, since the name of a removed member cannot be used again. */
+/** Number of members added so far. Each gets a new name, because a removed member's name cannot be reused. */
 let added = 0;
 
 export const OPERATIONS: Readonly<Record<string, Fault>> = {
@@ -28,7 +28,7 @@ export const OPERATIONS: Readonly<Record<string, Fault>> = {
       await using q = connect(addressOf(cluster, store));
       await patiently(`${store} stores a key`, () => q.put(key, value));
     }
-    // A member that has just restarted must not save the older state of its checkpoint.
+    // Take the backup from a member that has just restarted. It must not save the older state from its checkpoint.
     await cluster.kill(victim);
     cluster.launch(victim);
     const file = path.join(cluster.directory, "backup");

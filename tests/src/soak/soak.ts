@@ -176,7 +176,8 @@ class Soak {
           if (!this.isOver(number)) await this.inflict(name, round, workloads);
         }
       } finally {
-        // Histories are judged even if the cluster has not recovered, and a violation replaces that error.
+        // Check the histories even if the cluster has not recovered. A violated guarantee is then reported instead of
+        // the unavailability.
         await stopAll(workloads);
       }
       for (const [name, { verify }] of workloads) {

@@ -11,7 +11,7 @@ import { evaluate } from "./browser.ts";
 
 const BROWSER = "chromium-headless-shell";
 
-/** Each line has a digest and the settings of a run. */
+/** The recorded Raft runs. Each line has a run's settings and the digest that the run must produce. */
 const GOLDEN = fs.readFileSync(
   new URL("src/raft/golden.txt", import.meta.resolve("@quorate/specs/package.json")),
   "utf8",

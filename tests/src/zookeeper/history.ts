@@ -184,7 +184,7 @@ async function send(
   return reply;
 }
 
-/** One clock for all clients, in microseconds. */
+/** The current time in microseconds, on the one clock that all clients share. */
 function now(): number {
   return Math.round(performance.now() * 1000);
 }

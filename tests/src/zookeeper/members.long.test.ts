@@ -258,7 +258,7 @@ test("a server that waits to be added finds the members that replace those of it
     await waitsToJoin(ensemble, id);
   }
   const first = await connectAdministrator(t, ensemble);
-  // The server may stop before its reply.
+  // Ignore errors, because the server may stop before it replies.
   await reconfigure(first, { joining: `server.4=${ensemble.member(4)}`, leaving: "1,2,3" }).catch(
     () => {},
   );
@@ -280,7 +280,7 @@ test("a server that was down while all were replaced waits to be added again", a
   await ensemble.kill(3);
   const first = await connectAdministrator(t, ensemble);
   const change = { joining: `server.4=${ensemble.member(4)}`, leaving: "1,2,3" };
-  // The server may stop before its reply.
+  // Ignore errors, because the server may stop before it replies.
   await reconfigure(first, change).catch(() => {});
   for (const id of [1, 2]) await waitsToJoin(ensemble, id);
   ensemble.launch(3);

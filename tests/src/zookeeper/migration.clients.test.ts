@@ -108,7 +108,7 @@ test("a tree moves from Apache ZooKeeper to this service and back", async (t) =>
   assert.equal(imported.status, 0, imported.stderr);
   assert.deepEqual(await describe(t, ensemble.port(1), host), before);
   const both = multi(create("/ephemeral"), create("/app/s-", { data: "third", flags: 2 }));
-  // A server closes connections while it has no leader, as happens on a busy machine.
+  // Retry, because a server closes connections while it has no leader, which can happen on a busy machine.
   await until("the servers continue with the imported tree", async () => {
     const client = await connect(t, ensemble.port(2), host);
     const code = await ask(client, both);

@@ -80,7 +80,7 @@ export class Operated extends Ensemble {
     );
   }
 
-  /** Waits until a server has applied that these members are the voters. */
+  /** Waits until a server reports exactly these members as the voters. */
   async hasVoters(id: number, voters: string): Promise<void> {
     await until(`the voters are ${voters}`, async () => {
       const response = await fetch(`http://${this.host}:${3880 + id}/status`);
@@ -95,7 +95,7 @@ export class Operated extends Ensemble {
     await until(`server ${id} logs ${line.source}`, () => line.test(this.log(id)));
   }
 
-  /** Waits for further writes, and checks that these servers have all that were acknowledged. */
+  /** Waits for more writes, then checks that these servers have every acknowledged write. */
   async keepsAll(ids: readonly number[]): Promise<void> {
     await this.progresses();
     const names = [...this.acknowledged];
