@@ -14,7 +14,7 @@ export function workspaces() {
     .filter((directory) => existsSync(path.join(directory, "package.json")));
 }
 
-/** All files below a directory, without installed and built ones. */
+/** Lists all files below a directory, recursively. Returns an empty list if the directory does not exist. */
 export function walk(directory) {
   if (!existsSync(directory)) return [];
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) =>
