@@ -11,9 +11,9 @@ test("without a cluster at the default addresses, the error says how to start on
   for (const [addresses, message] of [
     [
       "127.0.0.1:7002,127.0.0.1:7022,127.0.0.1:7042",
-      /start them with `npx quorate up` \(no route\)$/,
+      /start them with `npx quorate up` \(no route to the host\)$/,
     ],
-    ["127.0.0.1:7002", /^no node answers at 127\.0\.0\.1:7002 \(no route\)$/],
+    ["127.0.0.1:7002", /^no node answers at 127\.0\.0\.1:7002 \(no route to the host\)$/],
   ] as const) {
     await using q = connect(addresses, { timeoutMs: 1 });
     await assert.rejects(q.get("a"), { code: "unavailable", outcome: "never", message });

@@ -184,7 +184,7 @@ test("a setting without an effect beside the others is named, unless it describe
     ],
   );
   assert.deepEqual(await notesOf("--config-file=etcd.yml --name=a"), [
-    "--name has no effect: only etcd.yml counts",
+    "--name has no effect: only the settings in etcd.yml are used",
     "nmae has no effect: not a setting of etcd",
   ]);
 });

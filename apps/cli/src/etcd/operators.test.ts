@@ -28,11 +28,11 @@ test("an http port that is opened for an etcd member gives a backup and changes 
   assert.ok(!fs.existsSync(file));
   assert.equal((await run(backup)).status, 0);
 
-  // After `etcdctl member add`, a member on another machine can join without a token, but it cannot replace another
+  // After `etcdctl member add`, a member on another machine can join without a token, but it cannot remove another
   // member.
   const statusOf = async (operation: string): Promise<number> => {
     const request = { method: "POST", headers: { "content-type": "application/json" }, body: "{}" };
     return (await fetch(`http://${http}/members/${operation}`, request)).status;
   };
-  assert.deepEqual([await statusOf("claim"), await statusOf("replace")], [400, 403]);
+  assert.deepEqual([await statusOf("claim"), await statusOf("remove")], [400, 403]);
 });
