@@ -1,4 +1,4 @@
-/** The client: keys, watches, locks and leaders on a cluster of Quorate or etcd, on ZooKeeper and on Chubby. */
+/** The client, which offers keys, watches, locks and leader election on top of Quorate, etcd, ZooKeeper or Chubby. */
 
 import { setMaxListeners } from "node:events";
 
@@ -35,34 +35,43 @@ import { checkTtl, TTL_SECONDS } from "./validity.ts";
 import { type Transaction, Writes } from "./writes.ts";
 
 export interface ConnectOptions {
-  /** Certificates as PEM. Also used if the addresses begin with `https://`, where `ca` may be omitted. */
+  /**
+   * TLS certificates in PEM format. Addresses that begin with `https://` use TLS even without this option, and `ca` is
+   * optional for them.
+   */
   readonly tls?: ClientTls;
   readonly user?: string;
-  /** At Chubby: the token that proves the client's name. */
+  /** The password of `user`. For Chubby, pass the token that proves the client's name instead. */
   readonly password?: string;
-  /** Time for a call, with the attempts at other nodes. A large read from etcd goes on while its response arrives. Default 10 s. */
+  /**
+   * Timeout for a call in milliseconds, including retries on other nodes. A large read from etcd does not time out
+   * while its response is still arriving. Default 10 s.
+   */
   readonly timeoutMs?: number;
 }
 
 export interface WatchOptions {
-  /** Reports the changes after this revision, such as that of an entry. Default: those after the call. */
+  /**
+   * Reports the changes after this revision, for example after an entry's `revision`. By default the watch starts from
+   * the time of the call.
+   */
   readonly after?: number;
-  /** Ends the watch. */
+  /** Aborting this signal ends the watch. */
   readonly signal?: AbortSignal;
 }
 
 export interface CloseOptions {
-  /** The longest wait for work and writes that have begun. Default: the `timeoutMs` of the client. */
+  /** How long to wait for running work and pending writes, in milliseconds. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
 }
 
 const TIMEOUT_MS = 10_000;
 
 /**
- * Connects to a cluster at the first call.
- * @param addresses - `HOST:PORT` of one or more nodes: a list, or a text with commas. It begins with `zookeeper://` for a
- * ZooKeeper ensemble, where it can end with a chroot such as `/app`, and with `chubby://` for the HTTP ports of Chubby. Default: `QUORATE_ENDPOINTS`, or the
- * cluster of `quorate up` on this machine.
+ * Creates a client for a cluster. The connection is opened on the first call.
+ * @param addresses - `HOST:PORT` of one or more nodes, as an array or a comma-separated string. For a ZooKeeper
+ *   ensemble, begin with `zookeeper://` and optionally end with a chroot such as `/app`. For Chubby's HTTP ports, begin
+ *   with `chubby://`. Default: `QUORATE_ENDPOINTS`, or else the cluster that `quorate up` runs on this machine.
  * @throws TypeError for an invalid address
  * @example
  * const q = connect("10.0.0.1:7002,10.0.0.2:7002,10.0.0.3:7002");
@@ -81,7 +90,7 @@ export class Quorate {
   private readonly writes: Writes;
   private readonly leases = new Set<Session>();
   private readonly monitor: ConnectionMonitor;
-  /** Writes and calls with locks that have not ended. */
+  /** Writes and lock calls that are still in progress. `close` waits for them. */
   private readonly running = new Set<Promise<unknown>>();
   private readonly timeoutMs: number;
   private readonly closing = new AbortController();
@@ -131,7 +140,8 @@ export class Quorate {
   }
 
   /**
-   * Deletes a key, or all keys with a prefix. Returns the number of keys that existed. Locks below the prefix stay held.
+   * Deletes a key, or all keys with a prefix. Returns the number of keys that existed. Locks whose names have that
+   * prefix are not affected.
    * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the keys
    *   may have been deleted, or may still be. A deletion by prefix can take several steps, so it may also have deleted only
    *   some keys; the client does not repeat the write. `refused` if a node rejects it.
@@ -157,8 +167,8 @@ export class Quorate {
   }
 
   /**
-   * Watches one key, or all keys with a prefix. Resolves to the stream of changes when the watch has begun. The changes arrive
-   * in order and exactly once, also while servers restart. The loop over them ends when `signal` aborts or the client is
+   * Watches one key, or all keys with a prefix. Resolves to the stream of changes once the watch has begun. Changes
+   * arrive in order and exactly once, even while servers restart. The stream ends when `signal` aborts or the client is
    * closed.
    * @throws QuorateError `compacted`, also in the loop, if changes may have been missed, because their history was removed or
    *   the cluster was restored: read the keys again. `unavailable` if no node answers at the start. `refused` on ZooKeeper and
@@ -178,7 +188,7 @@ export class Quorate {
   }
 
   /**
-   * Returns a map that follows all keys with a prefix. The names in the map do not contain the prefix.
+   * Returns a map that stays up to date with all keys that have a prefix. The map's keys do not include the prefix.
    * @throws QuorateError `unavailable` or `refused` if the first read fails. During later outages the map keeps its last state.
    * @example
    * const limits = await q.live("limits/");
@@ -189,8 +199,10 @@ export class Quorate {
   }
 
   /**
-   * Creates a lease, for keys that disappear when this process dies or is cut off. The client renews it in the background.
-   * @param ttl - Seconds from the loss of the process until its keys disappear. A whole number, at least 2.
+   * Creates a lease, for keys that should disappear when this process dies or loses contact with the cluster. The
+   * client renews it in the background.
+   * @param ttl - Seconds until the keys disappear after the process has died or lost contact. A whole number, at least
+   *   2.
    * @throws QuorateError `unavailable` if no node answers in time, or `refused`. A lease may have been created all the same,
    *   but it has no keys and expires by itself.
    * @example
@@ -201,21 +213,22 @@ export class Quorate {
     checkTtl(ttl);
     this.closing.signal.throwIfAborted();
     const session = await this.service.openSession(ttl);
-    // `close` has not ended a session that was being opened.
+    // If `close` was called while the session was being opened, it has missed this session, so end it here.
     if (this.closing.signal.aborted) {
       await session.end();
       throw closed();
     }
     this.leases.add(session);
-    // Otherwise the servers might renew a session that the client has given up, and its keys would stay.
+    // End the session as soon as the client gives up on it. Otherwise the servers might still renew it, and its keys
+    // would remain.
     const end = (): void => void session.end().then(() => this.leases.delete(session));
     session.signal.addEventListener("abort", end, { once: true });
     return leaseOf(session);
   }
 
   /**
-   * Runs `work` under a distributed lock, and returns its result. Clients that use the same name get the lock in the order of
-   * their calls, and so does `etcdctl lock`.
+   * Runs `work` under a distributed lock, and returns its result. Clients that use the same name get the lock in the
+   * order of their calls. `etcdctl lock` takes part in the same queue.
    * @throws QuorateError `lost` if the lock was lost before `work` had ended. If its `outcome` is `unknown`, `work` has run at
    *   least in part, and its writes stay.
    * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work` has not
@@ -250,9 +263,13 @@ export class Quorate {
   }
 
   /**
-   * Runs `work` while at most `permits` calls with this name do so, on all machines together. Others wait in the order of their
-   * calls. A permit is a lock, from `NAME/permit-1` on, and its token is comparable only with those of the same permit.
-   * @param permits - From 1 to 1,000; the requests for a grant grow with this number. If callers differ, the highest one is the limit.
+   * Runs `work` under a distributed semaphore: across all machines, at most `permits` calls with this name run at once.
+   * The others wait in the order of their calls.
+   *
+   * Each permit is a lock, named `NAME/permit-1`, `NAME/permit-2` and so on. Fencing tokens are comparable only within
+   * one permit.
+   * @param permits - From 1 to 1,000. Acquiring a permit takes more requests as this number grows. If callers pass
+   *   different numbers, the highest one is the limit.
    * @throws QuorateError `lost` if the permit was lost before `work` had ended. If its `outcome` is `unknown`, `work` has run
    *   at least in part, and its writes stay.
    * @throws QuorateError `unavailable` if the cluster cannot be reached, or `refused` if it rejects the request. `work` has not
@@ -271,9 +288,11 @@ export class Quorate {
   }
 
   /**
-   * Runs `work` each time that this client is elected among those that call this with the same name. If the leader
-   * is cut off, `signal` aborts before another one is elected. Ends when `work` ends without a loss of the leadership.
-   * To step down, abort `options.signal`: the next leader is elected when `work` has ended.
+   * Takes part in a leader election among all clients that use the same name, and runs `work` each time this client is
+   * elected. If the leader loses contact with the cluster, its `signal` aborts before another leader is elected.
+   *
+   * The call resolves once `work` returns without having lost the leadership. To step down, abort `options.signal`. The
+   * next leader is elected when `work` has returned.
    * @throws the error of `work`, the abort reason of `options.signal`, or QuorateError `refused` or `closed`. An outage or a
    *   lost leadership is no error: the client campaigns again.
    * @example
@@ -290,11 +309,12 @@ export class Quorate {
   }
 
   /**
-   * Runs `work` once per period, on one of the clients that call this with the same name. Periods begin at the multiples of
-   * `periodMs` since 1970 UTC, by that client's clock. If the current one has had no run, it begins at once. Runs do not overlap.
+   * Runs `work` once per period, like a cron job, on one of the clients that call this with the same name. Periods
+   * begin at multiples of `periodMs` since 1970 UTC, by that client's clock. If the current period has had no run yet,
+   * one starts immediately. Runs do not overlap.
    *
-   * Periods that pass during an outage or a long run are skipped, and counted in `run.missed`. A run that is interrupted is not
-   * repeated, except with `repeatInterrupted`. The key `NAME.schedule/last-run` records the last run.
+   * Periods that pass during an outage or a long run are skipped, and counted in `run.missed`. An interrupted run is
+   * not repeated, unless you set `repeatInterrupted`. The key `NAME.schedule/last-run` records the last run.
    * @returns Resolves after `options.signal` aborts or {@link close} is called, once the current run has ended.
    * @throws the error of `work`; the other clients then continue with the next period. QuorateError `refused` if a node rejects
    *   a request. An outage is no error: the client keeps trying.
@@ -324,8 +344,8 @@ export class Quorate {
   }
 
   /**
-   * Follows the addresses that are registered under a name.
-   * @param onChange - Called with each later list.
+   * Returns a live list of the addresses that are registered under a name.
+   * @param onChange - Called with the new list whenever it changes.
    * @throws QuorateError `unavailable` or `refused` if the first read fails. During later outages the last known list stays.
    * @example
    * const web = await q.discover("web");
@@ -339,8 +359,8 @@ export class Quorate {
   }
 
   /**
-   * Lists the locks and elections that are in use, with their holders and the number of waiters: one by its name, or all with a
-   * prefix.
+   * Lists the locks and elections that are in use, with their holders and the number of waiters. Pass a name for one
+   * lock, or a prefix for several.
    * @throws QuorateError `unavailable` if no node answers within `timeoutMs`, or `refused` if a node rejects the call. It is
    *   safe to retry.
    * @example
@@ -363,8 +383,8 @@ export class Quorate {
   }
 
   /**
-   * Reports the state of the connection once it is known, and then each change. While there are listeners, a request tests
-   * the connection every two seconds.
+   * Calls `listener` with the connection state as soon as it is known, and again whenever it changes. While there are
+   * listeners, the client pings the cluster every two seconds.
    * @returns A function that removes the listener.
    * @example
    * q.onState((state) => console.log(state.type === "disconnected" ? state.error.message : state.type));
@@ -374,9 +394,9 @@ export class Quorate {
   }
 
   /**
-   * Shuts the client down. Watches, leases and registrations end, and the signals of locks abort. Then it waits for the work
-   * under locks and for writes that have begun, and closes the connection. A lock stays held until its work has ended, even if
-   * that takes longer than the wait.
+   * Shuts the client down. Watches, leases and registrations end, and the signals of held locks abort. The client then
+   * waits for work that runs under locks and for pending writes, and closes the connection. A lock stays held until its
+   * work has finished, even if `close` stops waiting before that.
    *
    * It never rejects. Later calls throw a QuorateError `closed`.
    * @example
@@ -384,7 +404,7 @@ export class Quorate {
    */
   close({ timeoutMs = this.timeoutMs }: CloseOptions = {}): Promise<void> {
     if (this.ended === undefined) {
-      // Listeners that call this again must find the promise.
+      // Set the promise before aborting, because abort listeners may call `close` again.
       this.ended = Promise.resolve().then(() => this.end(timeoutMs));
       this.closing.abort(closed());
       this.monitor.close();
@@ -397,7 +417,7 @@ export class Quorate {
     use: (locking: Locking) => Promise<T>,
   ): Promise<T> {
     const { signal: stop, detach } = anyOf(this.closing.signal, signal);
-    // A semaphore waits for all its permits.
+    // Lift the listener limit, because a semaphore waits for all of its permits at once with this signal.
     setMaxListeners(0, stop);
     return this.track(use({ service: this.service, stop })).finally(detach);
   }
@@ -410,7 +430,7 @@ export class Quorate {
   private async end(timeoutMs: number): Promise<void> {
     await Promise.all(Array.from(this.leases, (session) => session.end()));
     if (this.running.size === 0) return this.service.close();
-    // A work may ignore its signal, or may itself wait for this call.
+    // Limit the wait, because the work may ignore its signal, or may itself be waiting for `close`.
     await atMost(
       timeoutMs,
       Promise.allSettled(this.running).then(() => this.service.close()),

@@ -10,11 +10,14 @@ import type { Lease } from "./service.ts";
 import { anyOf } from "./signals.ts";
 
 export interface RegisterOptions {
-  /** Seconds from the loss of this process to that of its registration. A whole number, at least 2. Default 10. */
+  /**
+   * Seconds until the registration expires after this process has died or lost contact. A whole number, at least 2.
+   * Default 10.
+   */
   readonly ttl?: number;
 }
 
-/** An address in the list of a service. */
+/** An address that is registered for service discovery. */
 export interface Registration {
   /**
    * Removes the address. It never rejects: if no node answers, the address disappears after the `ttl`.
@@ -27,10 +30,10 @@ export interface Registration {
 
 /** The current instances of a service. */
 export interface Discovery {
-  /** Sorted, and each one once. While no node answers, this is the last known list. */
+  /** The registered addresses, sorted and without duplicates. While no node answers, this is the last known list. */
   readonly addresses: readonly string[];
   /**
-   * Stops following the list.
+   * Stops updating the list.
    * @example
    * web.close();
    */
@@ -91,7 +94,7 @@ export async function register(
         await pause(RETRY_MS, { signal, isBackground: true });
       }
     }
-    // It may have been added after the end.
+    // End the lease here too, because the loop may have created it after the registration was ended.
     await instance.lease.end();
   };
   void maintain();
@@ -111,7 +114,7 @@ export async function discover(
   let addresses: readonly string[] | undefined;
   const live: LiveMap = await client.live(prefixOf(name), () => {
     const before = addresses;
-    // The first list is not read yet, and will include this change.
+    // The initial list has not been read yet. It will include this change, so there is nothing to report.
     if (before === undefined) return;
     const now = read();
     if (now.length === before.length && now.every((each, index) => each === before[index])) return;

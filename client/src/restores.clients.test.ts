@@ -1,4 +1,4 @@
-/** Restores and logins on a real etcd and on Apache ZooKeeper. */
+/** Runs the tests of restores and logins against a real etcd and Apache ZooKeeper. */
 
 import { realEtcd, testEtcdRestores, testRestores, zooKeeper } from "./suites/restores.fixture.ts";
 

@@ -1,16 +1,19 @@
 /**
- * A semaphore is a lock for each permit, and one for the queue. Only the holder of the queue's lock competes for permits, so
- * they are granted in the order of the calls, and only one client waits at all of them.
+ * A semaphore built from one lock per permit, plus one lock that serves as the queue. Only the holder of the queue's
+ * lock competes for permits. Permits are therefore granted in call order, and only one client at a time waits on all of
+ * them.
  */
 
 import { checkKey } from "./keys.ts";
 import { Holder, type Locking, type LockOptions, type Work } from "./lock.ts";
 import { orAborted } from "./signals.ts";
 
-/** Those of a lock apply to the permit. */
+/** The options of a lock, except for `shared`. They apply to the permit. */
 export type SemaphoreOptions = Omit<LockOptions, "shared">;
 
-/** While all permits are held, the first client in the queue has a lease for each one. */
+/**
+ * Upper limit on the number of permits. While all are held, the first client in the queue needs a lease for each one.
+ */
 const MOST_PERMITS = 1000;
 
 export async function withPermit<T>(
@@ -32,7 +35,7 @@ export async function withPermit<T>(
   try {
     const held = new Set((await locking.service.locks({ prefix })).map((lock) => lock.name));
     for (const free of names.filter((each) => !held.has(each))) {
-      // Its lock-delay may not be over.
+      // A permit that looks free may still be in its lock-delay, so the attempt can fail.
       permit ??= await Holder.tryAcquire(locking, free, own);
     }
     permit ??= await firstOf(locking, names, own);
@@ -42,7 +45,7 @@ export async function withPermit<T>(
   return permit.run(work);
 }
 
-/** Waits for all locks, and keeps the first one. */
+/** Waits for all the locks at once, and keeps whichever is granted first. */
 async function firstOf(
   locking: Locking,
   names: readonly string[],
@@ -59,7 +62,7 @@ async function firstOf(
     return first;
   } finally {
     for (const { stop } of attempts) stop.abort();
-    // The next client in the queue must find the other permits free.
+    // Withdraw the other attempts before returning, so that the next client in the queue finds those permits free.
     const releases = attempts.map(
       async ({ holder }) => (await holder) === first || (await holder).release(),
     );

@@ -1,14 +1,17 @@
-/** What the client needs of a service that stores keys. The rest of the client is the same on all of them. */
+/**
+ * The interface between the client and a backend (etcd, ZooKeeper or Chubby). The rest of the client is the same for
+ * all of them.
+ */
 
 import { QuorateError } from "@quorate/calls";
 
 import type { Entry, Keys } from "./keys.ts";
 
-/** The keys of a range at a moment. */
+/** The result of reading a key or a prefix. */
 export interface State {
-  /** All changes up to this one are included. */
+  /** The entries include all changes up to this revision. */
   readonly revision: number;
-  /** In the order of their keys. */
+  /** The keys that exist, sorted by key. */
   readonly entries: readonly Entry[];
 }
 
@@ -16,35 +19,38 @@ export type KeyChange =
   | { readonly type: "put"; readonly key: string; readonly value: string | Uint8Array }
   | { readonly type: "delete"; readonly keys: Keys };
 
-/** That the last change of a key was at this revision; 0 if it must not exist. */
+/** A condition for a commit: the key was last changed at `revision`. Revision 0 means that the key must not exist. */
 export interface Condition {
   readonly key: string;
   readonly revision: number;
 }
 
-/** A lock that a session holds, as the service recognises it. */
+/** What the service needs in order to verify that a session still holds a lock. */
 export interface HeldLock {
-  /** Higher for each later holder. */
+  /** The fencing token, which is higher for each later holder. */
   readonly token: number;
   readonly proof: string;
 }
 
-/** Changes that are made together, or not at all. A deletion by prefix is the only change, has no conditions, and spares the keys of locks. */
+/**
+ * Changes that are applied atomically. A deletion by prefix must be the only change and have no conditions, and it
+ * leaves lock keys alone.
+ */
 export interface Commit {
   readonly changes: readonly KeyChange[];
   readonly conditions?: readonly Condition[];
-  /** The lock must be held at that moment. */
+  /** A lock that must still be held when the changes are applied. */
   readonly place?: HeldLock | undefined;
 }
 
 export type Committed =
-  /** `deleted`: the number of keys that were deleted. */
+  /** The changes were applied. `deleted` is the number of keys that were deleted. */
   | { readonly type: "committed"; readonly revision: number; readonly deleted: number }
   | { readonly type: "conflict" }
-  /** The lock is not held. `isPartial`: some keys with a prefix were deleted before. */
+  /** The lock is no longer held. `isPartial` is true if a deletion by prefix had already removed some keys. */
   | { readonly type: "lost"; readonly isPartial?: boolean };
 
-/** The error of a deletion by prefix that has failed after some keys were deleted. */
+/** Marks an error's outcome as `unknown`, for a deletion by prefix that failed after it had removed some keys. */
 export function afterPart(error: unknown): unknown {
   const isCertain = error instanceof QuorateError && error.outcome === "never";
   return isCertain ? new QuorateError(error.code, error.message, "unknown") : error;
@@ -53,23 +59,23 @@ export function afterPart(error: unknown): unknown {
 /** A change of a key. */
 export interface Change {
   readonly key: string;
-  /** As UTF-8; undefined if the key was deleted. */
+  /** The new value decoded as UTF-8, or undefined if the key was deleted. */
   readonly value: string | undefined;
   readonly bytes: Uint8Array | undefined;
-  /** Changes of one transaction have the same revision. */
+  /** The revision of the change. All changes of one transaction have the same revision. */
   readonly revision: number;
 }
 
-/** All changes up to a revision that were not reported before. */
+/** A watch's next changes. With this batch, all changes up to `revision` have been reported. */
 export interface Batch {
   readonly revision: number;
   readonly changes: readonly Change[];
 }
 
 export interface FollowOptions {
-  /** Reports the changes after this revision. Default: those after the current one. */
+  /** Reports the changes after this revision. The default is the current revision. */
   readonly after?: number | undefined;
-  /** Whether the process may end meanwhile. */
+  /** Whether the process may exit while the watch is still running. */
   readonly isBackground?: boolean;
   readonly signal: AbortSignal;
 }
@@ -80,11 +86,17 @@ export interface ClusterMember {
   readonly urls: readonly string[];
 }
 
-/** Keys that disappear when this process ends or is cut off. It is renewed in the background. */
+/**
+ * A lease owns keys that disappear when this process exits or loses contact with the cluster. The client renews it in
+ * the background.
+ */
 export interface Lease {
-  /** Aborts when the lease ends, or is no longer certain. */
+  /** Aborts when the lease ends, or when it may have expired. */
   readonly signal: AbortSignal;
-  /** Whether the lease exists for certain. Asks the clock, since the process may have been paused. */
+  /**
+   * Whether the lease is certainly still valid. Unlike `signal`, this checks the clock, so it is correct even right
+   * after the process was paused.
+   */
   readonly isCertain: boolean;
   /**
    * Sets a key that disappears with the lease. Returns the revision of the change.
@@ -105,14 +117,14 @@ export interface Lease {
 
 export interface LockRequest {
   readonly name: string;
-  /** Text that others read in the lock. */
+  /** Text that other clients can read from the lock. */
   readonly value: string;
   readonly isShared: boolean;
   /** Whether to fail as `busy` instead of waiting. */
   readonly ifFree: boolean;
   /** The lock-delay in seconds. */
   readonly delay: number;
-  /** Stops waiting. The result does not matter then. */
+  /** Cancels the wait for the lock. Once it has aborted, the result of the request is ignored. */
   readonly signal: AbortSignal;
 }
 
@@ -120,17 +132,23 @@ export interface LockRequest {
 export interface LockStatus {
   readonly name: string;
   readonly isShared: boolean;
-  /** Empty during a lock-delay on Chubby. `id`: the holder's key in the queue, or its session on Chubby. */
+  /**
+   * The current holders. `id` is the holder's key in the queue, or its session on Chubby. During a lock-delay on
+   * Chubby, the list is empty.
+   */
   readonly holders: readonly {
     readonly id: string;
     readonly token: number;
     readonly value: string;
   }[];
-  /** Number of clients that wait. */
+  /** Number of clients that are waiting for the lock. */
   readonly waiting: number;
 }
 
-/** A lease that can hold a lock. Only `end` releases it early: work may still run after the signal has aborted. */
+/**
+ * A lease that can hold a lock. An aborted signal does not release the lock, because the work may still be running.
+ * Only `end` releases it before it expires.
+ */
 export interface Session extends Lease {
   /**
    * Waits for the lock, behind the sessions that have asked before. The session's signal aborts if the lock is taken away.
@@ -139,13 +157,17 @@ export interface Session extends Lease {
   acquire(request: LockRequest): Promise<HeldLock>;
 }
 
-/** All methods throw a QuorateError if the service does not execute them. */
+/** A backend that stores keys. Every method throws a QuorateError if the backend does not execute the call. */
 export interface Service {
   /** Whether {@link read} can return the state of an earlier revision. */
   readonly hasSnapshots: boolean;
   /** Whether the servers enforce lock-delays. Otherwise the clients do. */
   readonly hasLockDelay: boolean;
-  /** @param revision - The state to read. Default, and without snapshots: the current one. */
+  /**
+   * Reads a key or a prefix.
+   * @param revision - The revision to read at. The default is the current one, which is also used if the backend has no
+   *   snapshots.
+   */
   read(keys: Keys, revision?: number): Promise<State>;
   commit(commit: Commit): Promise<Committed>;
   /** @param graceSeconds - The servers keep the session for this much longer than the client relies on it. */
@@ -154,13 +176,13 @@ export interface Service {
   /** Reports each change once and in order. The first batch confirms that the watch has begun. */
   watch(keys: Keys, options: FollowOptions): AsyncGenerator<Batch, void, undefined>;
   /**
-   * Reports the state of the keys with a prefix, then changes or further states until the signal aborts. After the first
-   * one it throws no QuorateError, and the process may end meanwhile, except on Chubby.
+   * Yields the state of the keys with a prefix, and then changes or new states until the signal aborts. After the first
+   * state it throws no QuorateError and, except on Chubby, does not keep the process alive.
    */
   follow(prefix: string, signal: AbortSignal): AsyncGenerator<State | Batch, void, undefined>;
   members(): Promise<readonly ClusterMember[]>;
-  /** Succeeds if the cluster serves. No further attempt begins after the signal has aborted, except on Chubby. */
+  /** Succeeds if the cluster is serving requests. Except on Chubby, it stops retrying once the signal has aborted. */
   ping(signal: AbortSignal): Promise<void>;
-  /** Calls that wait fail. */
+  /** Closes the connection. Pending calls fail. */
   close(): Promise<void>;
 }

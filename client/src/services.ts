@@ -1,4 +1,4 @@
-/** The service that answers at an address. */
+/** Creates the backend that matches the protocol of the given addresses. */
 
 import type { ClientTls } from "@quorate/calls";
 

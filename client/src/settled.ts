@@ -1,4 +1,4 @@
-/** The end of a function as a value. */
+/** A function's result or error, captured as a value. */
 
 export type Settled<T> =
   | { readonly type: "ended"; readonly value: T }

@@ -1,8 +1,11 @@
-/** Waits that end early. */
+/** Helpers for waits that a signal or a timeout can cut short. */
 
 import { pause } from "@quorate/calls";
 
-/** As `AbortSignal.any`, which in Node 20 leaks memory in sources that last long. `detach` removes the listeners. */
+/**
+ * Like `AbortSignal.any`, which we avoid because in Node 20 it leaks memory with long-lived source signals. Call
+ * `detach` to remove the listeners.
+ */
 export function anyOf(...sources: readonly (AbortSignal | undefined)[]): {
   readonly signal: AbortSignal;
   readonly detach: () => void;
@@ -22,7 +25,7 @@ export function anyOf(...sources: readonly (AbortSignal | undefined)[]): {
   return { signal: controller.signal, detach };
 }
 
-/** Fails as soon as the signal aborts, whatever becomes of the promise. */
+/** Waits for the promise, but rejects with the signal's reason as soon as the signal aborts. */
 export function orAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = (): void => reject(signal.reason as Error);

@@ -1,27 +1,30 @@
 /**
- * The time for which a session is certainly valid. It ends at the client before the servers expire the session, so that
- * the holder of a lock stops before its keys are deleted.
+ * Tracks how long a session is certainly valid. The client gives the session up before the servers expire it, so that a
+ * lock's holder stops before its keys are deleted.
  */
 
 import { type CallOutcome, QuorateError } from "@quorate/calls";
 
-/** The default time of locks and registrations. */
+/** The default TTL of locks and registrations. */
 export const TTL_SECONDS = 10;
-/** Part of the session's time after which it counts as lost without a renewal. */
+/** Without a renewal, the client treats the session as lost after this fraction of its TTL. */
 const CERTAIN = 0.9;
 
 export class Validity {
   private readonly controller = new AbortController();
-  /** By `performance.now`. */
+  /** When the validity ends, on the clock of `performance.now`. */
   private until = 0;
   private timer: NodeJS.Timeout | undefined;
 
-  /** Aborts when the session ends, or is no longer certain. */
+  /** Aborts when the session ends, or when it may have expired. */
   get signal(): AbortSignal {
     return this.controller.signal;
   }
 
-  /** Asks the clock, since the process may have been paused. */
+  /**
+   * Whether the session is certainly still valid. This checks the clock, because the timer is late if the process was
+   * paused.
+   */
   get isCertain(): boolean {
     if (this.leftMs <= 0) this.end();
     return !this.signal.aborted;
@@ -31,7 +34,7 @@ export class Validity {
     return this.until - performance.now();
   }
 
-  /** A server has renewed the session for `ttlMs` after `askedAt`. */
+  /** Records that a server has renewed the session for `ttlMs`, counted from `askedAt`, when the request was sent. */
   renew(askedAt: number, ttlMs: number): void {
     if (this.signal.aborted) return;
     this.until = askedAt + ttlMs * CERTAIN;
@@ -45,7 +48,7 @@ export class Validity {
   }
 }
 
-/** @param outcome - Of the write during which the lease has ended. */
+/** @param outcome - The outcome of the write that was in progress when the lease ended. */
 export function lostLease(outcome: CallOutcome = "never"): QuorateError {
   const reason = outcome === "never" ? ": nothing was written" : " during a write";
   return new QuorateError("lost", `the lease has ended${reason}`, outcome);
@@ -55,7 +58,7 @@ export function lostLock(name: string): QuorateError {
   return new QuorateError("lost", `the lock ${name} is lost: nothing was written`);
 }
 
-/** @throws RangeError */
+/** @throws RangeError unless the TTL is a whole number of seconds, at least 2. */
 export function checkTtl(seconds: number): void {
   if (Number.isInteger(seconds) && seconds >= 2) return;
   throw new RangeError("the ttl of a lease must be a whole number of seconds, at least 2");

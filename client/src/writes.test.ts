@@ -19,7 +19,7 @@ test("without snapshots, two reads of a key at the same time do not hide a chang
       holds ? { type: "committed", revision, deleted: 0 } : { type: "conflict" },
     );
   };
-  // The parts of a service that a transaction uses.
+  // A stub with only the members of `Service` that a transaction uses.
   const writes = new Writes({ hasSnapshots: false, read, commit } as unknown as Service);
   const values = await writes.transact((tx) => Promise.all([tx.get("a"), tx.get("a")]));
   assert.deepEqual(values, ["2", "2"]);

@@ -1,4 +1,4 @@
-/** Changes of keys, and the same under the condition that a lock is held. */
+/** Puts, deletes and transactions, optionally on the condition that a lock is still held. */
 
 import type { QuorateError } from "@quorate/calls";
 
@@ -8,7 +8,7 @@ import { checkDataKey } from "./queue.ts";
 import type { Committed, Condition, KeyChange, HeldLock, Service, State } from "./service.ts";
 import { settled } from "./settled.ts";
 
-/** Reads and changes of a transaction. The changes are made together at its end, or not at all. */
+/** The reads and writes of a transaction. Its writes are applied atomically at the end, or not at all. */
 export interface Transaction {
   /**
    * Reads a key as it was at the beginning of the transaction, or as the transaction itself has written it.
@@ -18,13 +18,13 @@ export interface Transaction {
    */
   readonly get: (key: string) => Promise<string | undefined>;
   /**
-   * Sets a key at the commit.
+   * Sets a key when the transaction commits.
    * @example
    * tx.put("running/7", "resize");
    */
   readonly put: (key: string, value: string | Uint8Array) => void;
   /**
-   * Deletes a key at the commit.
+   * Deletes a key when the transaction commits.
    * @example
    * tx.delete("waiting/7");
    */
@@ -34,12 +34,15 @@ export interface Transaction {
 /** The lock under which changes are made. */
 export interface Guard {
   readonly place: HeldLock;
-  /** Called when a server has found that the lock is lost, perhaps after a part of the changes. Returns the error to throw. */
+  /**
+   * Called when a server reports that the lock is lost, and returns the error to throw. `isPartial` is true if some
+   * changes were already applied.
+   */
   readonly onLost: (isPartial: boolean) => QuorateError;
 }
 
 interface Observed {
-  /** 0 if the key did not exist. */
+  /** The key's revision when it was read, or 0 if it did not exist. */
   readonly revision: number;
   readonly value: string | undefined;
 }
@@ -78,11 +81,14 @@ export class Writes {
     }
   }
 
-  /** Makes the changes of an attempt, unless it has failed. False if it has read what others have changed since. */
+  /**
+   * Commits an attempt's changes, or only validates its reads if the work has thrown. Returns false if another client
+   * has since changed a key that it read.
+   */
   private async takesEffect(attempt: Attempt, hasFailed: boolean): Promise<boolean> {
     const conditions = attempt.conditions();
     const changes = hasFailed ? [] : attempt.changes();
-    // With snapshots all reads are from one revision, so they need no confirmation.
+    // On a backend with snapshots, all reads came from one revision, so a read-only transaction needs no validation.
     const isConsistent = this.service.hasSnapshots || conditions.length === 0;
     const needsLock = this.guard !== undefined && !hasFailed;
     if (isConsistent && changes.length === 0 && !needsLock) return true;
@@ -90,12 +96,12 @@ export class Writes {
   }
 
   private async change(change: KeyChange): Promise<Success> {
-    // Without conditions there is no conflict.
+    // A commit without conditions cannot conflict, so there is always a result.
     return (await this.commit([change]))!;
   }
 
   /**
-   * Undefined after a conflict.
+   * Commits the changes. Returns undefined if a condition does not hold.
    * @throws QuorateError `lost` if the lock is not held
    */
   private async commit(
@@ -105,7 +111,7 @@ export class Writes {
     for (const change of changes) if (change.type === "put") checkDataKey(change.key);
     const { guard } = this;
     const result = await this.service.commit({ changes, conditions, place: guard?.place });
-    // Without a lock none can be lost.
+    // Only a commit under a lock can report `lost`, so `guard` is defined.
     if (result.type === "lost") throw guard!.onLost(result.isPartial === true);
     return result.type === "committed" ? result : undefined;
   }
@@ -115,9 +121,9 @@ export class Writes {
 class Attempt implements Transaction {
   private readonly service: Service;
   private readonly observed = new Map<string, Observed>();
-  /** Undefined stands for a deletion. */
+  /** The buffered writes, by key. A value of undefined means that the key is deleted. */
   private readonly written = new Map<string, string | Uint8Array | undefined>();
-  /** The first read. All others are from its revision. */
+  /** The attempt's first read. All later reads use its revision. */
   private first: Promise<State> | undefined;
 
   constructor(service: Service) {
@@ -134,7 +140,8 @@ class Attempt implements Transaction {
     const read = this.read(key, this.first);
     this.first ??= read;
     const [entry] = (await read).entries;
-    // Without snapshots, another read of the key may have returned an earlier value meanwhile: the commit checks that one.
+    // If a concurrent read of this key has finished first, keep its value. Without snapshots the two may differ, and
+    // the commit must check the one that was returned first.
     const observed = this.observed.get(key) ?? {
       revision: entry?.revision ?? 0,
       value: entry?.value,

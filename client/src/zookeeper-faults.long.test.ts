@@ -18,7 +18,7 @@ test("a holder stops before the next one begins if its server is cut off before 
   const follower = (leader + 1) % cluster.nodes.length;
   const first = connect(cluster.endpoints[follower]);
   const second = connect(cluster.endpoints[leader]);
-  // Neither the nodes nor the renewals keep the process alive.
+  // Keep the process alive, since neither the nodes nor the session renewals do.
   const alive = setInterval(() => {}, 1000);
   t.after(async () => {
     clearInterval(alive);
@@ -28,7 +28,8 @@ test("a holder stops before the next one begins if its server is cut off before 
   let hasStopped = false;
   const work = async ({ signal }: { readonly signal: AbortSignal }): Promise<void> => {
     const renew = Reflect.get(Validity.prototype, "renew");
-    // The server forwards the first ones together with the requests for the lock.
+    // Wait for later renewals, because the server forwards the first ones to the leader together with the lock
+    // requests.
     let renewals = 0;
     await new Promise<void>((resolve) => {
       t.mock.method(Validity.prototype, "renew", function (this: Validity, at: number, ms: number) {

@@ -1,4 +1,4 @@
-/** The same suites on Apache ZooKeeper. */
+/** Runs the shared test suites against Apache ZooKeeper. */
 
 import { testKeys } from "./suites/keys.fixture.ts";
 import { testLiveMaps } from "./suites/live-maps.fixture.ts";

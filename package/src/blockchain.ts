@@ -1,5 +1,6 @@
 /**
- * Chains of blocks under proof of authority, stake or work, and Merkle proofs. The application builds and judges payloads.
+ * Blockchains with proof of authority, stake or work, and Merkle proofs. Your application builds and validates the
+ * blocks' payloads.
  * @module quorate/blockchain
  */
 

@@ -1,5 +1,5 @@
 /**
- * Locks with sequencers, small files and their caches: the client of Chubby, with all that it can do.
+ * The full Chubby client: locks with sequencers, and small files with client-side caching.
  * @module quorate/chubby
  */
 

@@ -9,19 +9,22 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import { test } from "node:test";
 
-/** Their classes also have handlers for drivers. `libraries.long.test.ts` requires and runs an example for each export. */
+/**
+ * Entry points that this test skips, because their classes also have handlers that only drivers call.
+ * `libraries.long.test.ts` requires and runs an example for each of their exports.
+ */
 const LIBRARIES = /^\.\/(blockchain|clocks|commit|crdt|gossip|lab)$/;
 /** `quorate/consensus` is such a library too, except for `open` and its replica, which applications call. */
 const PROTOCOL_SOURCES = /^@quorate\/consensus\b|json-state-machine/;
-/** A method, or a property with a function. */
+/** Matches the declaration of a method, or of a property that holds a function. */
 const CALL = /^(?:static |readonly )*(\w+)\??(?:: )?[<(]/;
-/** Listeners and methods of `Map`. */
+/** Members that need no example: listeners, and the methods of `Map`. */
 const NEEDS_NONE = /^(on[A-Z]\w*|forEach|entries|keys)$/;
-/** Options, and the standard WebSocket. */
+/** Types whose members users do not call: options, and the standard WebSocket. */
 const NOT_CALLED = /Options$|^Socket$/;
 /** A type cannot tell whether a call reaches the network, but every call that does returns a promise. */
 const RETURNS_PROMISE = /\)(?::| =>) Promise</;
-/** A call names its errors, or promises that it has none. */
+/** A docstring must either name the call's errors or promise that it has none. */
 const EXPLAINS_FAILURE = /@throws \S|never[\s*]+rejects/;
 /** Interfaces that the application implements, so their errors are its own. */
 const IMPLEMENTED_BY_USER = /^(Hooks|Machine|Storage|StoredCopy|Transport)\./;
@@ -70,7 +73,7 @@ function callsOfEntry(entry: string): readonly Call[] {
   return calls;
 }
 
-/** The function, or the constructor and methods, of a name that a file exports. */
+/** Returns the calls behind an exported name: the function itself, or a class's constructor and methods. */
 function callsOf(name: string, file: string): readonly Call[] {
   const text = fs.readFileSync(file, "utf8");
   const link = linksIn(text).find((each) => each.name === name);

@@ -1,5 +1,6 @@
 /**
- * Documents that several people edit at the same time: the client of the service `documents`, for browsers and Node.
+ * Documents that several people edit at the same time. This is the client of the `documents` service, for browsers and
+ * Node.
  * @module quorate/documents
  */
 

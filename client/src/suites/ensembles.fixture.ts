@@ -1,4 +1,4 @@
-/** What the client does only on ZooKeeper: chroots, and sessions that locks and leases share. */
+/** Tests of behaviour that is specific to ZooKeeper: chroots, and sessions shared by locks and leases. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { until } from "@quorate/testkit/wait";
 import { connect } from "../index.ts";
 import { type StartServer, startProxy } from "./servers.fixture.ts";
 
-/** @param server - Named in the titles. */
+/** @param server - The server's name, used in the test titles. */
 export function testEnsemble(server: string, start: StartServer): void {
   test(`${server}: chroots and shared sessions`, async (t) => {
     const { address, client } = await start(t);
@@ -76,7 +76,7 @@ export function testEnsemble(server: string, start: StartServer): void {
           });
           await until(async () => (await other.locks("abandoned")).length === 1);
           stop.abort();
-          // The release gives up waiting, and goes on when the connection is back.
+          // The call stops waiting for the release, which continues in the background once the connection is back.
           await assert.rejects(call, { name: "AbortError" });
           proxy.disconnect();
           await until(async () => (await other.locks("abandoned")).length === 0);

@@ -1,4 +1,4 @@
-/** The client while servers fail. */
+/** Tests of the client while servers fail. */
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -15,7 +15,7 @@ import type { FaultyCluster } from "./servers.fixture.ts";
 
 interface Setting {
   readonly cluster: FaultyCluster;
-  /** A new client of these nodes. Default: of all. */
+  /** Creates a client that connects to the given nodes, or to all nodes by default. */
   readonly client: (...nodes: readonly string[]) => Quorate;
 }
 
@@ -36,8 +36,8 @@ export async function begin(t: TestContext, start: () => Promise<FaultyCluster>)
 }
 
 /**
- * @param server - Named in the titles.
- * @param missing - Calls that the service refuses.
+ * @param server - The server's name, used in the test titles.
+ * @param missing - Calls that this backend does not support.
  */
 export function testFaults(
   server: string,
@@ -95,7 +95,7 @@ export function testFaults(
 
   test(`${server}: a leader that is cut off knows it before another one is elected`, async (t) => {
     const { cluster, client } = await begin(t, start);
-    // The very first leader of Paxos may be replaced at once.
+    // Wait for a first write, because the very first Paxos leader may be replaced right away.
     await client().put("ready", "yes");
     const node = await cluster.leader();
     const [first, second] = [
@@ -137,7 +137,7 @@ function testWatch(server: string, start: () => Promise<FaultyCluster>): void {
     const seen: Change[] = [];
     const watching = collect(await reader.watch({ prefix: "n/" }), seen);
     const over = new AbortController();
-    // Slow servers complete few writes during the restarts: the rest follows afterwards.
+    // Slow servers complete few writes during the restarts, so keep writing afterwards until there are 20.
     const isOver = (completed: number): boolean => over.signal.aborted && completed >= 20;
     const writing = (async () => {
       for (let n = 1, completed = 0; !isOver(completed); n++) {
@@ -177,7 +177,7 @@ function expectUnknown(error: unknown): void {
   assert.equal(error.outcome, "unknown", error.message);
 }
 
-/** Runs a holder in a process of its own. Returns what it writes. */
+/** Runs a lock holder in a separate process, and returns its output. */
 async function hold(cluster: FaultyCluster, name: string, file: string): Promise<string> {
   const program = fileURLToPath(new URL("holder.fixture.js", import.meta.url));
   const args = [program, cluster.endpoints.join(","), name, file];

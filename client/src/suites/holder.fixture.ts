@@ -1,6 +1,6 @@
 /**
- * A holder of a lock: `node holder.fixture.js ENDPOINTS first|second FILE`. The first one blocks its process until the second one
- * holds the lock, which creates FILE, and then writes once more.
+ * A lock holder for tests: `node holder.fixture.js ENDPOINTS first|second FILE`. The first holder blocks its event loop
+ * until the second has taken the lock and created FILE. Then it tries to write once more.
  */
 
 import { existsSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ const q = connect(endpoints);
 async function work(lock: Lock): Promise<void> {
   await lock.put("owner", name);
   if (isFirst) {
-    // Neither timers nor sockets are served meanwhile.
+    // Block the event loop, so that no timers or sockets are served.
     const never = new Int32Array(new SharedArrayBuffer(4));
     while (!existsSync(file)) Atomics.wait(never, 0, 0, 50);
   } else {

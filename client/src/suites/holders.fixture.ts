@@ -1,4 +1,4 @@
-/** How holders of locks stop, and what other clients read of them. */
+/** Tests of how lock holders stop, and of what other clients can read about them. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { connect, QuorateError } from "../index.ts";
 import type { StartServer } from "./servers.fixture.ts";
 
-/** @param server - Named in the titles. */
+/** @param server - The server's name, used in the test titles. */
 export function testKeys(server: string, start: StartServer): void {
   test(`${server}: keys are written, read, listed and deleted`, async (t) => {
     const { client } = await start(t);
@@ -104,7 +104,7 @@ export function testKeys(server: string, start: StartServer): void {
       unavailable,
     );
     await q.close();
-    // The next endpoint takes over.
+    // The first endpoint is down, so the client must fail over to the second.
     const other = connect(["127.0.0.1:1", address]);
     await other.put("a", "1");
     await other.close();

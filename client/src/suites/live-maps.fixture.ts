@@ -1,11 +1,13 @@
-/** Live maps on services without a history: they have the latest values, but not each one. */
+/**
+ * Tests of live maps on backends that store no history. The maps get the latest values, but may skip intermediate ones.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { StartServer } from "./servers.fixture.ts";
 
-/** @param server - Named in the titles. */
+/** @param server - The server's name, used in the test titles. */
 export function testLiveMaps(server: string, start: StartServer): void {
   test(`${server}: a live map gets the latest values, and a watch is refused`, async (t) => {
     const { client } = await start(t);

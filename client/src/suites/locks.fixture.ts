@@ -9,8 +9,8 @@ import { KEY_QUEUES, type Queues } from "./queues.fixture.ts";
 import type { StartServer } from "./servers.fixture.ts";
 
 /**
- * @param server - Named in the titles.
- * @param queues - Where the service stores the holder of a lock and the clients that wait.
+ * @param server - The server's name, used in the test titles.
+ * @param queues - How to inspect a lock's holder and waiters on this backend.
  */
 export function testLocks(server: string, start: StartServer, queues: Queues = KEY_QUEUES): void {
   testHolders(server, start, queues);
@@ -47,7 +47,7 @@ export function testLocks(server: string, start: StartServer, queues: Queues = K
       await assert.rejects(waiting, { name: "TimeoutError" });
       assert.equal(await queues.length(address, "jobs"), 1);
     });
-    // Nor does it get a free lock afterwards.
+    // A caller that has given up must not get the lock, even if it is free.
     const controller = new AbortController();
     const { signal } = controller;
     const late = b.lock("jobs", () => assert.fail("the caller has given up"), { signal });
@@ -60,7 +60,7 @@ export function testLocks(server: string, start: StartServer, queues: Queues = K
     const [a, b] = [client(), client()];
     const work = async (lock: Lock): Promise<void> => {
       await lock.put("owner", "a");
-      // As when the lease has run out.
+      // Revoke the lock, as if the holder's lease had expired.
       await queues.revoke(address, "jobs");
       await b.lock("jobs", ({ put }) => put("owner", "b"));
       const lost = { code: "lost", outcome: "never" };

@@ -7,7 +7,7 @@ import { until } from "@quorate/testkit/wait";
 
 import type { StartServer } from "./servers.fixture.ts";
 
-/** @param server - Named in the titles. */
+/** @param server - The server's name, used in the test titles. */
 export function testPrefixes(server: string, start: StartServer): void {
   test(`${server}: a deletion by prefix is one step among few locks, and spares any number of them`, async (t) => {
     const { client } = await start(t);

@@ -1,4 +1,4 @@
-/** The queue of a lock, which the services store in different places. */
+/** Lets tests inspect a lock's queue, which each backend stores differently. */
 
 import assert from "node:assert/strict";
 
@@ -6,7 +6,7 @@ import { operatorHeaders } from "@quorate/http";
 import { Chubby } from "@quorate/chubby/client";
 import { connect } from "../index.ts";
 
-/** `address` is that of a server, as for {@link connect}. */
+/** Operations on a lock's queue. `address` is a server's address, as {@link connect} takes it. */
 export interface Queues {
   /** The number of clients that hold a lock or wait for it. */
   readonly length: (address: string, name: string) => Promise<number>;

@@ -1,4 +1,4 @@
-/** The recipes while servers fail. */
+/** Tests of the client's higher-level calls (the recipes) while servers fail. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +13,7 @@ import type { FaultyCluster } from "./servers.fixture.ts";
 
 const TTL_SECONDS = 2;
 
-/** @param server - Named in the titles. */
+/** @param server - The server's name, used in the test titles. */
 export function testRecipeFaults(server: string, start: () => Promise<FaultyCluster>): void {
   test(`${server}: recipes while servers fail`, async (t) => {
     const { cluster, client } = await begin(t, start);

@@ -1,4 +1,6 @@
-/** `tryLock`, `semaphore`, `every`, `register` and `discover`, states and shutdown, on all servers. */
+/**
+ * Tests of `tryLock`, `semaphore`, `every`, `register`, `discover`, connection states and shutdown, for all backends.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -13,10 +15,10 @@ import type { Server, StartServer } from "./servers.fixture.ts";
 
 type Case = (server: Server, queues: Queues) => Promise<void>;
 
-/** Longer than the time since 1970, so that all of a test is in the period that began then. */
+/** A period longer than the time since 1970, so that a whole test falls within the first period. */
 const ONE_PERIOD_MS = 2 ** 50;
 
-/** Each has names of its own, since they share a server. */
+/** The test cases. They share one server, so each uses its own key and lock names. */
 const CASES: Readonly<Record<string, Case>> = {
   async "tryLock runs its work only if the lock is free, and leaves no trace otherwise"({
     client,
@@ -113,7 +115,7 @@ const CASES: Readonly<Record<string, Case>> = {
     server,
     queues,
   ) {
-    /** The number of runs under several leaders, of which the first loses its lock during the run. */
+    /** Counts how often the job runs when its first leader loses the lock during the run. */
     const count = async (name: string, options: EveryOptions): Promise<number> => {
       const q = server.client();
       const stop = new AbortController();
@@ -138,7 +140,7 @@ const CASES: Readonly<Record<string, Case>> = {
         await queues.revoke(server.address, name);
       }
       await nextLeader();
-      // A repetition would begin now.
+      // If the run were going to be repeated, that would happen during this pause.
       await pause(400);
       stop.abort();
       await job;
@@ -174,7 +176,7 @@ const CASES: Readonly<Record<string, Case>> = {
     const lists: (readonly string[])[] = [];
     const web = await reader.discover("web", (addresses) => lists.push(addresses));
     assert.deepEqual(web.addresses, ["b:80"]);
-    // As a process that has restarted before its earlier registration has expired.
+    // Register the same address twice, like a process that restarts before its old registration has expired.
     await b.register("web", "b:80");
     await first.end();
     await b.register("web", "a:80");
@@ -224,7 +226,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
 };
 
-/** @param server - Named in the titles. */
+/** @param server - The server's name, used in the test titles. */
 export function testRecipes(server: string, start: StartServer, queues: Queues = KEY_QUEUES): void {
   test(`${server}: recipes`, async (t) => {
     const started = await start(t);
@@ -233,7 +235,7 @@ export function testRecipes(server: string, start: StartServer, queues: Queues =
   });
 }
 
-/** Each run has a later period than the one before it, and counts those between them. */
+/** Asserts that each run has a later period than the previous run, and that `missed` counts the periods in between. */
 function assertSchedule(runs: readonly Run[], periodMs: number): void {
   for (const [index, { due, missed }] of runs.entries()) {
     assert.equal(due % periodMs, 0);

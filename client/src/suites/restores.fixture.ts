@@ -1,4 +1,7 @@
-/** The client while its server is emptied, restored from a copy, or begins to demand a login. The servers are real processes. */
+/**
+ * Tests of the client when its server is wiped, is restored from a backup, or starts to require a login. The servers
+ * are real processes.
+ */
 
 import assert from "node:assert/strict";
 import { cpSync, rmSync } from "node:fs";
@@ -16,7 +19,7 @@ import { startProxy } from "./servers.fixture.ts";
 
 /** A single server whose data can be replaced. */
 interface Restorable {
-  /** For {@link connect}. */
+  /** The server's address, as {@link connect} takes it. */
   readonly address: string;
   /** Kills the server, passes its data directory to `change`, and starts it again. */
   readonly restart: (change: (dataDir: string) => void) => Promise<void>;
@@ -37,7 +40,7 @@ export const realEtcd: Start = (t) => {
   });
 };
 
-/** @param apache - Default: our server. */
+/** @param apache - The version of Apache ZooKeeper to run. By default, our own server runs. */
 export function zooKeeper(apache?: "3.9"): Start {
   return (t) => {
     const server = new Ensemble({ size: 1, ...(apache && { apache }) });
@@ -74,7 +77,7 @@ function empty(dataDir: string): void {
 
 function copy(from: string, to: string): void {
   rmSync(to, { recursive: true, force: true });
-  // Sockets cannot be copied, and belong to the process that has ended.
+  // Skip socket files, which cannot be copied and belong to the stopped process.
   cpSync(from, to, { recursive: true, filter: (file) => !/\.sock(et)?$/.test(file) });
 }
 
@@ -99,7 +102,7 @@ async function startRecipes(q: Quorate): Promise<() => Promise<void>> {
   };
 }
 
-/** @param server - Named in the titles. */
+/** @param server - The server's name, used in the test titles. */
 export function testRestores(server: string, start: Start): void {
   test(`${server}: the client goes on after a restore, and after its server was emptied`, async (t) => {
     const { address, restart } = await start(t);
@@ -122,7 +125,7 @@ export function testRestores(server: string, start: Start): void {
       [(dataDir: string) => copy(`${dataDir}.backup`, dataDir), [["rate", "backup"]]],
       [empty, []],
     ] as const) {
-      // The server must not reach these revisions again by itself.
+      // Advance the revision far enough that the restored server will not catch up to it by itself.
       await Promise.all(Array.from({ length: 200 }, (_, i) => q.put("limits/rate", String(i))));
       await q.put("limits/lost", "1");
       await until(() => limits.has("lost") && daily.length > 0 && terms.at(-1)?.aborted === false);
@@ -143,7 +146,7 @@ export function testRestores(server: string, start: Start): void {
   });
 }
 
-/** For etcd, which has watches and can turn authentication on. */
+/** Runs the restore tests, plus those that need etcd's watches or its ability to turn authentication on. */
 export function testEtcdRestores(server: string, start: Start): void {
   testRestores(server, start);
 
@@ -185,7 +188,7 @@ export function testEtcdRestores(server: string, start: Start): void {
     await post("role/add", { name: "root" });
     await post("user/grant", { user: "root", role: "root" });
     const login = { user: "root", password: "secret" };
-    // Each client meets the change with another kind of request.
+    // Use three clients, so that each first encounters the change with a different kind of request.
     const [q, watcher, writer] = [1, 2, 3].map(() => clientOf(t, address, login)) as [
       Quorate,
       Quorate,

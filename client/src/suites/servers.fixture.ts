@@ -1,4 +1,4 @@
-/** The servers on which the suites run: a node of ours in this process, and real ones of etcd and ZooKeeper. */
+/** The servers that the suites run against: a Quorate node in this process, and real etcd and ZooKeeper servers. */
 
 import { mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
@@ -15,7 +15,7 @@ import { Cluster } from "quorate/testing";
 import { connect, type ConnectOptions, type Quorate } from "../index.ts";
 
 export interface Server {
-  /** For {@link connect}. */
+  /** The server's address, as {@link connect} takes it. */
   readonly address: string;
   /** A new client, which is closed after the test. */
   readonly client: (options?: ConnectOptions) => Quorate;
@@ -24,10 +24,10 @@ export interface Server {
 /** Runs a new server until the test has ended. */
 export type StartServer = (t: TestContext) => Promise<Server>;
 
-/** What the suites about faults need of a cluster, as `Cluster` has it. */
+/** The part of `Cluster` that the fault suites need. */
 export interface FaultyCluster {
   readonly nodes: readonly string[];
-  /** For {@link connect}. */
+  /** The nodes' addresses, as {@link connect} takes them. */
   readonly endpoints: readonly string[];
   readonly leader: () => Promise<string>;
   readonly crash: (name: string) => Promise<void>;
@@ -38,10 +38,10 @@ export interface FaultyCluster {
 
 export const startNode: StartServer = (t) => startService(t, "etcd");
 
-/** A node of ours with ZooKeeper's protocol. */
+/** Starts a Quorate node that speaks ZooKeeper's protocol. */
 export const startZooKeeperNode: StartServer = (t) => startService(t, "zookeeper");
 
-/** A node of ours with Chubby, which has the HTTP port. */
+/** Starts a Quorate node with the Chubby service, which uses the HTTP port. */
 export const startLockNode: StartServer = (t) => startService(t, "chubby");
 
 async function startService(
@@ -74,14 +74,15 @@ export async function startEtcd(t: TestContext): Promise<Server> {
   return serverAt(t, cluster.endpoint(), () => cluster.stop());
 }
 
-/** An ensemble of ours. */
+/** Starts a Quorate cluster that speaks ZooKeeper's protocol. */
 export const startZooKeeperCluster = (): Promise<FaultyCluster> => {
   return startCluster("zookeeper", "zookeeper");
 };
 
-/** A cell of Chubby. */
+/** Starts a Quorate cluster with the Chubby service. */
 export const startLockCluster = (): Promise<FaultyCluster> => {
-  // Only the master answers, so a client of one node needs it to stay the master on a busy machine.
+  // Use a long election timeout, so that a busy machine does not change the master. Only the master answers, and some
+  // tests connect to just that node.
   return startCluster("chubby", "http", { electionMs: 1000 });
 };
 
@@ -144,7 +145,7 @@ export async function startEtcdCluster(): Promise<FaultyCluster> {
       cluster.launch(name);
       await cluster.serving(name);
     },
-    // The member stands still, with open connections: neither the others nor clients get an answer.
+    // Pausing the member leaves its connections open, but neither peers nor clients get an answer.
     cut: (name) => Promise.resolve(cluster.process(name).pause()),
     stop: () => cluster.stop(),
   };

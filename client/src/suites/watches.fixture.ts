@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { connect } from "../index.ts";
 import type { StartServer } from "./servers.fixture.ts";
 
-/** @param server - Named in the titles. */
+/** @param server - The server's name, used in the test titles. */
 export function testWatches(server: string, start: StartServer): void {
   test(`${server}: a watch omits the keys of locks`, async (t) => {
     const q = (await start(t)).client();

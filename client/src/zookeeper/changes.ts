@@ -1,7 +1,9 @@
 /**
- * Changes of keys as one `multi`, in which ZooKeeper checks versions of nodes. The version of a node that was deleted and
- * created again can be the same as before. But it has a new place in the order of all children that its parent ever had, so the
- * `multi` also checks that the parent got no child: it creates one with a number, and deletes the one with the expected number.
+ * Commits changes as one ZooKeeper `multi`, with version checks for the conditions.
+ *
+ * A version check alone is not enough, because a node that was deleted and recreated can have the same version as
+ * before. Recreating it does advance its parent's sequence counter, though. So the `multi` also checks that the parent
+ * has had no new child: it creates a sequential node, and deletes the node with the number that it expects.
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -40,10 +42,10 @@ import {
   type TreeNode,
 } from "./tree.ts";
 
-/** The longest request that servers accept by default. */
+/** The largest request that ZooKeeper servers accept by default. */
 const MOST_BYTES = 1_048_575;
 const READ = { mayRepeat: true };
-/** Another client has changed a node between the reads and the `multi`. */
+/** Error codes which mean that another client changed a node between our reads and the `multi`. */
 const RACES: ReadonlySet<number> = new Set([
   Code.noNode,
   Code.nodeExists,
@@ -78,7 +80,9 @@ class Attempt {
   private readonly session: EnsembleSession;
   private readonly isEphemeral: boolean;
   private readonly operations: Operation[] = [];
-  /** Directories that are checked, by path. */
+  /**
+   * The parent directories of the keys in the conditions, by path. The `multi` checks that they have had no new child.
+   */
   private readonly parents = new Map<string, Stat>();
   private deleted = 0;
 
@@ -87,7 +91,7 @@ class Attempt {
     this.isEphemeral = isEphemeral;
   }
 
-  /** Undefined if another client was faster. */
+  /** Builds and sends the `multi`. Returns undefined if it lost a race with another client, and should be retried. */
   async run({ changes, conditions = [], place }: Commit): Promise<Committed | undefined> {
     if (place !== undefined) this.operations.push(check(place.proof));
     for (const condition of conditions) {
@@ -120,11 +124,11 @@ class Attempt {
     return undefined;
   }
 
-  /** Adds the checks of a condition. False if it does not hold. */
+  /** Adds the checks for a condition to the `multi`. Returns false if the condition is already false. */
   private async require({ key, revision }: Condition): Promise<boolean> {
     const path = pathOf(this.session, key);
     const parent = parentOf(path)!;
-    // Before the node is read, so that a later creation is noticed.
+    // Read the parent before the node, so that we notice if the node is created after we have read it.
     if (!this.parents.has(parent)) this.parents.set(parent, await this.directory(parent));
     const node = await readOne(this.session, path);
     if (node !== undefined) this.operations.push(check(path, node.stat.version));
@@ -159,7 +163,7 @@ class Attempt {
       this.operations.push(setData(path, data));
       return;
     }
-    // A node cannot pass to another session.
+    // A node cannot be handed to another session, so an existing one is deleted and recreated.
     if (node !== undefined) this.operations.push(remove(path));
     else await this.directory(parentOf(path)!);
     this.operations.push(create(path, { data, flags: this.isEphemeral ? EPHEMERAL : 0 }));
@@ -168,7 +172,7 @@ class Attempt {
   private delete({ path, stat }: TreeNode, getsChild: boolean): void {
     this.deleted++;
     const isParent = getsChild || stat.numChildren > 0;
-    // A node with others below it becomes a directory.
+    // A node with children cannot be deleted. Clear its data instead, which turns it into a plain directory.
     this.operations.push(isParent ? setData(path, undefined) : remove(path));
   }
 }

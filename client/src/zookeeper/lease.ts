@@ -1,4 +1,7 @@
-/** A lease on ZooKeeper: some ephemeral nodes of a shared session. The session outlasts the lease, so the lease deletes them itself. */
+/**
+ * Implements a lease on ZooKeeper as a set of ephemeral nodes in a shared session. The session outlives the lease, so
+ * the lease has to delete its nodes itself.
+ */
 
 import { randomUUID } from "node:crypto";
 
@@ -23,24 +26,24 @@ import type { EnsembleSession } from "./session.ts";
 import type { SharedSession } from "./shared-session.ts";
 import { expectOk, isMissing, keyOf, pathOf } from "./tree.ts";
 
-/** `end` waits this long. The deletions go on afterwards. */
+/** How long `end` waits for the nodes to be deleted. After that, the deletions continue in the background. */
 const END_MS = 2000;
 const RETRY_MS = 200;
 const READ = { mayRepeat: true };
 
 export class ZooKeeperLease implements Session {
-  /** Aborts at a loss of the session or of the lock, and at the end. */
+  /** Aborts when the session or the lock is lost, and when the lease is ended. */
   readonly signal: AbortSignal;
   private readonly shared: SharedSession;
   private readonly session: EnsembleSession;
   private readonly loss = new AbortController();
-  /** Of the nodes that may have been created. That of a lock lacks its number. */
+  /** Paths of the nodes that this lease may have created. For a lock, the path lacks the sequence number. */
   private readonly paths = new Set<string>();
   /** Calls that may still create nodes. */
   private readonly running = new Set<Promise<unknown>>();
   private ended: Promise<void> | undefined;
 
-  /** @param shared - Has counted this lease. */
+  /** @param shared - A session that has already counted this lease in its `join`. */
   constructor(shared: SharedSession) {
     this.shared = shared;
     this.session = shared.ensemble;
@@ -69,7 +72,7 @@ export class ZooKeeperLease implements Session {
       throw this.isCertain ? error : lostLock(request.name);
     });
     const lose = (): void => this.loss.abort(lostLease());
-    // A holder that cannot watch its node is not certain of the lock.
+    // Treat the lock as lost if the watch fails too, because we could no longer notice that our node was deleted.
     deletionOf(this.session, place.proof, this.signal).then(lose, lose);
     return place;
   }
@@ -100,7 +103,7 @@ export class ZooKeeperLease implements Session {
       .finally(() => this.running.delete(result));
   }
 
-  /** Tries until the nodes are gone, or the session with them. */
+  /** Deletes the lease's nodes, and retries until they are gone or the session is closed. */
   private async deleteAll(): Promise<void> {
     await Promise.allSettled(this.running);
     await Promise.all(
@@ -113,7 +116,7 @@ export class ZooKeeperLease implements Session {
     if (this.session.isClosed) await this.session.close();
   }
 
-  /** Gives up the path, unless it has to be tried again. */
+  /** Tries once to delete a node, and gives up ownership of the path unless a retry is needed. */
   private async delete(path: string): Promise<void> {
     const key = keyOf(this.session, path);
     if (!isData({ key })) await this.deleteUnique(path);
@@ -121,7 +124,10 @@ export class ZooKeeperLease implements Session {
     if (this.owns(path)) this.shared.owners.delete(path);
   }
 
-  /** A creation with an unknown outcome is over after the `sync`. It may have been repeated, so there can be several nodes. */
+  /**
+   * Deletes the lock nodes whose paths begin with `start`. The `sync` ensures that any creation with an unknown outcome
+   * has finished. There can be several nodes, because the creation may have been retried.
+   */
   private async deleteUnique(start: string): Promise<void> {
     const [, own] = await this.session.callAll([sync(start), readEphemerals(start)], READ);
     expectOk(own);
@@ -129,7 +135,10 @@ export class ZooKeeperLease implements Session {
       isMissing(await this.session.call(remove(path), READ));
   }
 
-  /** Another lease may take the key over at any time, and keeps it then. False after a conflict. */
+  /**
+   * Deletes a key, unless another lease has taken it over, which can happen at any time. Returns false after a
+   * conflict.
+   */
   private async deleteKey(path: string, key: string): Promise<boolean> {
     const reads = [sync(path), read("exists", path), readEphemerals(path)] as const;
     const [, node, own] = await this.session.callAll(reads, READ);

@@ -1,6 +1,6 @@
 /**
- * A lock is a queue of ephemeral nodes below its name, as that of Curator's `InterProcessMutex`. The zxid of the node's creation is
- * the fencing token.
+ * A lock is a queue of ephemeral nodes under the lock's name, as in Curator's `InterProcessMutex`. The fencing token is
+ * the zxid of the node's creation.
  */
 
 import { hasCode, QuorateError } from "@quorate/calls";
@@ -29,8 +29,8 @@ const IN_QUEUE = /(?:-lock-|__lock__)(\d{10})$/;
 const READ = { mayRepeat: true };
 
 /**
- * Creates a node, and waits until no earlier one excludes the request, or its signal aborts.
- * @param start - The path of the node without its number. It is unique.
+ * Creates a node in the lock's queue, and waits until no earlier node blocks the request or its signal aborts.
+ * @param start - The node's path without its sequence number. It is unique to this request.
  */
 export async function enterQueue(
   session: EnsembleSession,
@@ -68,7 +68,7 @@ export async function deletionOf(
     try {
       if (!(await changeOf(session, path, signal, true))) return;
     } catch (error) {
-      // The lease decides how long the lock outlasts an outage.
+      // Keep retrying during an outage. It is up to the lease to decide when the lock is lost.
       if (!hasCode(error, "unavailable")) throw error;
     }
   }
@@ -88,7 +88,7 @@ export async function readLocks(
   return statusOf(names, contenders);
 }
 
-/** Waits until a node may have changed. False at once if it does not exist. */
+/** Waits until a node may have changed. Returns false immediately if the node does not exist. */
 async function changeOf(
   session: EnsembleSession,
   path: string,
@@ -96,14 +96,14 @@ async function changeOf(
   isBackground: boolean,
 ): Promise<boolean> {
   const event = session.event(path, signal, isBackground);
-  // `exists` would leave a watch on a missing node, for as long as the connection lasts.
+  // Use `getData`, because `exists` would leave a watch on a missing node for as long as the connection lasts.
   const reply = await session.call(read("getData", path, true), { ...READ, isBackground });
   if (isMissing(reply)) return false;
   await event;
   return true;
 }
 
-/** Paths of the nodes of the lock, in their order. */
+/** Returns the paths of the lock's nodes, in queue order. */
 async function readQueue(session: EnsembleSession, directory: string): Promise<readonly string[]> {
   const reply = await session.call(read("getChildren2", directory), READ);
   if (isMissing(reply)) return [];
@@ -122,7 +122,7 @@ async function createNode(session: EnsembleSession, start: string, value: string
     if (code === Code.noNode) await makeDirectory(session, parentOf(start)!);
     else if (code !== Code.ok) throw refusal(code);
   } catch (error) {
-    // If it is unknown whether there is a node, the queue tells it.
+    // An unknown outcome is fine, because the caller reads the queue again and sees whether the node exists.
     if (!(error instanceof QuorateError && error.outcome === "unknown")) throw error;
   }
 }

@@ -1,4 +1,4 @@
-/** A session with an ensemble, over one connection after the other. */
+/** A ZooKeeper session, which survives broken connections by reconnecting to any server of the ensemble. */
 
 import {
   type ClientTls,
@@ -20,30 +20,30 @@ import {
 } from "@quorate/zookeeper/client";
 
 export interface EnsembleOptions {
-  /** `host:port`. */
+  /** The servers' addresses, as `host:port`. */
   readonly endpoints: readonly string[];
-  /** The path below which the keys are, such as `/app`; empty for the whole tree. */
+  /** The path under which all keys are stored, such as `/app`. It is empty for the whole tree. */
   readonly chroot: string;
   readonly tls: ClientTls | undefined;
   readonly user: string | undefined;
   readonly password: string | undefined;
-  /** Time for a call with all its attempts. */
+  /** Timeout for a call, including all its retries. */
   readonly timeoutMs: number;
 }
 
 export interface SessionListener {
-  /** The leader has renewed the session after `askedAt`, for `sessionMs`. */
+  /** Called when the leader has renewed the session. It is valid for `sessionMs`, counted from `askedAt`. */
   readonly onRenewed?: (askedAt: number, sessionMs: number) => void;
-  /** The session has expired. Without this handler, the next call begins another one. */
+  /** Called when the session has expired. Without this handler, the next call starts a new session. */
   readonly onExpired?: () => void;
 }
 
 export interface CallOptions {
-  /** Whether a second execution does no harm. */
+  /** Whether executing the call twice is harmless. */
   readonly mayRepeat: boolean;
-  /** Whether the process may end before the call. Default false. */
+  /** Whether the process may exit while the call is still pending. Default false. */
   readonly isBackground?: boolean;
-  /** No further attempt begins after it has aborted. */
+  /** Once this signal aborts, the call is not retried. */
   readonly signal?: AbortSignal;
 }
 
@@ -53,24 +53,30 @@ interface Route {
   askedAt: number;
 }
 
-/** Waits for an event at a path or below it. */
+/** A caller that is waiting for a watch event at or below `path`. */
 interface Waiting {
   readonly path: string;
   readonly resolve: () => void;
 }
 
 const CONNECT_MS = 2000;
-/** The longest time of a timer. */
+/** The longest delay that a timer accepts. */
 const MOST_MS = 2 ** 31 - 1;
 /** Number of renewals per session timeout. */
 const RENEWALS = 4;
-/** A call that can be repeated is sent to another server after this part of its time. */
+/**
+ * The timeout of a repeatable call is split into this many parts. If a server does not answer within one part, we try
+ * another server.
+ */
 const ATTEMPTS = 3;
 
 export class EnsembleSession {
-  /** Time without a connection after which the session expires. The servers choose it, near the one that was requested. */
+  /**
+   * The session timeout: how long the session survives without a connection. The servers choose it, close to what we
+   * requested.
+   */
   private sessionMs: number;
-  /** Further time for which the servers keep the session. */
+  /** How much longer than `sessionMs` the servers keep the session. It is used for the lock-delay. */
   private readonly graceMs: number;
   private readonly options: EnsembleOptions;
   private readonly listener: SessionListener;
@@ -105,14 +111,14 @@ export class EnsembleSession {
   }
 
   /**
-   * Resolves to the reply, which can have an error code.
-   * @throws QuorateError
+   * Sends one operation. Resolves to the reply, which may carry one of ZooKeeper's error codes.
+   * @throws QuorateError if no server replies.
    */
   async call(operation: Operation, options: CallOptions): Promise<Reply> {
     return (await this.callAll([operation], options))[0];
   }
 
-  /** The same for several operations, which one server executes in their order. */
+  /** Like {@link call}, but sends several operations to one server, which executes them in order. */
   async callAll<const Operations extends readonly Operation[]>(
     operations: Operations,
     { mayRepeat, isBackground = false, signal }: CallOptions,
@@ -120,7 +126,8 @@ export class EnsembleSession {
     const { timeoutMs } = this.options;
     const deadline = performance.now() + timeoutMs;
     const attempt = ({ connection }: Route, leftMs: number): Promise<Reply[]> => {
-      // A server would refuse what follows the request that ends the session.
+      // Send nothing more once the session is closing, because the server would refuse requests that follow the close
+      // request.
       if (this.closing.signal.aborted) throw closed();
       const requests = operations.map((each) => connection.request(each, isBackground));
       const waitMs = mayRepeat ? Math.min(leftMs, timeoutMs / ATTEMPTS) : leftMs;
@@ -129,18 +136,18 @@ export class EnsembleSession {
     const effect = mayRepeat ? "none" : "once";
     const replies = await this.connections.run(attempt, { effect, deadline, isBackground, signal });
     for (const { zxid } of replies) this.lastZxid = Math.max(this.lastZxid, zxid);
-    // There is one for each operation.
+    // The cast is safe because there is one reply for each operation.
     return replies as { readonly [Index in keyof Operations]: Reply };
   }
 
   /**
-   * Resolves at the next event of a watch at `path` or below it, and when the signal aborts. The events during a loss of the
-   * connection are missing, so its end counts as one.
-   * @param isBackground - Whether the process may end before.
+   * Resolves on the next watch event at or below `path`, or when the signal aborts. A closed connection also counts as
+   * an event, because events are missed while we are disconnected.
+   * @param isBackground - Whether the process may exit during the wait.
    */
   event(path: string, signal: AbortSignal, isBackground: boolean): Promise<void> {
     return new Promise((resolve) => {
-      // The connection does not keep the process alive.
+      // The connection alone does not keep the process alive, so a timer does.
       const awaited = isBackground ? undefined : setInterval(() => {}, MOST_MS);
       const end = (): void => {
         clearInterval(awaited);
@@ -167,7 +174,7 @@ export class EnsembleSession {
       const options = { effect: "idempotent", deadline: performance.now() + CONNECT_MS } as const;
       const attempt = ({ connection }: Route) =>
         replyWithin(CONNECT_MS, connection, connection.endSession());
-      // It fails if no server answers, or if the session has expired.
+      // Ignore a failure, which means that no server answers or that the session has already expired.
       await this.connections.run(attempt, options).catch(() => {});
     }
     this.connections.close();
@@ -184,7 +191,8 @@ export class EnsembleSession {
       onClose: () => this.wake(),
     }).catch(async (error: unknown) => {
       const failure = notConnected(endpoint, error, { tls, timeoutMs: CONNECT_MS });
-      // A server that has lost changes closes the connection without a reason, like one that lags behind or has no leader.
+      // A server that has lost changes just closes the connection, and so does one that lags behind or has no leader.
+      // `hasGoneBack` tells these cases apart.
       const wasRefused = this.lastZxid > 0 && performance.now() - askedAt < CONNECT_MS;
       const isLost = wasRefused && failure.type !== "absent" && (await this.hasGoneBack(endpoint));
       throw isLost ? this.expire("the ensemble was restored or emptied") : failure;
@@ -214,8 +222,8 @@ export class EnsembleSession {
   }
 
   /**
-   * Whether the ensemble has lost changes that this session has seen. A temporary session finds that out: a quorum has to
-   * commit its creation, so the server that accepts it knows all changes that the ensemble has, and does not merely lag behind.
+   * Whether the ensemble has lost changes that this session has seen. We find out by opening a temporary session. A
+   * quorum must commit its creation, so the server that accepts it is up to date, and not merely lagging behind.
    */
   private async hasGoneBack(endpoint: string): Promise<boolean> {
     const options = { ...this.connectionOptions, lastZxid: 0, onEvent() {}, onClose() {} };
@@ -225,7 +233,7 @@ export class EnsembleSession {
       const [{ zxid }] = await replyWithin(CONNECT_MS, connection, replies);
       return zxid < this.lastZxid;
     } catch {
-      // The server serves nobody at the moment.
+      // The server is not serving anyone right now, so we cannot tell.
       return false;
     }
   }
@@ -239,8 +247,10 @@ export class EnsembleSession {
   }
 
   /**
-   * Renews the session until it is closed. A server that does not answer is left. It does not answer a ping but a `sync`, for
-   * which it needs the leader: a server that is cut off from the others answers pings while the leader lets the session expire.
+   * Renews the session until it is closed, and switches to another server if the current one does not answer.
+   *
+   * We send `sync` instead of a ping, because `sync` needs the leader. A server that is cut off from the others would
+   * keep answering pings while the leader expires the session.
    */
   private async keepAlive(): Promise<void> {
     this.isKept = true;
@@ -249,14 +259,14 @@ export class EnsembleSession {
     for (;;) {
       await pause(this.sessionMs / RENEWALS, options);
       if (signal.aborted) return;
-      // Without a deadline it fails only when the session is closed.
+      // This call has no deadline, so it fails only when the session is closed.
       await this.connections.run((route) => this.renew(route), options).catch(() => {});
     }
   }
 
   /**
-   * A server forwards renewals to the leader at intervals, and may be cut off before
-   * the next one. So an answer confirms only the renewal before it.
+   * Sends one renewal. Its answer confirms only the previous renewal, because a server forwards renewals to the leader
+   * at intervals and may be cut off before it forwards this one.
    */
   private async renew(route: Route): Promise<void> {
     const { connection } = route;
@@ -273,7 +283,10 @@ export class EnsembleSession {
   }
 }
 
-/** Closes the connection if the reply is late. @throws NodeFailure without a reply */
+/**
+ * Waits for a reply, and closes the connection if it takes longer than `ms`.
+ * @throws NodeFailure if there is no reply.
+ */
 async function replyWithin<T>(
   ms: number,
   connection: ClientConnection,

@@ -1,6 +1,6 @@
 /**
- * Sessions that the locks and leases of a client share. A session needs a connection of its own, and servers limit the connections
- * of a host, by default to 60. So there is one session for each timeout.
+ * ZooKeeper sessions that a client's locks and leases share. Each session needs its own connection, and servers allow
+ * only 60 connections per host by default. So we use one session for each distinct timeout.
  */
 
 import { setMaxListeners } from "node:events";
@@ -14,15 +14,17 @@ import { type EnsembleOptions, EnsembleSession } from "./session.ts";
 
 export class SharedSession {
   readonly ensemble: EnsembleSession;
-  /** Once it has ended, the session takes no further lease, and is closed after the last one. */
+  /** Once this validity has ended, the session accepts no new leases, and it closes when its last lease ends. */
   readonly validity: Validity = new Validity();
-  /** The lease that has written an ephemeral node last, by path. */
+  /** For each ephemeral node's path, the lease that wrote it last. */
   readonly owners: Map<string, object> = new Map();
-  /** Conditional deletions in one directory would conflict with each other. */
+  /**
+   * Runs deletions one at a time, because conditional deletions in the same directory would conflict with each other.
+   */
   readonly deletions: OneAtATime = new OneAtATime();
   private readonly ttlMs: number;
   private leases = 0;
-  /** Closes a session without leases. */
+  /** Timer that closes the session once it has had no leases for one TTL. */
   private idle: NodeJS.Timeout | undefined;
 
   constructor(options: EnsembleOptions, ttlSeconds: number, graceSeconds: number) {
@@ -40,7 +42,10 @@ export class SharedSession {
     this.validity.signal.addEventListener("abort", () => this.closeIfUnused(), { once: true });
   }
 
-  /** Counts a lease, until {@link leave}. False if the validity has ended. @throws QuorateError */
+  /**
+   * Adds a lease to the session's count until {@link leave} is called. Returns false if the session is no longer valid.
+   * @throws QuorateError if no server answers.
+   */
   async join(): Promise<boolean> {
     this.leases++;
     clearTimeout(this.idle);
@@ -76,7 +81,7 @@ export class SharedSession {
 
 export class SharedSessions {
   private readonly options: EnsembleOptions;
-  /** The sessions that take further leases, by timeout and grace period. */
+  /** The sessions that accept new leases, keyed by timeout and grace period. */
   private readonly current = new Map<string, SharedSession>();
   private isClosed = false;
 
@@ -84,7 +89,10 @@ export class SharedSessions {
     this.options = options;
   }
 
-  /** A valid session that has counted a further lease. @throws QuorateError */
+  /**
+   * Returns a valid session with these timeouts, and adds a lease to its count.
+   * @throws QuorateError if no server answers or the client is closed.
+   */
   async join(ttlSeconds: number, graceSeconds: number): Promise<SharedSession> {
     const key = `${ttlSeconds}+${graceSeconds}`;
     while (!this.isClosed) {

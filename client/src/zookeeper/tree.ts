@@ -1,6 +1,6 @@
 /**
- * Keys in the tree of an ensemble: the key `a/b` is the node `/a/b` below the chroot. Nodes without data are directories and no keys, so a key
- * can exist without those above it.
+ * Maps keys to ZooKeeper's tree: the key `a/b` is the node `/a/b` under the chroot. A node without data is only a
+ * directory, so the key `a/b` can exist without the key `a`.
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -21,12 +21,12 @@ import { checkKey, type Entry, type Keys, textOf } from "../keys.ts";
 import type { State } from "../service.ts";
 import type { EnsembleSession } from "./session.ts";
 
-/** A node, perhaps without data. */
+/** A node in the tree. It has no data if it is only a directory. */
 export interface TreeNode extends NodeData {
   readonly path: string;
 }
 
-/** That of the servers themselves. */
+/** ZooKeeper's own subtree, which reads by prefix skip. */
 const SYSTEM = "/zookeeper";
 const READ = { mayRepeat: true };
 
@@ -57,7 +57,10 @@ export async function readState(session: EnsembleSession, keys: Keys): Promise<S
   return { revision, entries };
 }
 
-/** Reads after a `sync`: otherwise a server could answer with an earlier state than another client has seen. */
+/**
+ * Reads the nodes of a key or a prefix. It sends a `sync` first, because the server could otherwise return an older
+ * state than another client has seen.
+ */
 export async function readNodes(
   session: EnsembleSession,
   keys: Keys,
@@ -74,7 +77,7 @@ export async function readNodes(
   return { revision: zxid, nodes: nodes.filter(({ data }) => data !== undefined) };
 }
 
-/** The node at a path, if there is one. It can be of an earlier state. */
+/** Reads the node at a path, if there is one. There is no `sync`, so the result may be stale. */
 export async function readOne(
   session: EnsembleSession,
   path: string,

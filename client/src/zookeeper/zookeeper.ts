@@ -1,6 +1,6 @@
 /**
- * The service behind the client on a ZooKeeper ensemble. ZooKeeper stores no history, so there are live maps but no watches
- * that report each change.
+ * Implements the client's `Service` on a ZooKeeper ensemble. ZooKeeper stores no history, so it supports live maps, but
+ * not watches that report every change.
  */
 
 import { pause, QuorateError } from "@quorate/calls";
@@ -24,7 +24,10 @@ import { type EnsembleOptions, EnsembleSession } from "./session.ts";
 import { SharedSessions } from "./shared-session.ts";
 import { directoryOf, expectOk, isMissing, readState } from "./tree.ts";
 
-/** Nothing depends on the session for calls. */
+/**
+ * Timeout of the session for ordinary calls. Its value matters little, because no lock or lease depends on that
+ * session.
+ */
 const SESSION_MS = 10_000;
 const RETRY_MS = 1000;
 const READ = { mayRepeat: true };
@@ -67,10 +70,11 @@ export class ZooKeeper implements Service {
     const directory = directoryOf(this.session, prefix);
     let isFirst = true;
     while (!signal.aborted) {
-      // Begins before the keys are read, so that no later change is missed.
+      // Start listening before the keys are read, so that no later change is missed.
       const event = this.session.event(directory, signal, true);
       try {
-        // The watch belongs to the connection. The servers keep one, however often it is requested.
+        // Set the watch again each time, because it is lost with the connection. Servers keep only one, however often
+        // we ask.
         const options = { mayRepeat: true, isBackground: !isFirst };
         expectOk(await this.session.call(watchTree(directory), options));
         yield await readState(this.session, { prefix });
@@ -86,7 +90,7 @@ export class ZooKeeper implements Service {
   async members(): Promise<readonly ClusterMember[]> {
     const reply = await this.session.call(read("getData", childOf("/zookeeper", "config")), READ);
     const text = isMissing(reply) ? "" : (readNode(reply.body).data ?? "");
-    // server.1=10.0.0.1:2888:3888:participant;0.0.0.0:2181
+    // Each line looks like `server.1=10.0.0.1:2888:3888:participant;0.0.0.0:2181`.
     const lines = text.matchAll(/^server\.(\d+)=([^;\n]*?):\d+:\d+[^;\n]*(?:;(?:(.*):)?(\d+))?$/gm);
     return Array.from(lines, ([, name = "", host, own, port]) => {
       const isOpen = own === undefined || own === "0.0.0.0" || own === "[::]";

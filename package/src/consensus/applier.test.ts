@@ -1,4 +1,4 @@
-/** The orders of events that a cluster produces only rarely. The tests play the part of the replica. */
+/** Tests orderings of events that a real cluster produces only rarely. The tests play the part of the replica. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

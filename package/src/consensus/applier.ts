@@ -27,12 +27,12 @@ import { ChunkReader, ChunkWriter, type Spool } from "./spool.ts";
 /** The queue is full at this size. Each job counts with {@link JOB_BYTES} in addition to its command. */
 const QUEUE_BYTES = 1 << 20;
 const JOB_BYTES = 128;
-/** This leaves room for the largest command, and for 100,000 reads besides. */
+/** Above this queue size, reads are refused. It leaves room for the largest command, plus 100,000 reads. */
 const OVERLOAD_BYTES = 32 << 20;
 /** After working for this long, the applier lets the event loop send heartbeats and handle messages. */
 const SLICE_MS = 5;
 
-/** Someone on this member who waits for the result of a command. */
+/** A caller on this member that is waiting for a command's result. */
 export interface Caller {
   resolve(result: unknown): void;
   reject(error: unknown): void;
@@ -41,7 +41,7 @@ export interface Caller {
 export interface ApplierListener {
   onApplied(command: unknown, result: unknown, position: number): void;
   onRestored(position: number): void;
-  /** The machine has failed, and the applier has stopped. */
+  /** Called when the machine has failed, which also stops the applier. */
   onFailure(error: Error): void;
 }
 
@@ -51,7 +51,7 @@ interface CommandJob {
   caller: Caller | undefined;
 }
 
-/** Any other use of the machine. If it throws or rejects, the machine has failed. */
+/** A job other than a command, such as a read or a snapshot. If it throws or rejects, the machine has failed. */
 type Task = () => unknown;
 
 export class Applier<M extends SomeMachine = SomeMachine> implements StateMachine<number> {
@@ -62,22 +62,22 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   /** Position of the last command that the machine contains. */
   position = 0;
 
-  /** The same machine. The types of its commands are checked where they enter, in `execute`. */
+  /** `machine` without its command type. Commands are type-checked where they enter, in `execute`. */
   private readonly untyped: Machine<unknown, unknown>;
   private readonly newSpool: () => Spool;
   /** Position of the last command that the replica has handed over. */
   private committed = 0;
-  /** The position that the machine had stored before this run. */
+  /** The position that the machine reported from its own disk at startup. */
   private storedPosition = 0;
   /** The jobs that the loop has not taken yet. */
   private queue: (CommandJob | Task)[] = [];
   private queuedBytes = 0;
   private lastCommand: CommandJob | undefined;
-  /** The snapshot for the restore job in the queue, if there is one. */
+  /** The snapshot that the queued restore job will load, if there is such a job. */
   private nextRestore: { readonly spool: Spool; readonly position: number } | undefined;
-  /** The loop, while it has jobs. */
+  /** The promise of the loop that works through the queue, or undefined while the loop is idle. */
   private working: Promise<void> | undefined;
-  /** Isolated snapshots that are being copied beside the loop. */
+  /** Isolated snapshots that are being copied while the loop keeps applying commands. */
   private readonly copies = new Set<Promise<void>>();
   private readonly spools = new Set<Spool>();
   private sliceEndMs = 0;
@@ -119,7 +119,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   }
 
   install(sink: SnapshotSink): void {
-    // `receive` has created the sink, and its `finish` has demanded the header.
+    // The cast is safe because `receive` created the sink, and its `finish` has checked that there is a header.
     const { header, spool } = sink as IncomingSnapshot;
     this.committed = header!.committed;
     this.lastCommand = undefined;
@@ -138,8 +138,9 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   // The interface for the running replica.
 
   /**
-   * Names the caller of a command that the replica has just answered, which it does before it applies the next one
-   * (replica-S13). Returns false if the machine will not compute the result, because it gets the command within a snapshot.
+   * Attaches a caller to the command that the replica has just answered. The replica answers each command before it
+   * applies the next (replica-S13). Returns false if the machine will not compute the result, because it receives the
+   * command as part of a snapshot.
    */
   claim(position: number, caller: Caller): boolean {
     if (position <= this.storedPosition) this.failAsForeign(position - 1);
@@ -148,7 +149,10 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     return true;
   }
 
-  /** Call this when the replica has confirmed that it has handed over all commands from before this run. */
+  /**
+   * Call this once the replica has confirmed that it has delivered all commands that were committed before this process
+   * started.
+   */
   onCaughtUp(): void {
     if (this.committed < this.storedPosition) this.failAsForeign(this.committed);
   }
@@ -179,7 +183,10 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     await Promise.all(this.copies);
   }
 
-  /** Frees the snapshots that are still open. Call it when the replica has stopped too, since it may be reading one until then. */
+  /**
+   * Frees the snapshots that are still open. Call it only after the replica has stopped too, because the replica may be
+   * reading one until then.
+   */
   release(): void {
     for (const spool of this.spools) spool.close();
   }
@@ -310,7 +317,10 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     }
   }
 
-  /** Whether the machine's own disk has a state that makes a snapshot at this position unnecessary. */
+  /**
+   * Whether the state on the machine's own disk already includes this position, so that a snapshot there is
+   * unnecessary.
+   */
   private contains(position: number): boolean {
     return this.machine.position !== undefined && position <= this.position;
   }
@@ -328,7 +338,10 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
 
   // Failures.
 
-  /** Without this check, the machine would silently skip the first commands of the new cluster. */
+  /**
+   * Fails because the machine's stored data belongs to another cluster. Otherwise the machine would silently skip the
+   * new cluster's first commands.
+   */
   private failAsForeign(committed: number): void {
     const reason = `it has stored position ${this.storedPosition}, but the cluster had only ${committed} commands, so its data belongs to another cluster: delete the machine's data, or bring back the data directories that go with it`;
     this.fail(new Error(reason), "");

@@ -1,4 +1,4 @@
-/** The calls of `execute` and `read` that wait for their results, with one timer for all their deadlines. */
+/** Tracks pending `execute` and `read` calls, with one timer for all their deadlines. */
 
 import { QuorateError } from "@quorate/calls";
 
@@ -7,15 +7,17 @@ import type { Caller } from "./applier.ts";
 /** Interval at which deadlines are checked. A timer for each call would cost as much as replicating its command. */
 const SWEEP_MS = 50;
 
-/** What a call that fails may have done: a read never has an effect, and a command may still be applied. */
+/** The outcome to report if a call fails. A read never has an effect, but a command may still be applied. */
 type Outcome = QuorateError["outcome"];
 
 export class Call implements Caller {
   readonly outcome: Outcome;
   readonly timeoutMs: number;
-  /** Set by the first sweep that finds the call, so that most calls never read the clock. */
+  /**
+   * When the call times out. The first sweep that finds the call sets this, so that most calls never read the clock.
+   */
   deadlineMs: number | undefined;
-  /** The replica's id of the command, until it is committed. */
+  /** The replica's request id for the command, until the command is committed. */
   request: number | undefined;
   /** The call's index in `waiting`; -1 once it has ended. */
   private index: number;
@@ -44,7 +46,8 @@ export class Call implements Caller {
 
   resolve(result: unknown): void {
     this.leave();
-    // The types of `execute` and `read` are derived from the functions that produce their results.
+    // The cast is safe because the types of `execute` and `read` are derived from the functions that produce their
+    // results.
     this.onResult(result as never);
   }
 
@@ -53,7 +56,10 @@ export class Call implements Caller {
     this.onError(error);
   }
 
-  /** Lets the last waiting call take this one's index, which is several times faster than deleting from a `Set`. */
+  /**
+   * Removes this call from `waiting` by moving the last call into its slot, which is several times faster than deleting
+   * from a `Set`.
+   */
   private leave(): void {
     if (!this.isWaiting) return;
     const last = this.waiting.pop()!;
@@ -104,7 +110,7 @@ export class Calls {
   }
 }
 
-/** @throws RangeError */
+/** @throws RangeError unless the timeout is a positive number. */
 export function checkedTimeout(timeoutMs: number): number {
   if (typeof timeoutMs === "number" && timeoutMs > 0) return timeoutMs;
   throw new RangeError(`timeoutMs is ${timeoutMs}, but must be a positive number of milliseconds`);

@@ -1,4 +1,7 @@
-/** The spool of a member with a data directory. This is the only part of `open` above the host that needs Node. */
+/**
+ * A spool (the temporary store for a snapshot in transit) for members that have a data directory. Apart from the host,
+ * this is the only part of `open` that needs Node.
+ */
 
 import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from "node:fs";
 import path from "node:path";

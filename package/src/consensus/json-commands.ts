@@ -6,14 +6,17 @@ import type { CommandCodec } from "./machine.ts";
 
 /** Small commands share a buffer of this size, because allocating one costs more than encoding the command. */
 const POOL_BYTES = 64 << 10;
-/** UTF-8 needs at most this many bytes for each unit of a string. */
+/** UTF-8 needs at most this many bytes for each UTF-16 code unit of a string. */
 const BYTES_PER_UNIT = 3;
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 let pool = new ArrayBuffer(0);
 let used = 0;
 
-/** Rejects values that JSON would change, such as a `Date`, because `apply` would get something other than its type promises. */
+/**
+ * Encodes commands as JSON. It rejects values that JSON would change, such as a `Date`, because `apply` would then
+ * receive something other than its type promises.
+ */
 export const jsonCommands: CommandCodec<unknown> = {
   encode(command) {
     if (command === undefined)

@@ -16,7 +16,7 @@ import { applyEdits } from "../json/edits.ts";
 import { JsonSink, JsonSource } from "../json/snapshot.ts";
 import { type Container, fromJson, toJson } from "../json/stored.ts";
 
-/** What `apply` has returned, or the message of what it has thrown. */
+/** The value that `apply` returned, or the message of the error that it threw. */
 export type JsonResult<Result> = { readonly value: Result } | { readonly error: string };
 
 type Stored = {
@@ -26,9 +26,10 @@ type Stored = {
 };
 
 /**
- * State, commands and results consist of plain objects, arrays, strings, finite numbers, booleans and null. A command that
- * throws, or that stores or returns anything else, has an `error` as its result and changes nothing.
+ * A replicated state machine defined by an initial JSON value and an `apply` function.
  *
+ * The state, commands and results may contain only plain objects, arrays, strings, finite numbers, booleans and null.
+ * If `apply` throws, or stores or returns anything else, the result is an `error` and the state does not change.
  * @example
  * const seats = new JsonStateMachine({}, (taken, { seat, name }) => (taken[seat] ??= name));
  */
@@ -40,7 +41,7 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
     read: (reader) => JSON.parse(text.read(reader)),
   });
   private stored: Stored;
-  /** Frozen, so that the model checker can copy the machine (kernel K2). */
+  /** Holds the `apply` function. The object is frozen, so that the model checker can copy the machine (kernel K2). */
   private readonly code: { readonly apply: (state: State, command: Command) => Result };
 
   /**
@@ -52,14 +53,17 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
     if (Object(initial) !== initial) {
       throw new TypeError("initial must be an object or an array");
     }
-    // The stored form of an object or an array is a container.
+    // The cast is safe because an object or an array is always stored as a container.
     this.stored = { state: fromJson(jsonCopy(initial, ["initial"])) as Container, digest: 0 };
     this.code = Object.freeze({ apply });
   }
 
-  /** A copy of this replica's state. It has all acknowledged commands only after a linearizable `read` request. */
+  /**
+   * A copy of this replica's state. It is guaranteed to include all acknowledged commands only after a linearizable
+   * `read` request.
+   */
   get state(): State {
-    // Only `initial` and `apply` have shaped the state.
+    // The cast is safe because only `initial` and `apply` have shaped the state.
     return toJson(this.stored.state) as State;
   }
 
@@ -71,7 +75,7 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
         draft.view as State,
         JSON.parse(new TextDecoder().decode(command)),
       );
-      // A promise is refused below; its rejection must not end the process.
+      // `jsonCopy` refuses a promise below. Handle its rejection here, so that it cannot crash the process.
       if (result instanceof Promise) result.catch(() => {});
       const value = jsonCopy(result, ["result"]);
       const changes = draft.edits(["state"]);
@@ -92,7 +96,7 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
   }
 
   install(sink: SnapshotSink): void {
-    // The sink was created by `receive`, and has finished.
+    // The cast is safe because `receive` created the sink, and it has finished.
     this.stored = (sink as JsonSink).value as Stored;
   }
 

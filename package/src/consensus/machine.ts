@@ -33,8 +33,9 @@ export interface Machine<Command, Result> {
   snapshot(): Chunks | Promise<Chunks>;
 
   /**
-   * Replaces the whole state by that of a snapshot, which contains the commands up to `position`. The chunks are the ones that
-   * `snapshot` produced, with the same boundaries. They are complete, and their checksum has been verified. An error stops this member.
+   * Replaces the whole state with a snapshot, which contains the commands up to `position`. The chunks are the ones
+   * that `snapshot` produced, with the same boundaries. They are complete, and their checksum has been verified. An
+   * error stops this member.
    */
   restore(chunks: AsyncIterable<Uint8Array>, position: number): void | Promise<void>;
 

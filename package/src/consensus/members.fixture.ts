@@ -20,7 +20,7 @@ import {
 /** A list of lines. Its asynchronous `apply` has two halves, and asserts that nothing else happens between them. */
 export class Journal implements Machine<string, number> {
   lines: string[] = [];
-  /** The positions that `apply` has got. */
+  /** The positions that were passed to `apply`. */
   readonly positions: number[] = [];
   restores = 0;
   isApplying = false;

@@ -100,7 +100,7 @@ test("with another transport and storage, a member that was away catches up from
 test("a new member gets the state as a snapshot and votes, and a removed one stops", async (t) => {
   const members = new Members(t, "abc", { checkpointBytes: 1000 });
   await members.openAll();
-  // Chunks that are empty, and larger than a piece of a snapshot.
+  // Include an empty chunk, and one that is larger than the pieces in which a snapshot is sent.
   const lines = [
     "",
     "é".repeat(400_000),
@@ -154,7 +154,10 @@ for (const [what, machineOf] of [
 
 const CHUNK = Buffer.alloc(1 << 20, 7);
 
-/** Its state is 200 MiB that exist only as a stream. It records the memory of the process while they pass. */
+/**
+ * A machine whose 200 MiB of state exist only as a stream. It records the process's memory use while the stream passes
+ * through.
+ */
 class Huge extends Journal {
   restoredBytes = 0;
   mostMemory = 0;

@@ -38,7 +38,7 @@ export interface OpenOptions<M extends SomeMachine> extends HostOptions {
   readonly onFatal?: (error: Error) => void;
 }
 
-/** The type makes the compiler check that this list is complete. */
+/** All option names, for detecting misspelled options. The type makes the compiler check that the list is complete. */
 const OPTIONS: Record<keyof OpenOptions<SomeMachine>, true> = {
   ...HOST_OPTIONS,
   machine: true,
@@ -109,7 +109,7 @@ export async function open<M extends SomeMachine>(
     applier,
     timeoutMs,
     stop: () => host.stop(),
-    // Until `open` has resolved, it reports the error itself.
+    // Do not call `onFatal` before `open` has resolved, because `open` then throws the error itself.
     onFatal: (error) => (isOpen ? (onFatal ?? print)(error) : undefined),
   });
   try {
@@ -125,7 +125,7 @@ export async function open<M extends SomeMachine>(
 }
 
 function checkOptions(options: OpenOptions<SomeMachine>): void {
-  // A misspelled `founders`, for example, would found a second cluster.
+  // Reject unknown options, because a misspelled `founders`, for example, would found a second cluster.
   const unknown = Object.keys(options).find((key) => !Object.hasOwn(OPTIONS, key));
   if (unknown !== undefined)
     throw new TypeError(
@@ -145,7 +145,7 @@ function checkWholeNumber(name: string, value: number | undefined, least: number
   throw new RangeError(`${name} is ${value}, but must be a whole number from ${least}`);
 }
 
-/** A short log on disk should not leave a longer one in memory. */
+/** Limits the log in memory too, so that a small `checkpointBytes` does not leave it longer than the log on disk. */
 function logLimits(checkpointBytes: number): Partial<ReplicaConfig> {
   return { checkpointBytes, keepBytes: Math.min(REPLICA_DEFAULTS.keepBytes, checkpointBytes) };
 }

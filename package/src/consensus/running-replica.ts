@@ -15,7 +15,7 @@ import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";
 export const APPLIER_SETTINGS: Pick<ReplicaConfig, "queuedBytes"> = { queuedBytes: 16 << 20 };
 
 const DEFAULT_TIMEOUT_MS = 10_000;
-/** Pause before a change of the members or the leader is tried again. */
+/** Pause before a membership change or a leadership transfer is retried. */
 const RETRY_MS = 100;
 /** The longest delay that `setTimeout` accepts. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
@@ -41,7 +41,7 @@ export interface MemberInfo {
 
 /** The events of a replica, with the value that their listeners get. */
 export interface ReplicaEvents<M extends SomeMachine> {
-  /** This member has applied a command, from whichever member it came. A command that was refused causes no event. */
+  /** This member has applied a command, whichever member submitted it. A refused command causes no event. */
   applied: {
     readonly command: CommandOf<M>;
     readonly result: ResultOf<M>;
@@ -87,7 +87,10 @@ export class RunningReplica<M extends SomeMachine> {
     leader: new Set(),
     members: new Set(),
   };
-  /** The values of the last events, because the log also reports changes that make no difference to them. */
+  /**
+   * The values of the last `leader` and `members` events. We compare with them, because the log also reports changes
+   * that leave these values the same.
+   */
   private lastLeader: string | undefined;
   private lastMembers = "";
   private closing: Promise<void> | undefined;
@@ -105,7 +108,7 @@ export class RunningReplica<M extends SomeMachine> {
     applier.listener = {
       onApplied: (command, result, position) => {
         if (this.listeners.applied.size === 0) return;
-        // The machine has taken this command and returned this result.
+        // The cast is safe because the machine took this command and returned this result.
         this.emit("applied", { command, result, position } as ReplicaEvents<M>["applied"]);
       },
       onRestored: (position) => this.emit("restored", { position }),
@@ -136,9 +139,9 @@ export class RunningReplica<M extends SomeMachine> {
   }
 
   /**
-   * Replicates a command, and resolves to what `apply` returns for it on this member. By then a majority has the command on disk.
-   * It is applied once, also if the leader fails meanwhile, and this member's commands are applied in the order of the calls.
-   *
+   * Replicates a command, and resolves to what `apply` returns for it on this member. By then a majority has the
+   * command on disk. The command is applied only once, even if the leader fails meanwhile. Commands from this member
+   * are applied in the order of the calls.
    * @throws Refusal if `apply` has thrown one.
    * @throws TypeError if JSON does not preserve the command. It was not sent.
    * @throws QuorateError `unavailable` after the timeout or if too many commands wait, `refused` for a command of more than
@@ -190,7 +193,8 @@ export class RunningReplica<M extends SomeMachine> {
         if (!isStale) applier.onCaughtUp();
         applier.schedule(run);
       };
-      // A stale read would need no turn of the event loop, so a loop that polls the state would starve the replica.
+      // Defer a stale read to the next event loop iteration. It would otherwise finish without yielding, and a loop
+      // that polls the state would starve the replica.
       if (isStale) soon(() => group.whenReadable("local", onResponse));
       else group.whenReadable("linearizable", onResponse);
     });
@@ -311,7 +315,7 @@ export class RunningReplica<M extends SomeMachine> {
         new QuorateError("refused", "the command is larger than 16 MiB: split it"),
       );
     if (reason === "overloaded") return call.reject(overloaded());
-    // A host that fails answers all requests first, and names the cause afterwards.
+    // Wait for a microtask, because a failing host first rejects all requests and only then reports the cause.
     queueMicrotask(() => {
       const error = new QuorateError(
         "unavailable",
@@ -322,7 +326,10 @@ export class RunningReplica<M extends SomeMachine> {
     });
   }
 
-  /** Repeats a request to the leader while it is rejected without effect for a reason that passes, such as an election. */
+  /**
+   * Sends an administrative request to the leader. It retries while the request is rejected without effect for a
+   * temporary reason, such as an election.
+   */
   private async administer<T>(
     options: CallOptions | undefined,
     request: (timeoutMs: number) => Promise<T>,

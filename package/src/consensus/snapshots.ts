@@ -1,6 +1,6 @@
 /**
- * The snapshots of an application's machine, as the replica reads and writes them. The first piece is a {@link Header}, and the
- * others are the bytes of a spool.
+ * The snapshots of an application's machine, as the replica reads and writes them. A snapshot's first piece is a {@link
+ * Header}. The other pieces are the machine's bytes, which are buffered in a spool.
  */
 
 import type { SnapshotSink, SnapshotSource } from "@quorate/consensus";
@@ -23,7 +23,7 @@ const headerCodec = struct<Header>({ committed: uint, position: uint });
 /** A snapshot that the replica has opened. It becomes ready when the machine's stream is in the spool. */
 export class OutgoingSnapshot implements SnapshotSource {
   isReady = false;
-  /** Whether the replica has lost interest, so that the stream does not have to be copied any further. */
+  /** Whether the replica no longer needs the snapshot, so that copying the stream can stop. */
   isClosed = false;
   private header: Header | undefined;
   private spool: Spool | undefined;
@@ -50,7 +50,7 @@ export class OutgoingSnapshot implements SnapshotSource {
 /** A snapshot that arrives from another member, or from this member's log at its start. */
 export class IncomingSnapshot implements SnapshotSink {
   header: Header | undefined;
-  /** Undefined if the machine does not need the snapshot. */
+  /** Buffers the snapshot's bytes. It is undefined if the machine does not need the snapshot. */
   spool: Spool | undefined;
   private readonly spoolFor: (header: Header) => Spool | undefined;
 

@@ -1,6 +1,7 @@
 /**
- * A snapshot on its way between an application's machine and the replica. The machine reads and writes asynchronous streams at
- * its own pace, whereas the replica takes and delivers pieces within its steps. A spool holds the bytes in between.
+ * A spool buffers a snapshot between an application's machine and the replica. It is needed because the machine reads
+ * and writes asynchronous streams at its own pace, whereas the replica handles pieces of the snapshot within its
+ * synchronous steps.
  */
 
 import { demand, invariant } from "@quorate/kernel";
@@ -28,13 +29,19 @@ export function memorySpool(): Spool {
   };
 }
 
-/** A spool that was closed must not look as if it had ended, or an incomplete snapshot would be stored as a whole one. */
+/**
+ * Asserts that a spool is still open. A closed spool must not look as if it had reached its end, or an incomplete
+ * snapshot would be stored as a complete one.
+ */
 export function stillOpen<T>(contents: T | undefined): T {
   invariant(contents !== undefined, "a spool is not used after it was closed");
   return contents;
 }
 
-/** Packs chunks of any size into pieces. Each chunk follows its length, so that {@link ChunkReader} finds the same boundaries. */
+/**
+ * Packs chunks of any size into pieces of `PIECE_BYTES`. Each chunk is prefixed with its length, so that {@link
+ * ChunkReader} finds the same boundaries.
+ */
 export class ChunkWriter {
   private readonly spool: Spool;
   private readonly prefix = new Uint8Array(4);

@@ -78,7 +78,7 @@ for (const size of [0, 1100]) {
   });
 }
 
-/** The objects in `value` that are not in `known`, to which they are added. */
+/** Counts the objects in `value` that are not yet in `known`, and adds them to it. */
 function countNew(value: unknown, known: Set<unknown>): number {
   if (typeof value !== "object" || value === null || known.has(value)) return 0;
   known.add(value);

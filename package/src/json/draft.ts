@@ -1,7 +1,7 @@
 /**
  * A draft is a proxy for a stored value. The application changes it like a plain array or object, and the draft records
- * the edits. It copies no container, as Immer would, so the cost of a command depends on what the command reads and
- * writes, and not on the size of the state.
+ * the edits. Unlike Immer, it copies no arrays or objects, so a command's cost depends on what it reads and writes, and
+ * not on the size of the state.
  */
 
 import { jsonCopy } from "@quorate/kernel";
@@ -20,9 +20,9 @@ import {
 } from "./stored.ts";
 
 export interface Draft {
-  /** The stored value, which stays as it is. */
+  /** The stored value, which the draft never modifies. */
   readonly base: Container;
-  /** The proxy for the application. */
+  /** The proxy that the application reads and modifies. */
   readonly view: object;
   /**
    * The edits that turn the base into what the view shows, appended to `all`.
@@ -31,7 +31,7 @@ export interface Draft {
   edits(path?: Path, all?: Edit[]): Edit[];
 }
 
-/** The key under which a view returns its draft. */
+/** Reading this key from a proxy returns the draft behind it. */
 const DRAFT = Symbol("draft");
 
 export function createDraft(base: Container): Draft {
@@ -41,9 +41,12 @@ export function createDraft(base: Container): Draft {
 class ObjectDraft implements Draft, ProxyHandler<object> {
   readonly base: StoredObject;
   readonly view: object = new Proxy({}, this);
-  /** Assigned values, and the views of containers that were read. */
+  /** By key: the values that were assigned, and the proxies of nested objects and arrays that were read. */
   private readonly values = new Map<string, unknown>();
-  /** Deleted keys. They stay here after another assignment, which makes them the last keys. */
+  /**
+   * The keys that were deleted. A key stays in this set even if it is assigned again, so that it moves to the end of
+   * the key order.
+   */
   private readonly deleted = new Set<string>();
 
   constructor(base: StoredObject) {
@@ -94,7 +97,7 @@ class ObjectDraft implements Draft, ProxyHandler<object> {
 
   ownKeys(): string[] {
     const kept = propertiesOf(this.base).filter(([key]) => !this.deleted.has(key));
-    // A plain object puts the keys that are integers first, as the application expects.
+    // Pass the keys through a plain object, which puts integer keys first, as the application expects.
     return Object.keys(Object.fromEntries([...kept, ...this.values]));
   }
 
@@ -112,25 +115,32 @@ class ObjectDraft implements Draft, ProxyHandler<object> {
   }
 }
 
-/** Neighbouring elements of an array's view, whose ids are consecutive. */
+/** A run of adjacent array elements that have consecutive ids. */
 interface Run {
   readonly firstId: number;
   readonly count: number;
 }
 
 /**
- * Each element has an id that does not change when the element moves: its index in the base, or a higher number if it
- * was inserted. The view is a short list of runs of ids, so `shift` and `splice` need not touch the elements that move.
+ * The draft of an array. Each element has an id that stays the same when the element moves: its index in the base
+ * array, or a higher number if it was inserted. The current order is a short list of runs of ids, so `shift` and
+ * `splice` need not touch the elements that move.
  */
 class ArrayDraft implements Draft, ProxyHandler<object> {
   readonly base: StoredArray;
   readonly view: object = new Proxy([], this);
   private readonly items: Sequence<unknown>;
-  /** Inserted and assigned values, and the views of containers that were read, by the ids of their elements. */
+  /**
+   * By element id: the values that were inserted or assigned, and the proxies of nested objects and arrays that were
+   * read.
+   */
   private readonly values = new Map<number, unknown>();
   private runs: Run[];
   private length: number;
-  /** The id of the next inserted element. One id is left out, so that no run has both stored and inserted elements. */
+  /**
+   * The id for the next inserted element. We skip one id after the stored ones, so that no run mixes stored and
+   * inserted elements.
+   */
   private nextId: number;
 
   constructor(base: StoredArray) {
@@ -141,7 +151,10 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
     this.nextId = this.length + 1;
   }
 
-  /** Goes from left to right, so that each edit finds the elements before it at their final indexes. */
+  /**
+   * Computes the edits from left to right, so that when an edit is applied, the elements before it already have their
+   * final indexes.
+   */
   edits(path: Path = [], all: Edit[] = []): Edit[] {
     const { items, values } = this;
     const touched = [...values.keys()].filter((id) => id < items.length).toSorted((a, b) => b - a);
@@ -190,7 +203,7 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
     return "value" in property && this.set(target, key, property.value);
   }
 
-  /** Leaves a hole, which is an error unless the command fills or removes it. */
+  /** Deleting an element leaves a hole, which is an error unless the command later fills or removes it. */
   deleteProperty(target: object, key: string | symbol): boolean {
     return indexOf(key) >= this.length || this.set(target, key, undefined);
   }
@@ -208,7 +221,7 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
     return indexOf(key) < this.length ? propertyWith(this.get(target, key)) : undefined;
   }
 
-  /** As `Array.prototype.splice`. */
+  /** Works like `Array.prototype.splice`. */
   splice(from: number, count: number, inserted: readonly unknown[]): unknown[] {
     const start = clamp(from <= -1 ? this.length + Math.trunc(from) : from, this.length);
     const length = clamp(count, this.length - start);
@@ -285,7 +298,10 @@ function addRun(runs: Run[], firstId: number, count: number): void {
   else runs[runs.length - 1] = { firstId: last.firstId, count: last.count + count };
 }
 
-/** Adds a splice with at most one inserted value to the edits, as a part of the last one if it continues that. */
+/**
+ * Appends a splice with at most one inserted value to the edits. If it directly continues the previous splice, the two
+ * are merged.
+ */
 function addSplice(
   all: Edit[],
   path: Path,
@@ -305,7 +321,10 @@ function addSplice(
   } else all.push(["splice", path, start, removed, inserted]);
 }
 
-/** What the application gets for a stored value. A container has one view, which is kept in `views`. */
+/**
+ * Returns a stored primitive as it is, and an object or array as a new proxy. The proxy is saved in `views`, so that
+ * later reads get the same one.
+ */
 function viewOf<Key>(value: unknown, views: Map<Key, unknown>, key: Key): unknown {
   if (!isContainer(value)) return value;
   const { view } = createDraft(value);
@@ -317,7 +336,7 @@ function draftOf(value: unknown): Draft | undefined {
   return (value as { readonly [DRAFT]?: Draft } | null | undefined)?.[DRAFT];
 }
 
-/** Whether a value in a view still stands for the stored value that was in its place. */
+/** Whether `value` is still the original stored value or its proxy, and so has not been replaced. */
 function isKept(value: unknown, original: unknown): boolean {
   return value !== undefined && (draftOf(value)?.base ?? value) === original;
 }
@@ -326,13 +345,13 @@ function copyAt(value: unknown, path: Path, key: string | number): unknown {
   return jsonCopy(value, [...path, key].map(String));
 }
 
-/** The array index that a key stands for; Infinity if it is none. */
+/** Converts a property key to an array index, or returns Infinity if it is not one. */
 function indexOf(key: string | symbol): number {
   const index = typeof key === "string" ? Number(key) >>> 0 : 0;
   return String(index) === key ? index : Infinity;
 }
 
-/** A whole number from 0 to `most`, as the methods of arrays make it of their arguments. */
+/** Converts a value to a whole number from 0 to `most`, as array methods do with their arguments. */
 function clamp(value: number, most: number): number {
   return Math.min(Math.max(Math.trunc(value) || 0, 0), most);
 }

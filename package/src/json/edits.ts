@@ -12,7 +12,10 @@ import {
   withProperty,
 } from "./stored.ts";
 
-/** The way to a container from the outermost one: a text for each key of an object, and a number for each index of an array. */
+/**
+ * The path from the root to a nested object or array. A string selects an object's key, and a number selects an array's
+ * index.
+ */
 export type Path = readonly (string | number)[];
 
 /** A change of the container at a path: `set` and `delete` for objects, and `splice` for arrays. */
@@ -21,13 +24,19 @@ export type Edit =
   | readonly [type: "delete", path: Path, key: string]
   | readonly [type: "splice", path: Path, start: number, removed: number, inserted: unknown[]];
 
-/** The version of a stored value after edits that were computed from it. The new version shares their values. */
+/**
+ * Applies edits to the stored value that they were computed from, and returns the new version. The new version shares
+ * values with the edits.
+ */
 export function applyEdits<T extends Container>(root: T, edits: readonly Edit[]): T {
-  // An edit never turns an array into an object, or the reverse.
+  // The cast is safe because an edit never turns an array into an object, or the reverse.
   return edits.reduce<unknown>((version, edit) => applyBelow(version, edit, 0), root) as T;
 }
 
-/** The casts are safe because a draft of the same value has computed the path. */
+/**
+ * Applies an edit to the container at `depth` in its path. The casts are safe because a draft of this same value
+ * computed the path.
+ */
 function applyBelow(container: unknown, edit: Edit, depth: number): Container {
   const [array, object] = [container as StoredArray, container as StoredObject];
   const step = edit[1][depth];
