@@ -241,7 +241,7 @@ zookeeper:
     source: 3.9.4 and 3.8.0, measured
     quorate: keeps it
     matches: '\["sync","~/😀"\]'
-  - case: monitoring asks for figures of ZooKeeper's queues, caches, handshakes or JVM
+  - case: monitoring asks for stats of ZooKeeper's queues, caches, handshakes or JVM
     original: has them, and the extremes of `fsynctime` and `snapshottime`
     source: 3.9.4, measured
     quorate: omits them; `commit_count` grows on followers, too
