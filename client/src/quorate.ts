@@ -294,7 +294,7 @@ export class Quorate {
    * The call resolves once `work` returns without having lost the leadership. To step down, abort `options.signal`. The
    * next leader is elected when `work` has returned.
    * @throws the error of `work`, the abort reason of `options.signal`, or QuorateError `refused` or `closed`. An outage or a
-   *   lost leadership is no error: the client campaigns again.
+   *   lost leadership is not an error: the client campaigns again.
    * @example
    * await q.lead("mailer", async ({ signal }) => {
    *   while (!signal.aborted) await sendNextMail();
@@ -317,7 +317,7 @@ export class Quorate {
    * not repeated, unless you set `repeatInterrupted`. The key `NAME.schedule/last-run` records the last run.
    * @returns Resolves after `options.signal` aborts or {@link close} is called, once the current run has ended.
    * @throws the error of `work`; the other clients then continue with the next period. QuorateError `refused` if a node rejects
-   *   a request. An outage is no error: the client keeps trying.
+   *   a request. An outage is not an error: the client keeps trying.
    * @example
    * await q.every("cleanup", 60_000, ({ due }) => deleteCartsBefore(due));
    */

@@ -1,5 +1,6 @@
 /**
- * Write a protocol, simulate it under faults, check all runs of a small cluster, and judge the histories of clients.
+ * Write a protocol, simulate it under faults, model-check it on a small cluster, and check client histories for
+ * consistency.
  * @module quorate/lab
  */
 

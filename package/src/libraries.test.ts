@@ -1,4 +1,4 @@
-/** Faults that libraries of these protocols often have, tried on our public entry points. */
+/** Tests our public entry points for bugs that other libraries of these protocols often have. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
 /**
- * The pool for `mysql2` with which ORMs and other existing code run within `transactions.run`.
+ * A `mysql2` pool that lets ORMs and other existing code run within `transactions.run`.
  * @module quorate/mysql2
  */
 

@@ -1,5 +1,5 @@
 /**
- * The pool for `pg` with which ORMs and other existing code run within `transactions.run`.
+ * A `pg` pool that lets ORMs and other existing code run within `transactions.run`.
  * @module quorate/pg
  */
 

@@ -1,5 +1,5 @@
 /**
- * Atomic transactions across databases, with or without the service `transactions`.
+ * Atomic transactions across databases, with or without the `transactions` service.
  * @module quorate/transactions
  */
 

@@ -6,18 +6,18 @@
  * the tree deeper.
  */
 
-/** A leaf is an array of items. */
+/** A sequence is either a leaf, which is a plain array of items, or a branch. */
 export type Sequence<T> = readonly T[] | Branch<T>;
 
 interface Branch<T> {
   /** Number of items in all leaves below this node. */
   readonly length: number;
-  /** The first of these items, which guides a {@link search}. */
+  /** The first item below this node. {@link search} uses it to choose a child. */
   readonly first: T;
   readonly children: readonly Sequence<T>[];
 }
 
-/** The most items in a leaf, and the most children of a branch. */
+/** The maximum number of items in a leaf, and of children in a branch. */
 export const WIDTH = 32;
 
 export function itemAt<T>(sequence: Sequence<T>, index: number): T | undefined {
@@ -30,7 +30,7 @@ export function itemAt<T>(sequence: Sequence<T>, index: number): T | undefined {
   return undefined;
 }
 
-/** The items from `start` to before `end`, appended to `items`. */
+/** Appends the items from `start` up to but not including `end` to `items`, and returns that array. */
 export function slice<T>(
   sequence: Sequence<T>,
   start: number = 0,
@@ -58,7 +58,10 @@ export function search<T>(sequence: Sequence<T>, isBefore: (item: T) => boolean)
   return lengthOf(children, at) + search(children[at]!, isBefore);
 }
 
-/** A new sequence in which `inserted` replaces `removed` items from `start` on. These must exist. */
+/**
+ * Returns a new sequence in which `inserted` replaces `removed` items, beginning at `start`. The removed items must
+ * exist.
+ */
 export function splice<T>(
   sequence: Sequence<T>,
   start: number,

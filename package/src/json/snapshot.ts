@@ -30,15 +30,15 @@ import {
   objectOf,
 } from "./stored.ts";
 
-/** Opens a container. It has a key and an order if it is the value of an object's entry. */
+/** A row that opens an array or object. It has a key and an order if that container is a property of an object. */
 type Opening = readonly [type: "array" | "object", key?: string, order?: number];
 type Row = Opening | readonly [type: "items", items: readonly unknown[]] | readonly [type: "end"];
 
 /** The usual size of a row, and the largest size of a piece. */
 const PIECE_BYTES = 64 << 10;
-/** The most items in a row. */
+/** The maximum number of items in a row. */
 const ROW_ITEMS = 512;
-/** What a number, or the punctuation around any other value, adds to a row at most. */
+/** Upper bound on the bytes that a number, or the punctuation around any other value, adds to a row. */
 const VALUE_BYTES = 24;
 
 export class JsonSource implements SnapshotSource {
@@ -110,7 +110,7 @@ export class JsonSink implements SnapshotSink {
       this.line = [];
       start = end + 1;
     }
-    // The bytes belong to the caller.
+    // Copy the incomplete line, because the caller may reuse its buffer.
     if (start < piece.length) this.line.push(new Uint8Array(piece.subarray(start)));
   }
 
@@ -144,8 +144,8 @@ export class JsonSink implements SnapshotSink {
 }
 
 /**
- * About the size of a value as JSON, but it stops counting above `limit`. A B-tree counts as infinite, so a row contains
- * only plain values, which `JSON.stringify` can write and which need no conversion after `JSON.parse`.
+ * Estimates a value's size as JSON, and stops counting above `limit`. A B-tree counts as infinite, so rows contain only
+ * plain values, which `JSON.stringify` can write and which need no conversion after `JSON.parse`.
  */
 function sizeOf(value: unknown, limit: number): number {
   if (!isContainer(value)) return VALUE_BYTES + (typeof value === "string" ? value.length : 0);
@@ -180,6 +180,6 @@ function parseRow(parts: readonly Uint8Array[]): Row {
     Array.isArray(row) &&
     (row[0] === "items" ? Array.isArray(row[1]) : /^(array|object|end)$/.test(String(row[0])));
   demand(isRow, "the snapshot contains something other than rows");
-  // Checksums have protected what is inside the row.
+  // We do not validate the row's contents, because checksums have protected them.
   return row as Row;
 }

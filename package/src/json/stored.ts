@@ -9,7 +9,7 @@
 
 import { isLeaf, itemAt, search, type Sequence, slice, splice, WIDTH } from "./sequence.ts";
 
-/** A stored array or object. Its items are JSON's primitives, or containers again. */
+/** A stored array or object. Its items are JSON primitives or further containers. */
 export type Container = StoredArray | StoredObject;
 export type StoredArray = readonly unknown[] | LargeArray;
 export type StoredObject = Readonly<Record<string, unknown>> | LargeObject;
@@ -79,7 +79,7 @@ export function asLarge(object: StoredObject): LargeObject {
   return new LargeObject(splice([], 0, 0, entries.toSorted(byKey)), entries.length);
 }
 
-/** The object with these entries, which is a plain one if they are few. */
+/** Builds an object from these entries. It is a plain object if there are few of them. */
 export function objectOf(entries: Sequence<Entry>, nextOrder: number): StoredObject {
   const large = new LargeObject(entries, nextOrder);
   return entries.length > WIDTH ? large : Object.fromEntries(propertiesOf(large));
@@ -112,7 +112,7 @@ export function withProperty(object: StoredObject, key: string, value: unknown):
   return objectOf(splice(entries, index, entry === undefined ? 0 : 1, inserted), nextOrder + 1);
 }
 
-/** Where a key is or belongs, and its entry if it has one. */
+/** Returns the index at which a key is or would be inserted, and its entry if it exists. */
 function find({ entries }: LargeObject, key: string): { index: number; entry: Entry | undefined } {
   const index = search(entries, (each) => each[0] < key);
   const entry = itemAt(entries, index);

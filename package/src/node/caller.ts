@@ -1,6 +1,7 @@
 /**
- * The commands of one instance that wait for their results. They go to the leader in their order, as one request at a
- * time, which is repeated until the instance's receipt in the replicated state has the answers.
+ * Tracks one instance's commands until they have results. The commands go to the leader in order, batched into one
+ * request at a time. A request is resent until its answers appear in this instance's receipt, the record of its last
+ * request in the replicated state.
  */
 
 import { randomUUID } from "node:crypto";
@@ -12,18 +13,18 @@ import type { Request } from "./forwarding.ts";
 import type { Receipt } from "./json-machine.ts";
 import { BATCH_BYTES, COMMAND_BYTES } from "./runner.ts";
 
-/** The most commands in a request. */
+/** The maximum number of commands in a request. */
 const BATCH_CALLS = 1000;
-/** Time for which a command waits to be sent, and for which a request waits for its answers. */
+/** How long a command may wait to be sent, and how long a request may wait for its answers. */
 const TIMEOUT_MS = 10_000;
-/** Time after which a request is first sent again. It doubles with each repetition. */
+/** Delay before a request is first resent. It doubles with each retry. */
 const RESEND_MS = 200;
 const STOPPED = "the node has stopped";
 
 export interface CallerLinks {
   /** This instance's receipt in the committed state. */
   readonly receipt: () => Receipt | undefined;
-  /** Passes a request to whoever runs it. Returns false if no leader is known. */
+  /** Sends a request to the leader, which may be this instance. Returns false if no leader is known. */
   readonly send: (request: Pick<Request, "id" | "after" | "commands">) => boolean;
 }
 
@@ -35,12 +36,15 @@ interface Call {
   readonly reject: (error: unknown) => void;
 }
 
-/** The request that is under way. It consists of the first calls. */
+/** The request that is in flight. It contains the commands of the oldest calls. */
 interface Current {
   readonly id: string;
   readonly commands: readonly string[];
   readonly deadlineMs: number;
-  /** The `after` of the copy that was last sent. Undefined if none was sent, so that the commands cannot have run. */
+  /**
+   * The `after` value with which the request was last sent. It is undefined if the request was never sent, in which
+   * case its commands cannot have run.
+   */
   after: string | undefined;
   resendMs: number;
 }
@@ -70,7 +74,10 @@ export class Caller {
     });
   }
 
-  /** Looks at the receipt and the calls soon. The calls of one turn of the event loop then share a request. */
+  /**
+   * Schedules a check of the receipt and the pending calls. Deferring it lets calls made in the same tick share one
+   * request.
+   */
   wake(): void {
     if (this.isUpdateDue) return;
     this.isUpdateDue = true;
@@ -80,7 +87,7 @@ export class Caller {
     });
   }
 
-  /** Sends the current request again, as after a change of the leader. */
+  /** Sends the current request again, for example after a leader change. */
   resend(): void {
     const { current } = this;
     if (current === undefined || this.settle(current)) return this.wake();
@@ -94,7 +101,7 @@ export class Caller {
     if (this.links.send({ id, after, commands })) current.after = after;
   }
 
-  /** Fails all calls that wait, and all later ones. */
+  /** Fails all pending and future calls. */
   close(): void {
     this.isClosed = true;
     const { current } = this;
@@ -106,7 +113,8 @@ export class Caller {
     const { current, calls } = this;
     if (current !== undefined) {
       if (this.settle(current)) return this.wake();
-      // An older request of this instance has taken effect, or the instance has caught up. The copies sent so far can never run.
+      // The receipt has changed since we sent the request, because an older request took effect or this instance caught
+      // up. What we sent can then never run, so send it again.
       if (current.after !== undefined && current.after !== (this.links.receipt()?.id ?? ""))
         this.resend();
       return;
@@ -142,20 +150,26 @@ export class Caller {
     this.wake();
   }
 
-  /** Answers the calls if the receipt is for this request. Commands that the runner has left over go into the next one. */
+  /**
+   * Resolves the calls if the receipt answers this request. Commands that the runner did not get to go into the next
+   * request.
+   */
   private settle(current: Current): boolean {
     const receipt = this.links.receipt();
     if (receipt?.request !== current.id) return false;
     for (const [at, { resolve, reject }] of this.end(receipt.answers.length).entries()) {
       const answer = receipt.answers[at]!;
       if ("error" in answer) reject(new QuorateError("refused", answer.error));
-      // The receipt is part of the replicated state, which the application must not change.
+      // Copy the result, because the receipt is part of the replicated state, which the application must not change.
       else resolve(jsonCopy(answer.result, []));
     }
     return true;
   }
 
-  /** A request that was sent may still take effect, but not after a later one, whose execution replaces the receipt. */
+  /**
+   * Fails the calls of the current request. If it was sent, it may still take effect, but never after a later request,
+   * because that one replaces the receipt.
+   */
   private giveUp({ commands, after }: Current, code: QuorateError["code"], reason: string): void {
     const outcome = after === undefined ? "never" : "unknown";
     for (const { reject } of this.end(commands.length))

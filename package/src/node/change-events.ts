@@ -8,11 +8,12 @@ import type { MachineEvent, Root } from "./json-machine.ts";
 import { type CheckedMachine, readState } from "./machine.ts";
 
 /**
- * One change of the state. A `path` has a text for each key of an object, and a number for each index of an array.
+ * One change to the state. In a `path`, a string selects an object's key and a number selects an array's index.
  *
- * - `set` and `delete`: the property at `path` has a new value, or is gone.
- * - `splice`: in the array at `path`, `inserted` replaces `removed` elements from `start` on.
- * - `reset`: the whole state is new, because it was created, migrated, or loaded from a snapshot. Read what you need again.
+ * - `set` and `delete`: the property at `path` has a new value, or was removed.
+ * - `splice`: in the array at `path`, `inserted` replaces `removed` elements, beginning at `start`.
+ * - `reset`: the whole state is new, because it was created, migrated, or loaded from a snapshot. Read what you need
+ *   again.
  */
 export type StateChange =
   | { readonly type: "set"; readonly path: readonly (string | number)[]; readonly value: unknown }
@@ -28,7 +29,7 @@ export type StateChange =
 
 /** What one command has changed. */
 export interface ChangeEvent<State> {
-  /** The changes in their order: each path refers to the state after the changes before it. */
+  /** The changes, in order. Each path refers to the state after the preceding changes. */
   readonly changes: readonly StateChange[];
   /**
    * Returns a copy of the state as it was right after these changes, or of the part that `select` chooses. It is synchronous.
@@ -61,13 +62,17 @@ export class ChangeListeners {
     if (event.type !== "accepted" || this.listeners.size === 0) return;
     for (const [at, edits] of event.proposal.edits.entries()) {
       if (edits.length === 0) continue;
-      // Edits of a state in another format would mean nothing to this instance's code.
+      // If the state had another version's format, its edits would mean nothing to this instance's code, so report a
+      // reset instead.
       const isCurrent = event.roots[at]!.version === this.machine.version;
       this.emit(event.roots[at + 1]!, isCurrent ? edits : undefined);
     }
   }
 
-  /** @param edits - Undefined for a reset. */
+  /**
+   * Calls the listeners.
+   * @param edits - The edits to report, or undefined for a reset.
+   */
   private emit(root: Root, edits: readonly Edit[] | undefined): void {
     if (root.version > this.machine.version) return;
     const read = (select?: (state: unknown) => unknown) => readState(this.machine, root, select);
@@ -78,7 +83,10 @@ export class ChangeListeners {
   }
 }
 
-/** The paths of edits begin with the key `state` of the root. Their values are copied, because they are part of the state. */
+/**
+ * Converts an edit into a public change. It drops the leading `state` key from the path, and copies the values because
+ * they are part of the state.
+ */
 function changeOf(edit: Edit): StateChange {
   const path = edit[1].slice(1);
   if (edit[0] === "delete") return { type: "delete", path: [...path, edit[2]] };

@@ -14,9 +14,9 @@ import { ownAddress } from "@quorate/testkit/addresses";
 const NAMES = ["n1", "n2", "n3"] as const;
 const SOME = 20;
 
-/** The copies of a service in processes of their own. */
+/** The instances of a service, each in its own process. */
 class Copies {
-  /** All tickets that they have printed. */
+  /** The tickets that each instance has printed. */
   readonly tickets = new Map<string, number[]>(NAMES.map((name) => [name, []]));
   private readonly directory: string;
   private readonly cluster: string;
@@ -28,7 +28,9 @@ class Copies {
     this.cluster = JSON.stringify(Object.fromEntries(addresses));
   }
 
-  /** @param step - Difference between tickets: stands for the release of the code. */
+  /**
+   * @param step - The difference between consecutive tickets. It stands in for the version of the application's code.
+   */
   start(name: string, step: number): void {
     const program = fileURLToPath(new URL("copy.fixture.js", import.meta.url));
     const args = [program, name, path.join(this.directory, name), this.cluster, String(step)];
@@ -47,7 +49,7 @@ class Copies {
     await ended;
   }
 
-  /** Waits until these copies have further tickets. */
+  /** Waits until the named instances have printed more tickets. */
   async work(...names: readonly string[]): Promise<void> {
     for (const name of names) {
       const tickets = this.tickets.get(name)!;

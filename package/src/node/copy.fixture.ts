@@ -1,11 +1,14 @@
-/** A copy of a service that hands out tickets: `node copy.fixture.js NAME DATA_DIR CLUSTER STEP`. Prints each ticket that it gets. */
+/**
+ * One instance of a service that hands out tickets: `node copy.fixture.js NAME DATA_DIR CLUSTER STEP`. It prints each
+ * ticket that it gets.
+ */
 
 import { setTimeout as pause } from "node:timers/promises";
 
 import { Node } from "./index.ts";
 
 const [name = "", dataDir = "", cluster = "", step = ""] = process.argv.slice(2);
-// Created by the test.
+// The cast is safe because the test created this JSON.
 const members = JSON.parse(cluster) as Readonly<Record<string, string>>;
 const [host] = members[name]!.split(":");
 const node = new Node({

@@ -1,4 +1,6 @@
-/** Shared documents within the application's own HTTP server, on a node that runs in its thread. */
+/**
+ * Serves shared documents from the application's own HTTP server, using a node that runs in the application's thread.
+ */
 
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -12,17 +14,17 @@ import { QuorateError } from "../index.ts";
 import { Embedded, type NodeOptions } from "./embedded.ts";
 
 export interface DocumentsOptions extends Hooks, Omit<NodeOptions, "name" | "services"> {
-  /** The name of this copy, one of those in `cluster`. Default `n1`. */
+  /** This instance's name, which must be one of those in `cluster`. Default `n1`. */
   readonly name?: string;
 }
 
 const OPTIONS = ["name", "dataDir", "cluster", "flags", "onFatal"];
 const HOOKS = ["authenticate", "load", "change", "stateless"];
 
-/** Serves shared documents within the HTTP server of the application. */
+/** Serves shared documents from your application's HTTP server. */
 export class Documents {
   private readonly node: Embedded;
-  /** Set by the start, and again when the service restarts after a failure. */
+  /** The document server. It is set at startup, and again when the service restarts after a failure. */
   private server!: DocumentServer;
   /** The functions that undo each {@link mount}. */
   private readonly unmounts: (() => void)[] = [];
@@ -47,13 +49,13 @@ export class Documents {
   }
 
   /**
-   * Serves WebSocket clients at a path of a server: hocuspocus at `path`, y-websocket at `path/NAME`. Other paths are left to
-   * the server's other listeners.
+   * Serves WebSocket clients at a path on your server. Hocuspocus clients connect to `path`, and y-websocket clients to
+   * `path/NAME`. Other paths are left to the server's other listeners.
    * @example
    * documents.mount(app.listen(3000));
    */
   mount(server: Pick<Server, "on" | "off" | "listenerCount">, path: string = "/documents"): void {
-    // An application of Express or Koa takes listeners too, but gets no connections.
+    // Reject an Express or Koa app passed by mistake. It also accepts listeners, but never receives connections.
     if (!("on" in server && "close" in server)) {
       throw new TypeError("mount needs an HTTP server, such as the result of app.listen()");
     }
@@ -64,7 +66,7 @@ export class Documents {
       const { url = "/" } = request;
       const rest = url.slice(start.length);
       if (url.startsWith(start) && /^($|[/?])/.test(rest)) {
-        // An HTTP server passes a `Socket`.
+        // The cast is safe because an HTTP server always passes a `Socket`.
         this.server.upgrade(rest, request, socket as Socket, head);
       } else if (server.listenerCount("upgrade") === 1) {
         socket.on("error", () => {}).end(NOT_FOUND, () => socket.destroy());
@@ -75,9 +77,9 @@ export class Documents {
   }
 
   /**
-   * A handler for the plain requests of clients, under the rules for WebSocket clients. It must come before a parser that takes
-   * bodies of any type.
-   * @param path - The part of `request.url` before the slash and the name. Express removes that of `use` itself.
+   * Returns a handler for clients' plain HTTP requests, with the same access rules as for WebSocket clients. Install it
+   * before any body parser that accepts all content types.
+   * @param path - The part of `request.url` before `/NAME`. Omit it with Express, which strips the path given to `use`.
    * @example
    * app.use("/documents", documents.handler());
    */
@@ -92,7 +94,7 @@ export class Documents {
   }
 
   /**
-   * Reads and changes any document, without `authenticate`.
+   * Gives your server code access to read and change any document, bypassing `authenticate`.
    * @param user - The author of the edits.
    * @example
    * await documents.content("importer").apply("notes", update);
@@ -104,7 +106,7 @@ export class Documents {
   }
 
   /**
-   * Keeps the current content as a version with a label.
+   * Saves a document's current content as a labelled version.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
    *   have been kept, or may still be. `refused` if there is no such document, or a limit is reached.
    * @example
@@ -116,7 +118,7 @@ export class Documents {
   }
 
   /**
-   * Gives a document the content of a version. Clients receive the change as an ordinary edit.
+   * Restores a document to the content of an earlier version. Clients receive the change as an ordinary edit.
    * @param timeMs - Identifies the version: its `timeMs` in `versions`.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
    *   have been restored, or may still be. `refused` if there is no such version.
@@ -129,7 +131,7 @@ export class Documents {
   }
 
   /**
-   * Empties a document, also in the copies that clients hold, and removes its versions.
+   * Empties a document, including the replicas that clients hold, and removes its versions.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the document may
    *   have been deleted, or may still be. `refused` if there is no such document.
    * @example
@@ -141,8 +143,8 @@ export class Documents {
   }
 
   /**
-   * Sends a stateless message to the clients of a document, on all nodes.
-   * @throws Error beyond 2^20 characters
+   * Sends a stateless message to a document's clients, on all nodes.
+   * @throws Error if the payload is longer than 2^20 characters.
    * @example
    * documents.broadcast("notes", "published");
    */
@@ -152,8 +154,9 @@ export class Documents {
   }
 
   /**
-   * Ends the connections of a user on all nodes. Once it has resolved, no edit of them is stored. Clients connect again,
-   * and `authenticate` decides anew; without that hook, the user's earlier tokens are refused.
+   * Closes a user's connections on all nodes. Once the call has resolved, no further edit from those connections is
+   * stored. The clients then reconnect, and `authenticate` decides again. Without that hook, the user's earlier tokens
+   * are refused.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the connections may
    *   have been ended, or may still be. It is safe to call again.
    * @example
@@ -166,7 +169,8 @@ export class Documents {
   }
 
   /**
-   * `host:port` of the node's own `http` port, for `quorate status` and `quorate documents`, or of its `peer` port.
+   * Returns the `host:port` of one of the node's own ports: `http`, for `quorate status` and `quorate documents`, or
+   * `peer`.
    * @example
    * console.log(`quorate status --endpoints ${documents.address("http")}`);
    */
@@ -175,7 +179,8 @@ export class Documents {
   }
 
   /**
-   * Stores running edits and delivers pending changes within `graceMs`, disconnects the clients, and stops the node.
+   * Stops the node. It first spends up to `graceMs` storing edits in progress and delivering pending changes, and then
+   * disconnects the clients.
    * @throws the error of a service or file that cannot be closed. The node stops all the same, and acknowledged writes stay
    *   stored.
    * @example
@@ -189,7 +194,7 @@ export class Documents {
 
 const NOT_FOUND = "HTTP/1.1 404 Not Found\r\nConnection: close\r\n\r\n";
 
-/** A misspelled `authenticate` would open all documents to every client. */
+/** Rejects unknown options, because a misspelled `authenticate` would open all documents to every client. */
 function checkOptions(options: DocumentsOptions): void {
   for (const [name, value] of Object.entries(options)) {
     if (OPTIONS.includes(name)) continue;

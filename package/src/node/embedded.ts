@@ -13,11 +13,14 @@ import {
 import { QuorateError } from "../index.ts";
 
 export interface NodeOptions {
-  /** The name of this copy, one of those in `cluster`. */
+  /** This instance's name, which must be one of those in `cluster`. */
   readonly name: string;
-  /** Directory for the data, of this node only. */
+  /** Directory for this node's data. No other node may use it. */
   readonly dataDir: string;
-  /** The copies that found the cluster, the same on each: `{ n1: "10.0.0.1:7001", … }`. Default: this node alone. */
+  /**
+   * The names and addresses of the instances that found the cluster, such as `{ n1: "10.0.0.1:7001", … }`. It must be
+   * the same on each of them. By default, this node runs alone.
+   */
   readonly cluster?: Readonly<Record<string, string>>;
   /** Services for clients, as in `quorate serve --services`. Default `etcd`, which `Node.connect` uses. */
   readonly services?: readonly string[];
@@ -30,9 +33,9 @@ export interface NodeOptions {
   readonly onFatal?: (error: unknown) => void;
 }
 
-/** What the program adds to the node. */
+/** Hooks with which `Node` and `Documents` extend the embedded node. */
 interface Additions extends Pick<RunningNodeOptions, "ownServices"> {
-  /** `onError` stops the node and reports the error to the application. */
+  /** Called before the node starts. The `onError` function stops the node and reports the error to the application. */
   readonly beforeStart?: (node: RunningNode, onError: (error: unknown) => void) => void;
   /** Called when the node has stopped or failed, perhaps more than once. */
   readonly afterStop?: () => Promise<void>;
@@ -40,12 +43,12 @@ interface Additions extends Pick<RunningNodeOptions, "ownServices"> {
 
 export class Embedded {
   readonly settings: CompleteSettings;
-  /** Empty before the node serves. */
+  /** The node's addresses, by port name. It is empty until the node is serving. */
   private addresses: Readonly<Record<string, string>> = {};
   started: Promise<void> | undefined;
   private readonly onFatal: (error: unknown) => void;
   private readonly stopping = new AbortController();
-  /** Undefined until the cluster has accepted the node. */
+  /** The running node, or undefined until the cluster has accepted it. */
   private node: RunningNode | undefined;
   private afterStop: Additions["afterStop"];
 
@@ -58,10 +61,10 @@ export class Embedded {
         dataDir,
         services: services.join(","),
         logLevel: "warn",
-        // Instances of an application come and go, often without their disks.
+        // Always allow rejoining, because an application's instances come and go, often without their disks.
         rejoin: true,
         ...(cluster !== undefined && { cluster: members.join(",") }),
-        // Alone, a node needs no known ports.
+        // A node that runs alone needs no fixed ports, so let the operating system choose them.
         ...(cluster === undefined && !flags?.["cluster"] && !flags?.["join"] && { portBase: 0 }),
         ...flags,
       },
@@ -74,7 +77,7 @@ export class Embedded {
     return this.started;
   }
 
-  /** @throws RangeError */
+  /** @throws RangeError if the node has no such port, or has not started. */
   address(port: string): string {
     const address = this.addresses[port];
     if (address === undefined)
@@ -108,7 +111,10 @@ export class Embedded {
     });
   }
 
-  /** Closes the ports, so that clients go to other nodes. A start that fails reports its error itself. */
+  /**
+   * Handles a fatal error: stops the node, so that clients go to other nodes, and calls `onFatal`. If the start has
+   * failed, `start` reports the error instead.
+   */
   private async fail(settings: CompleteSettings, error: unknown): Promise<void> {
     const [start] = await Promise.allSettled([this.started]);
     if (start.status === "rejected") return;

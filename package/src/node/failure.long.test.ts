@@ -1,4 +1,4 @@
-/** An embedded node whose disk fails. An uncaught error would fail these tests. */
+/** Tests an embedded node whose disk fails. An uncaught error would fail these tests. */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -12,7 +12,9 @@ import { Documents, Node } from "./index.ts";
 
 const flags = { logLevel: "silent" };
 
-/** Each starts a node without `onFatal`, and returns a function that writes to its log. */
+/**
+ * The ways to embed a node. Each function starts one without `onFatal`, and returns a function that writes to its log.
+ */
 const STARTS: Record<string, (t: TestContext, dataDir: string) => Promise<() => Promise<unknown>>> =
   {
     async Node(t, dataDir) {

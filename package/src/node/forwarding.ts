@@ -1,4 +1,7 @@
-/** Carries requests to the leader, over the connections that the nodes have anyway. One process serves all machines of a node. */
+/**
+ * Forwards requests to the leader over the existing connections between nodes. One relay process serves all of a node's
+ * state machines.
+ */
 
 import {
   type Codec,
@@ -18,23 +21,24 @@ import type { RunningNode } from "@quorate/server";
 /** Commands of one instance, to be executed in their order. */
 export interface Request {
   readonly id: string;
-  /** The name of the instance. */
+  /** The name of the instance that sent the request. */
   readonly from: string;
   /**
-   * The id in that instance's receipt when it made the request; empty if it had none. A request is executed only while the
-   * receipt is still that one. Its execution replaces the receipt, so it happens at most once, however often it is sent.
+   * The id of the sender's receipt when it made the request, or empty if it had none. A request is executed only while
+   * the receipt still has this id. Executing it replaces the receipt, so it runs at most once, however often it is
+   * sent.
    */
   readonly after: string;
-  /** Identifies the instance's code. */
+  /** A hash of the sender's code, so that the leader can tell whether it runs the same `apply`. */
   readonly release: string;
-  /** The commands as JSON; empty for `undefined`. */
+  /** The commands as JSON. An empty string stands for `undefined`. */
   readonly commands: readonly string[];
 }
 
-/** Messages may be lost or repeated. */
+/** The messages between instances. They may be lost or duplicated. */
 export type Message =
   | { readonly type: "run"; readonly machine: string; readonly request: Request }
-  /** The leader has other code than the request needs. */
+  /** The leader runs different code than the sender, so the sender must run the request itself. */
   | { readonly type: "declined"; readonly machine: string; readonly id: string };
 
 export type Send = (to: NodeId, message: Message) => void;
@@ -46,7 +50,9 @@ type Words = VocabularyOf<{
   Output: Message;
 }>;
 
-/** The id of the process on every node. It lies between those of the services and those of the machines. */
+/**
+ * The relay process's id on every node. It lies between the ids of services and those of the application's machines.
+ */
 const PROCESS_ID = 99;
 
 const messages: Codec<Message> = union<Message>({
@@ -86,7 +92,7 @@ class Relay implements Process<Words> {
   }
 }
 
-/** Adds the process to a node that has not started. */
+/** Adds the relay process to a node that has not started yet, and returns a function that sends messages through it. */
 export function hostForwarding(
   node: RunningNode,
   onError: (error: unknown) => void,

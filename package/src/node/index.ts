@@ -1,5 +1,6 @@
 /**
- * A node within your program, which replicates a state machine of your own, and the service `documents` within your HTTP server.
+ * Embeds a node in your program, to replicate your own state machine or to serve shared documents from your HTTP
+ * server.
  * @module quorate/node
  */
 

@@ -11,7 +11,7 @@ import { type Machine, Node, type StateChange } from "./index.ts";
 
 const NAMES = ["n1", "n2", "n3"] as const;
 
-/** Returns a function that starts one of the instances, with the data that it has. */
+/** Returns a function that starts one of the instances, keeping any data from its earlier runs. */
 function clusterFor(t: TestContext) {
   const directory = temporaryDirectory(t);
   const cluster = Object.fromEntries(NAMES.map((name) => [name, `${ownAddress()}:7001`]));

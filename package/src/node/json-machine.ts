@@ -10,23 +10,26 @@ import type { CommandCodec, Machine } from "../consensus/machine.ts";
 import { applyEdits, type Edit } from "../json/edits.ts";
 import { JsonSink, JsonSource } from "../json/snapshot.ts";
 
-/** The value that edits apply to. It is a type and no interface, so that it counts as a stored object. */
+/**
+ * The value that edits apply to. It is declared as a type rather than an interface, so that it is assignable to
+ * `StoredObject`.
+ */
 export type Root = {
   /** The version of the state's format; 0 before the first command. */
   version: number;
   state?: unknown;
 };
 
-/** What `apply` has returned, or the message of what it has thrown. */
+/** The value that `apply` returned, or the message of the error that it threw. */
 export type Answer = { readonly result?: unknown } | { readonly error: string };
 
-/** Records the last request of an instance that has taken effect. */
+/** Records an instance's last request that has taken effect, together with its answers. */
 export interface Receipt {
   /** The id of the proposal that has executed the request. */
   readonly id: string;
   /** The id of the request. */
   readonly request: string;
-  /** One for each command that was executed. These may be only the first commands of the request. */
+  /** One answer for each executed command. The runner may have executed only the request's first commands. */
   readonly answers: readonly Answer[];
 }
 
@@ -35,18 +38,18 @@ export interface Proposal extends Receipt {
   readonly parent: string;
   /** The name of the instance that has made the request. */
   readonly from: string;
-  /** Whether that instance has run the commands itself, because the leader has other code. */
+  /** Whether that instance ran the commands itself, as a "guest", because the leader runs different code. */
   readonly isGuest: boolean;
   /** The edits of each command. */
   readonly edits: readonly (readonly Edit[])[];
 }
 
-/** One version of all that is replicated. It never changes. */
+/** One immutable version of the replicated data: the state and the receipts. */
 export interface Head {
   /** The id of the last accepted proposal. */
   readonly id: string;
   readonly root: Root;
-  /** The receipts by the names of the instances. */
+  /** Each instance's receipt, by instance name. */
   readonly receipts: ReadonlyMap<string, Receipt>;
 }
 
@@ -62,7 +65,7 @@ const proposals: CommandCodec<string> = {
   decode: (bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(),
 };
 
-/** The result of a proposal is whether it was accepted. */
+/** The state machine that applies proposals. A proposal's result is whether it was accepted. */
 export class JsonMachine implements Machine<string, boolean> {
   readonly codec: CommandCodec<string> = proposals;
   /** A head never changes, so proposals can be applied while its snapshot is written. */
@@ -76,7 +79,7 @@ export class JsonMachine implements Machine<string, boolean> {
 
   apply(json: string): boolean {
     if (!json.startsWith("{")) throw new Error("its log has the format of an earlier release");
-    // Only a `Runner` submits commands.
+    // The cast is safe because only a `Runner` submits commands.
     const proposal = JSON.parse(json) as Proposal;
     if (proposal.parent !== this.head.id) {
       this.onEvent({ type: "rejected", proposal });
@@ -100,14 +103,17 @@ export class JsonMachine implements Machine<string, boolean> {
     const sink = new JsonSink();
     for await (const piece of pieces) sink.write(piece);
     sink.finish();
-    // The sink has read what `snapshot` has written.
+    // The cast is safe because the sink has read what `snapshot` wrote.
     const { id, root, receipts } = sink.value as Snapshot;
     this.head = { id, root, receipts: new Map(JSON.parse(receipts) as [string, Receipt][]) };
     this.onEvent({ type: "restored" });
   }
 }
 
-/** A head as a stored value. The receipts are JSON, because they hold plain values and not stored ones. */
+/**
+ * A {@link Head} in the form of a stored value, for snapshots. The receipts are a JSON string, because they hold plain
+ * values instead of stored ones.
+ */
 type Snapshot = { readonly id: string; readonly root: Root; readonly receipts: string };
 
 function* piecesOf(source: JsonSource): Generator<Uint8Array> {

@@ -33,7 +33,7 @@ test("an embedded instance that returns with an empty directory rejoins by itsel
     return until(async () => (await instance.content().text("letter")) === "Dear Bob");
   };
 
-  // One after the other, because a start must not wait for the other instances.
+  // Start the instances one at a time, to check that a start does not wait for the others.
   for (const name of NAMES) await start(name);
   const letter = new Doc({ client: 1 });
   letter.root("text", SharedText).insert(0, "Dear Bob");

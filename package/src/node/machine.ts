@@ -1,4 +1,4 @@
-/** The state machine of an application, and how its functions are run. */
+/** The state machine that an application passes to `replicate`, and helpers that run its functions. */
 
 import { QuorateError } from "@quorate/client";
 import { jsonCopy } from "@quorate/kernel";
@@ -9,9 +9,12 @@ import { createDraft } from "../json/draft.ts";
 import { toJson } from "../json/stored.ts";
 import type { Root } from "./json-machine.ts";
 
-/** State, commands and results consist of plain objects, arrays, strings, finite numbers, booleans and null. */
+/**
+ * A state machine to replicate. Its state, commands and results may contain only plain objects, arrays, strings, finite
+ * numbers, booleans and null.
+ */
 export interface Machine<State, Command, Result> {
-  /** The state before the first command, which stores it. An object or an array. */
+  /** The initial state, which must be an object or an array. It is stored together with the first command. */
   readonly initial: State;
   /**
    * Changes the state and returns the result of a command, synchronously. If it throws, the command is refused and changes
@@ -22,27 +25,34 @@ export interface Machine<State, Command, Result> {
    */
   readonly apply: (state: State, command: Command) => Result;
   /**
-   * Version of the state's format, from 1 (the default). Raise it if older code must not use the state: after the first
-   * command with it, nodes with a lower one go on replicating, but refuse their own commands and reads.
+   * Version of the state's format, starting at 1 (the default). Raise it if older code must not use the state. After
+   * the first command with the new version, nodes with a lower version keep replicating, but refuse their own commands
+   * and reads.
    */
   readonly version?: number;
   /**
-   * Returns the state in the current format, given that of the lower version `from` as a proxy. By default it stays the same.
-   * Like a command it can write at most 15 MiB, so change a larger state in place.
+   * Converts the state from the older version `from` to the current format. It receives the old state as a proxy, and
+   * returns the new one. By default the state stays the same. Like a command, it can write at most 15 MiB, so change a
+   * larger state in place.
    * @example
    * migrate: (state, from) => (from === 1 ? { total: state.sum } : state)
    */
   readonly migrate?: (state: unknown, from: number) => State;
 }
 
-/** A machine with its defaults. Only the public interface knows the types of its values. */
+/**
+ * A machine with its defaults filled in. Its values are untyped, because only the public interface knows their types.
+ */
 export type CheckedMachine = Required<Machine<unknown, unknown, unknown>>;
 
-/** Returns a machine with its defaults. @throws TypeError that names the wrong property. */
+/**
+ * Validates a machine and fills in its defaults.
+ * @throws TypeError that names the invalid property.
+ */
 export function checkedMachine<State, Command, Result>(
   machine: Machine<State, Command, Result>,
 ): CheckedMachine {
-  // The functions only get states and commands that have come from the same machine.
+  // The cast is safe because the functions only receive states and commands of this same machine.
   const {
     initial,
     apply,
@@ -60,7 +70,10 @@ export function checkedMachine<State, Command, Result>(
   return { initial: stateCopy(initial, "initial"), apply, version, migrate };
 }
 
-/** Gives a draft the version of a machine, and returns its state. @throws Error if that is not possible. */
+/**
+ * Initializes or migrates a draft of the root to the machine's version, and returns its state.
+ * @throws Error if the state is newer than the code, or if the migration fails.
+ */
 export function upgraded(root: Root, machine: CheckedMachine): unknown {
   const { initial, version, migrate } = machine;
   const from = root.version;
@@ -84,10 +97,10 @@ export function readState(
   root: Root,
   select?: (state: unknown) => unknown,
 ): unknown {
-  // Only functions of the application need a draft, which is slower to copy.
+  // Skip the draft if neither `select` nor `migrate` has to run, because copying through a draft is slower.
   if (select === undefined && root.version === machine.version) return toJson(root.state);
   try {
-    // The view has the properties of its base.
+    // The cast is safe because the proxy has the same properties as `root`.
     const state = upgraded(createDraft(root).view as Root, machine);
     return resultCopy(select === undefined ? state : select(state));
   } catch (error) {
@@ -99,9 +112,12 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** A copy of what a function of the application has returned. @throws TypeError if it is not JSON. */
+/**
+ * Copies a value that one of the application's functions has returned.
+ * @throws TypeError if it is not JSON.
+ */
 export function resultCopy<T>(result: T, name: string = "result"): T {
-  // A promise is refused below; its rejection must not end the process.
+  // `jsonCopy` refuses a promise below. Handle its rejection here, so that it cannot crash the process.
   if (types.isPromise(result)) result.catch(() => {});
   return jsonCopy(result, [name]);
 }

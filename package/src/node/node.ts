@@ -1,4 +1,4 @@
-/** A node that runs within a service, so that the copies of the service are the cluster. */
+/** A node that runs inside an application, so that the application's instances form the cluster. */
 
 import { createHash } from "node:crypto";
 
@@ -14,7 +14,7 @@ import { Replication, type ReplicationOptions } from "./replication.ts";
 /** A state machine that all nodes replicate. */
 export interface Replicated<State, Command, Result> {
   /**
-   * Applies a command once, after the earlier commands of this instance. Resolves to its result when a majority has stored
+   * Applies a command once, after this instance's earlier commands. Resolves to its result when a majority has stored
    * its changes. It is about equally fast on every instance.
    * @throws TypeError if JSON does not preserve the command
    * @throws QuorateError `refused` if `apply` has thrown, which changes nothing; `unavailable` after 10 s without a majority; or
@@ -24,29 +24,30 @@ export interface Replicated<State, Command, Result> {
    */
   readonly execute: (command: Command) => Promise<Result>;
   /**
-   * A copy of the state, with the effects of all commands with a known result. `select` chooses the part to be copied.
+   * Returns a copy of the state, which reflects every command whose result is already known. Pass `select` to copy only
+   * a part of it.
    * @throws QuorateError `unavailable` without a majority, or `refused` if `select` has thrown or the state has a higher version
    * @example
    * const total = await counter.read((state) => state.total);
    */
   readonly read: { (): Promise<State>; <Part>(select: (state: State) => Part): Promise<Part> };
   /**
-   * Calls `listener` after each command that has changed the state, whichever instance has executed it, in the order of the
-   * commands. Returns a function that removes the listener. If a listener throws or rejects, the error is printed.
+   * Calls `listener` after each command that changes the state, in command order, whichever instance executed it.
+   * Returns a function that removes the listener. If a listener throws or rejects, the error is printed.
    * @example
    * seats.on("change", ({ changes }) => console.log(changes)); // [{ type: "set", path: ["12A"], value: "Ada" }]
    */
   readonly on: (event: "change", listener: (event: ChangeEvent<State>) => unknown) => () => void;
 }
 
-/** Ids of groups for machines of applications; lower ones belong to services. */
+/** The first group id for an application's machines. Lower ids belong to services. */
 const FIRST_ID = 100;
 const IDS = 900;
 
-/** A node within this program. The copies of the program are the cluster. */
+/** A node that runs inside your program. The program's instances form the cluster. */
 export class Node {
   private readonly node: Embedded;
-  /** The machines by the ids of their groups. */
+  /** The registered machines, by group id. */
   private readonly machines = new Map<number, ReplicationOptions>();
   /** The running machines by their names. It is empty until the cluster has accepted the node. */
   private readonly running = new Map<string, Replication>();
@@ -61,7 +62,7 @@ export class Node {
   }
 
   /**
-   * Replicates a state machine under a name. Call it before {@link start}, on all nodes alike.
+   * Replicates a state machine under a name. Call it before {@link start}, and in the same way on every node.
    * @throws TypeError that names the wrong property of the machine
    * @throws RangeError after the start, or if the name collides with that of another machine
    * @example
@@ -94,13 +95,13 @@ export class Node {
         return listeners.add(listener);
       },
     };
-    // All states and results come from the functions of `machine`.
+    // The cast is safe because all states and results come from `machine`'s own functions.
     return replicated as Replicated<State, Command, Result>;
   }
 
   /**
-   * Resolves when the node serves. A new cluster serves when most of its nodes have started. With the flag `join`, the
-   * node first waits for `quorate members add`.
+   * Starts the node, and resolves once it is serving. A new cluster serves when a majority of its nodes has started.
+   * With the `join` flag, the node first waits for `quorate members add`.
    * @throws the error of a port or data directory that cannot be used, or of a cluster that refuses this node.
    * @example
    * await node.start();
@@ -122,7 +123,7 @@ export class Node {
   }
 
   /**
-   * `host:port` of a port of this node, by its name: `etcd`, `http`, `peer`.
+   * Returns the `host:port` of one of this node's ports: `etcd`, `http` or `peer`.
    * @example
    * await fetch(`http://${node.address("http")}/health`);
    */
@@ -131,7 +132,7 @@ export class Node {
   }
 
   /**
-   * A client of this node, for keys, locks and leaders.
+   * Returns a client that is connected to this node, for keys, locks and leader election.
    * @example
    * await using q = node.connect();
    * await q.put("greeting", "hello");
@@ -141,7 +142,7 @@ export class Node {
   }
 
   /**
-   * Transfers leadership to another node within `graceMs`, and stops.
+   * Stops the node, after spending up to `graceMs` on transferring leadership to another node.
    * @throws the error of a service or file that cannot be closed. The node stops all the same, and acknowledged writes stay
    *   stored.
    * @example
@@ -152,7 +153,7 @@ export class Node {
   }
 }
 
-/** The same on every node and in every release. */
+/** Derives a machine's group id from its name. The result must be the same on every node and in every release. */
 function idOf(name: string): number {
   return FIRST_ID + (createHash("sha256").update(name).digest().readUInt32BE() % IDS);
 }

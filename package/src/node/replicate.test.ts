@@ -82,7 +82,7 @@ test("reads and results are copies", async (t) => {
 test("new code does not alter acknowledged commands, after a stop or a crash", async (t) => {
   const old = await start(t, "stopped", adding(10));
   assert.deepEqual([await old.execute(null), await old.execute(null)], [10, 20]);
-  // The files as a crash leaves them.
+  // Copy the files as a crash would leave them.
   const filter = (file: string): boolean => !/lock/i.test(path.basename(file));
   cpSync(path.join(directory, "stopped"), path.join(directory, "crashed"), {
     recursive: true,
@@ -99,7 +99,7 @@ test("a higher version migrates the state once, and a lower one cannot use it af
   const second: Machine<{ cents: number }, null, number> = {
     version: 2,
     initial: { cents: 0 },
-    // The read before the first command must not store this change.
+    // This migration mutates its input. A read before the first command must not store that change.
     migrate: (state) => ({ cents: ((state as { n: number }).n *= 100) }),
     apply: (state) => ++state.cents,
   };
@@ -139,7 +139,7 @@ test("change events have the changes of each command, and the state right after 
   });
   const events: [readonly StateChange[], number][] = [];
   on("change", ({ changes }) => {
-    // What a listener does to its event reaches neither the state nor other listeners.
+    // A listener that modifies its event must affect neither the state nor other listeners.
     for (const change of changes) if (change.type === "set") (change.value as number[]).pop();
   });
   const stop = on("change", (event) =>

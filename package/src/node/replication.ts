@@ -34,7 +34,10 @@ export class Replication {
   readonly caller: Caller;
   private readonly options: ReplicationOptions;
   private readonly send: Send;
-  /** Differs between instances whose `apply` has another source text or version. */
+  /**
+   * A hash of the machine's version and the source text of `apply`. It tells us whether two instances run the same
+   * code.
+   */
   private readonly release: string;
   private readonly state: JsonMachine;
   private readonly runner: Runner;
@@ -103,10 +106,11 @@ export class Replication {
       if (message.id === this.forwarded?.id) this.runner.run(this.forwarded, true);
       return;
     }
-    // The sender repeats its request when it learns of the new leader.
+    // Drop the request if we do not lead. The sender will resend it when it learns of the new leader.
     if (!this.replica.isLeader) return;
     const { request, machine } = message;
-    // During a rolling upgrade, this instance's code may not know the commands of the other one.
+    // Run the request only if the sender has the same code. During a rolling upgrade, our code may not know its
+    // commands.
     if (request.release === this.release) this.runner.run(request, false);
     else this.send(request.from, { type: "declined", machine, id: request.id });
   }

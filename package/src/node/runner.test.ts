@@ -87,7 +87,7 @@ test("a command is applied once and in order, whoever runs its request and howev
         record(error.outcome),
       );
     },
-    // Requests are repeated, delayed and lost, and every instance takes itself for the leader.
+    // Requests are duplicated, delayed and lost, and every instance believes that it is the leader.
     (at) => requests.length > 0 && instances[at]!.runner.run(pick(requests.slice(-6)), false),
     (at) => requests.length > 0 && instances[at]!.runner.run(pick(requests), false),
     () => log.push(...proposed.splice(random.below(2), 1)),

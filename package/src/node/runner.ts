@@ -22,13 +22,22 @@ import {
 } from "./json-machine.ts";
 import { type CheckedMachine, messageOf, resultCopy, upgraded } from "./machine.ts";
 
-/** Size of the edits and results at which a proposal is closed. The remaining commands come in a later request. */
+/**
+ * A proposal takes no more commands once its edits and results reach this size. The remaining commands come in a later
+ * request.
+ */
 export const BATCH_BYTES: number = 512 << 10;
-/** The largest size of a command, and of its edits and result together. With the rest of its batch, it fits into an entry of the log. */
+/**
+ * The maximum size of a command, and of its edits and result together. It is small enough that a whole batch fits into
+ * one log entry.
+ */
 export const COMMAND_BYTES: number = 15 << 20;
-/** Time after which a proposal is closed, so that slow commands do not block the event loop for long. */
+/** A proposal takes no more commands after this time, so that slow commands do not block the event loop for long. */
 const BATCH_MS = 10;
-/** Time for which the other runners wait for a guest that has lost a race. It may have failed. */
+/**
+ * How long other runners wait for a guest (an instance that runs its own requests) whose proposal was rejected. The
+ * wait is limited because the guest may have crashed.
+ */
 const TURN_MS = 250;
 
 /** The part of a replica that a runner needs. */
@@ -48,13 +57,14 @@ export class Runner {
   /** The proposals that the log has not decided yet, oldest first. */
   private readonly pending = new Set<Proposal>();
   /**
-   * The guests whose last proposal was rejected, in that order. All runners see the same rejections and let the first
-   * guest go next. Without this a busy leader, which learns of each commit first, would win every race.
+   * The guests (instances that run their own requests) whose last proposal was rejected, in the order of rejection. All
+   * runners see the same rejections, and let the first of these guests go next. Otherwise a busy leader, which learns
+   * of each commit first, would win every race.
    */
   private readonly losers = new Set<string>();
-  /** Ends the turn of the first loser. */
+  /** Timer that ends the priority of the first guest in `losers`. */
   private turn: NodeJS.Timeout | undefined;
-  /** The requests that wait until it is their turn, by the names of their instances. */
+  /** Requests that are held back while a guest has priority, by instance name. */
   private readonly held = new Map<string, () => void>();
 
   constructor(machine: CheckedMachine, log: ProposalLog) {
@@ -69,7 +79,8 @@ export class Runner {
   run(request: Request, isGuest: boolean): void {
     const again = (): void => this.run(request, isGuest);
     let head = this.log.head();
-    // This skips the proposals that are applied already, and those that are going to be rejected.
+    // Build on our pending proposals. The parent check skips those that are already applied or are going to be
+    // rejected.
     for (const each of this.pending) if (each.parent === head.id) head = advance(head, each);
     if ((head.receipts.get(request.from)?.id ?? "") !== request.after) return;
     const [first = request.from] = this.losers;
@@ -80,7 +91,7 @@ export class Runner {
       this.pending.delete(proposal);
       if (isRejected) again();
     };
-    // After an error the caller sends its request again, for as long as it waits.
+    // An error needs no retry here, because the caller resends its request for as long as it is waiting.
     this.log.propose(json).then(
       (isAccepted) => settle(!isAccepted),
       () => settle(false),
@@ -106,12 +117,12 @@ export class Runner {
         this.beginTurn();
       }, TURN_MS).unref();
     }
-    // The machine may have further proposals to apply first.
+    // Resume in a microtask, because the machine may have further proposals to apply first.
     for (const run of this.held.values()) queueMicrotask(run);
     this.held.clear();
   }
 
-  /** Runs the first commands of a request. Each sees the edits of those before it. */
+  /** Runs as many of a request's commands as fit into one proposal. Each command sees the edits of the earlier ones. */
   private execute(
     head: Head,
     request: Request,
@@ -135,7 +146,7 @@ export class Runner {
       answers: steps.map((each) => each.answer),
       edits: steps.map((each) => each.edits),
     };
-    // The large parts are encoded already.
+    // Assemble the JSON by hand, because the answers and edits, which are the large parts, are already encoded.
     const answers = steps.map((each) => each.answerJson).join();
     const edits = steps.map((each) => each.editsJson).join();
     return {
@@ -151,15 +162,18 @@ interface Step {
   readonly edits: readonly Edit[];
   readonly answerJson: string;
   readonly editsJson: string;
-  /** The size of both texts. */
+  /** The size of `answerJson` and `editsJson` together, in bytes. */
   readonly bytes: number;
 }
 
-/** A refusal depends on the state like any other result, so it also goes through the log. */
+/**
+ * Runs one command on a draft. An error becomes the command's answer and goes through the log too, because it depends
+ * on the state like any other result.
+ */
 function runCommand(machine: CheckedMachine, root: Root, command: string): Step {
   try {
     const draft = createDraft(root);
-    // The view has the properties of its base.
+    // The cast is safe because the proxy has the same properties as `root`.
     const state = upgraded(draft.view as Root, machine);
     const result = resultCopy(
       machine.apply(state, command === "" ? undefined : JSON.parse(command)),

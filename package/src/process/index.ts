@@ -1,5 +1,5 @@
 /**
- * Runs any process on real machines or in a browser: gossip, atomic commit, or a protocol of your own.
+ * Runs a protocol's `Process` on real machines or in a browser: gossip, atomic commit, or a protocol of your own.
  * @module quorate/process
  */
 

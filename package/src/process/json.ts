@@ -14,7 +14,7 @@ export function json<T>(): Codec<T> {
     read(reader) {
       const source = text.read(reader);
       try {
-        // The caller vouches for the type.
+        // The cast is unchecked, so the caller is responsible for the type.
         return JSON.parse(source) as T;
       } catch {
         throw new MalformedInput("the text is not JSON");
@@ -24,7 +24,7 @@ export function json<T>(): Codec<T> {
 }
 
 function refuseLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
-  // `value` has been through `toJSON` already, which turns a date into a string.
+  // Check the original property, because `value` has already been through `toJSON`, which turns a date into a string.
   const original = this[key];
   const isObject = typeof original === "object" && original !== null;
   const isKept = isObject

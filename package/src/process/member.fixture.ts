@@ -24,7 +24,7 @@ const swim = {
   probeTimeoutMs: 200,
   pushPullMs: 1000,
 };
-// The tests take their time to vote.
+// Use a long vote timeout, because the tests may be slow to vote.
 const commit = { voteMs: 600_000 };
 const PROTOCOLS: Record<
   string,

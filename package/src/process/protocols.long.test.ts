@@ -65,7 +65,8 @@ describe("across processes", { concurrency: 2 }, () => {
   for (const protocol of ["TwoPhaseCommit", "ThreePhaseCommit", "PaxosCommit"]) {
     test(`${protocol} survives a killed participant and a killed coordinator`, async (t) => {
       const { a, b, c, start } = await startAll(t, protocol);
-      // On a busy machine a participant may lose patience before the other has voted, which aborts the transaction.
+      // Retry until a transaction commits. On a busy machine, one participant may time out before the other has voted,
+      // which aborts it.
       const first = await until("a transaction commits", async () => {
         const tx = await prepare(a, [b, c]);
         for (const each of [b, c]) each.ask({ type: "vote", tx, vote: "yes" });

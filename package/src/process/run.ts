@@ -1,4 +1,4 @@
-/** Runs one process on the node's driver, behind an interface of promises. */
+/** Runs one protocol `Process` on the same driver that a node uses, behind a promise-based API. */
 
 import { QuorateError } from "@quorate/calls";
 import {
@@ -12,10 +12,13 @@ import type { Codec, Process, Vocabulary } from "@quorate/kernel";
 
 import { synchronous } from "./synchronous.ts";
 
-/** How the values of a process become bytes. The built-in protocols export theirs, such as `commitCodecs`. */
+/** The codecs for a process's messages and records. The built-in protocols export their own, such as `commitCodecs`. */
 export interface Codecs<V extends Vocabulary> {
   readonly messages: Codec<V["Message"]>;
-  /** Only a process that calls `ctx.persist` needs it. It then also needs `dataDir` or `storage`. */
+  /**
+   * The codec for records. Only a process that calls `ctx.persist` needs one, and it then also needs `dataDir` or
+   * `storage`.
+   */
   readonly records?: Codec<V["Record"]> | undefined;
   /**
    * Declares that the process stays correct when it loses its records, as a cache does. A member may then run without a
@@ -35,7 +38,9 @@ export interface RunOptions<V extends Vocabulary, P = Process<V>> extends HostOp
   readonly onOutput?:
     | NoInfer<(output: V["Output"], member: RunningProcess<V, P>) => unknown>
     | undefined;
-  /** Receives each `ctx.note` of the process, in the same way. Notes are meant for logs and metrics. */
+  /**
+   * Receives each `ctx.note` of the process, under the same rules as `onOutput`. Notes are meant for logs and metrics.
+   */
   readonly onNote?: NoInfer<(note: V["Note"]) => unknown> | undefined;
   /**
    * Called if this member has stopped by itself: a handler has thrown, its disk has failed, or another member has refused
@@ -73,7 +78,7 @@ export interface RunningProcess<V extends Vocabulary, P = Process<V>> {
   close(): Promise<void>;
 }
 
-/** The type makes the compiler check that this list is complete. */
+/** All option names, for detecting misspelled options. The type makes the compiler check that the list is complete. */
 const OPTIONS: Record<keyof RunOptions<Vocabulary>, true> = {
   ...HOST_OPTIONS,
   process: true,
@@ -85,7 +90,7 @@ const OPTIONS: Record<keyof RunOptions<Vocabulary>, true> = {
 
 const PROCESS_ID = 1;
 const DEFAULT_TIMEOUT_MS = 10_000;
-/** `setTimeout` fires at once for a longer delay. */
+/** The longest delay that `setTimeout` accepts. With a longer one it fires immediately. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 /** The driver's response to requests that are pending when it stops. No process can reply with it. */
 const STOPPED = Symbol("stopped");
@@ -195,7 +200,10 @@ function ask<V extends Vocabulary>(
   });
 }
 
-/** Calls the application in order, and never within a step, so that its errors cannot end the process. */
+/**
+ * Runs the application's callbacks in order, and never within a protocol step, so that their errors cannot stop the
+ * member.
+ */
 class Callbacks {
   /** Calls that wait until `run` has resolved, because the application's callbacks may refer to its result. */
   private early: (() => unknown)[] | undefined = [];

@@ -21,7 +21,7 @@ const HANDLERS = [
 /**
  * Returns a process that passes each call on, and throws if the handler returns a promise.
  *
- * @throws TypeError if `process` is no process, or has a handler that is declared `async`.
+ * @throws TypeError if `process` is not a process, or has a handler that is declared `async`.
  */
 export function synchronous<V extends Vocabulary>(process: Process<V>): Process<V> {
   if (
@@ -40,13 +40,13 @@ export function synchronous<V extends Vocabulary>(process: Process<V>): Process<
     const call = (...args: readonly unknown[]): unknown => {
       const result: unknown = Reflect.apply(handler, process, args);
       if (typeof result !== "object" || result === null || !("then" in result)) return result;
-      // The error below is the one to report, whatever becomes of the promise.
+      // Ignore a rejection of the promise, because the error below is the one to report.
       Promise.resolve(result).catch(() => {});
       throw refusal(process, name);
     };
     return [[name, call] as const];
   });
-  // It has the same handlers as `process`.
+  // The cast is safe because the object has the same handlers as `process`.
   return Object.fromEntries(guarded) as unknown as Process<V>;
 }
 

@@ -19,7 +19,7 @@ async function start(
 }
 
 test("a cluster serves, and leaves nothing behind", async (t) => {
-  // Other tests use the usual one at the same time.
+  // Use a private temporary directory, because other tests are using the default one at the same time.
   const { TMPDIR: usual } = process.env;
   const own = mkdtempSync(path.join(os.tmpdir(), "quorate-empty-"));
   process.env["TMPDIR"] = own;

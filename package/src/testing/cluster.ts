@@ -1,7 +1,7 @@
 /**
- * A cluster for a test: real nodes with real ports and disks, each in a thread of the test's process. A thread can be
- * stopped without a shutdown, so a crash or a pause is one for the node, and a test that blocks its own thread does not
- * block the cluster.
+ * A cluster for tests: real nodes with real ports and disks, each in a thread of the test's process. A thread can be
+ * stopped without a shutdown, so crashes and pauses are real from the node's point of view. A test that blocks its own
+ * thread does not block the cluster.
  */
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
@@ -17,33 +17,36 @@ import { TestNode } from "./test-node.ts";
 export interface ClusterOptions {
   /** Number of nodes, called `n1`, `n2` and so on. Default 3. */
   readonly nodes?: number;
-  /** Services that `quorate up --services` knows. Default `etcd`, which {@link Cluster.connect} uses. */
+  /** The services to run, as in `quorate up --services`. Default `etcd`, which {@link Cluster.connect} uses. */
   readonly services?: readonly string[];
   /** Further flags of `quorate serve` in camel case: `{ quotaBytes: 1_048_576 }`. */
   readonly flags?: Readonly<Record<string, unknown>>;
 }
 
-/** Fast elections, and yet none when a busy machine holds a thread back for a moment. */
+/** Timeouts that make elections fast, but do not trigger one when a busy machine briefly delays a thread. */
 const TIMES = { electionMs: 300, heartbeatMs: 20 };
 const OWN_FLAGS = ["name", "dataDir", "cluster", "join", "rejoin"];
 const LEADER_MS = 30_000;
 const POLL_MS = 5;
 
-/** Directories of clusters that were not stopped. */
+/** Directories of clusters that have not been stopped. They are deleted when the process exits. */
 const directories = new Set<string>();
 process.on("exit", () => {
   for (const directory of directories) rmSync(directory, { recursive: true, force: true });
 });
 
-/** Real nodes for a test, each in a thread of its process. */
+/** A cluster of real nodes for tests. Each node runs in a thread of the test's process. */
 export class Cluster {
   private readonly directory: string;
   private readonly byName: ReadonlyMap<string, TestNode>;
   private readonly services: readonly string[];
   private readonly clients: Quorate[] = [];
-  /** What the nodes know about the leaders of the services, from the latest term. */
+  /** The leader of each service in the latest term that any node has reported. */
   private readonly leaderships = new Map<string, Leadership>();
-  /** For each node that was cut off, the names in that call of {@link cut}. The others are one side together. */
+  /**
+   * The sides of the current partition: for each node that was cut off, the names passed in that call of {@link cut}.
+   * All other nodes form one side.
+   */
   private readonly sides = new Map<string, readonly string[]>();
 
   private constructor({ nodes = 3, services = ["etcd"], flags = {}, ...others }: ClusterOptions) {
@@ -103,13 +106,13 @@ export class Cluster {
     return [...this.byName.keys()];
   }
 
-  /** `host:port` of all nodes, for `connect` and for clients of etcd. */
+  /** The `host:port` of every node's etcd port, for `connect` and for etcd clients. */
   get endpoints(): readonly string[] {
     return this.nodes.map((name) => this.address(name));
   }
 
   /**
-   * `host:port` of a node, by the name of the port: `etcd`, `http`, `zookeeper`, `ethereum`.
+   * Returns the `host:port` of one of a node's ports: `etcd`, `http`, `zookeeper` or `ethereum`.
    * @example
    * cluster.address("n1", "http");
    */
@@ -120,7 +123,7 @@ export class Cluster {
   }
 
   /**
-   * A client of all nodes for keys and locks. It is closed when the cluster stops.
+   * Returns a client for keys and locks that can use all nodes. It is closed when the cluster stops.
    * @example
    * await cluster.connect().put("a", "1");
    */
@@ -148,14 +151,14 @@ export class Cluster {
   }
 
   /**
-   * Ends a node as `kill -9` does.
+   * Kills a node, as `kill -9` does.
    * @throws RangeError for an unknown node.
    * @example
    * await cluster.crash(await cluster.leader());
    */
   async crash(name: string): Promise<void> {
     await this.node(name).kill();
-    // It can only lead again in a later term.
+    // Forget the node's leadership, because it can lead again only in a later term.
     for (const [service, known] of this.leaderships) {
       if (known.leader === name) this.leaderships.set(service, { ...known, leader: null });
     }
@@ -191,13 +194,14 @@ export class Cluster {
    */
   async cut(...names: readonly string[]): Promise<void> {
     for (const { name } of names.map((each) => this.node(each))) this.sides.set(name, names);
-    // Both sides lose the messages, so that a node that restarts stays separated. A paused node receives none.
+    // Both sides drop the messages, so the partition holds even for a node that restarts. Paused nodes are skipped,
+    // because they receive nothing anyway.
     const awake = this.nodes.filter((name) => this.isAwake(name));
     await Promise.all(awake.map((name) => this.separate(name)));
   }
 
   /**
-   * Lets all operations of a node's disk hang until {@link heal}.
+   * Makes all operations on a node's disk hang until {@link heal}.
    * @throws RangeError for an unknown node, or Error if the node has crashed or is paused.
    * @example
    * await cluster.stallDisk("n1");
@@ -231,7 +235,7 @@ export class Cluster {
   }
 
   /**
-   * Ends all nodes and deletes their data.
+   * Stops all nodes and deletes their data.
    * @throws the system's error if the data cannot be deleted.
    * @example
    * await cluster.stop();
@@ -254,13 +258,16 @@ export class Cluster {
     if (this.sides.size > 0) await this.separate(name);
   }
 
-  /** Nodes report each of their groups before they serve. `all` is no name of a group. */
+  /**
+   * Returns the first service that has a replicated log. Nodes report all their groups before they serve, and those
+   * names are the fallback if `services` is `all`.
+   */
   private firstReplicated(): string {
     const names = [...this.services, ...this.leaderships.keys()];
     return names.find((name) => this.leaderships.has(name)) ?? names[0]!;
   }
 
-  /** Exchanges the ports of a node and of the others. */
+  /** Tells the other nodes this node's ports, and tells this node theirs. */
   private locate(node: TestNode): void {
     for (const other of this.byName.values()) {
       if (other === node || !other.isRunning) continue;
@@ -273,7 +280,8 @@ export class Cluster {
     const { group, term, leader } = leadership;
     const known = this.leaderships.get(group);
     if (known !== undefined && known.term > term) return;
-    // A follower may have no leader yet. Paxos may have several in a round, of which the highest name stays.
+    // Within a term, ignore a follower that knows no leader yet. In Paxos several nodes can claim the same round, and
+    // the highest name wins.
     if (known?.term === term && (leader === null || leader < (known.leader ?? ""))) return;
     this.leaderships.set(group, leadership);
   }

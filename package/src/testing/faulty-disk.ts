@@ -1,4 +1,7 @@
-/** The local disk, which can be made to hang or to have no space. It does without syncs, since no node survives the machine. */
+/**
+ * Wraps the local disk so that tests can make it hang or run out of space. It skips syncs, because a test's nodes need
+ * not survive a crash of the machine.
+ */
 
 import {
   type Disk,
@@ -9,7 +12,7 @@ import {
   unsyncedDisk,
 } from "@quorate/storage";
 
-/** `stalled`: operations neither succeed nor fail. `full`: writes fail. */
+/** The fault to inject. On a `stalled` disk operations neither succeed nor fail, and on a `full` one writes fail. */
 export type DiskState = "well" | "stalled" | "full";
 
 export class FaultyDisk implements Disk {
@@ -50,13 +53,13 @@ export class FaultyDisk implements Disk {
     this.run(() => unsyncedDisk.syncDirectory(path, done));
   }
 
-  /** Runs an operation, or keeps it while the disk hangs. */
+  /** Runs an operation, or queues it while the disk is stalled. */
   run(operation: () => void): void {
     if (this.current === "stalled") this.waiting.push(operation);
     else operation();
   }
 
-  /** The same for an operation that needs space. */
+  /** Like {@link run}, for an operation that needs space. It fails with ENOSPC if the disk is full. */
   change(done: Done, operation: () => void): void {
     this.run(() => {
       if (this.current !== "full") return operation();

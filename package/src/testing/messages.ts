@@ -1,14 +1,14 @@
-/** What a cluster for tests and the threads of its nodes send to each other. */
+/** The messages between a test cluster and its nodes' threads. */
 
 import type { Addresses, Leadership } from "@quorate/server";
 
 import type { DiskState } from "./faulty-disk.ts";
 
-/** Passed to a new thread. */
+/** The configuration that is passed to a node's new thread. */
 export interface NodePlan {
-  /** Settings by the names of flags. */
+  /** The node's settings, by flag name. */
   readonly flags: Readonly<Record<string, unknown>>;
-  /** Those of the last run, which the node uses again. */
+  /** The addresses from the node's previous run, which it reuses. */
   readonly addresses: Addresses;
 }
 
@@ -16,11 +16,11 @@ export type ToNode =
   | { readonly type: "locate"; readonly member: string; readonly addresses: Addresses }
   | { readonly type: "separate"; readonly members: readonly string[] }
   | { readonly type: "disk"; readonly state: DiskState }
-  /** The node stands still while the 32-bit number in `gate` is 1. */
+  /** Blocks the node for as long as the 32-bit number in `gate` is 1. */
   | { readonly type: "pause"; readonly gate: SharedArrayBuffer };
 
 export type FromNode =
-  /** The node accepts other members. The ports of its services are missing still. */
+  /** The node accepts connections from other members. Its services' ports are not open yet. */
   | { readonly type: "listening"; readonly addresses: Addresses }
   | { readonly type: "serving"; readonly addresses: Addresses; readonly isReplicated: boolean }
   | ({ readonly type: "leader" } & Leadership)

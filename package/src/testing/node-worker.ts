@@ -1,4 +1,7 @@
-/** A node in a thread of its own, for clusters in tests. Its faults are real ones for the node: it can only stand still or end. */
+/**
+ * Runs one node of a test cluster in its own thread. Faults are real from the node's point of view: the thread is
+ * simply blocked or terminated.
+ */
 
 import { parentPort, workerData } from "node:worker_threads";
 
@@ -10,7 +13,8 @@ import { FaultyDisk } from "./faulty-disk.ts";
 import type { FromNode, NodePlan, ToNode } from "./messages.ts";
 
 const port = parentPort!;
-// The cluster passes nothing else. Only functions may read it: the bundle also evaluates this module in main threads.
+// The cluster always passes a `NodePlan`. Read it only inside functions, because the bundle also evaluates this module
+// in main threads, which have no `workerData`.
 const plan = workerData as NodePlan;
 const disk = new FaultyDisk();
 
@@ -24,12 +28,12 @@ function fail(error: unknown): void {
   process.exit();
 }
 
-/** The settings for ports at these addresses. */
+/** Returns the port settings that make the node listen on these addresses again. */
 function portsOf(all: Addresses): Readonly<Record<string, number | undefined>> {
   const ports = Object.entries(all).map(([name, address]) => {
     return [portSetting(name), parseAddress(address)?.port] as const;
   });
-  // Others, such as those of key spaces, follow from these.
+  // Skip ports without a setting, such as those of key spaces. They are derived from the others.
   return Object.fromEntries(ports.filter(([name]) => name in settingTable));
 }
 

@@ -1,4 +1,4 @@
-/** The interface of a test to one node of its cluster. */
+/** Controls one node of a test cluster from the test's thread. */
 
 import { rmSync, readdirSync } from "node:fs";
 import path from "node:path";
@@ -14,7 +14,7 @@ export interface TestNodeOptions {
   readonly dataDir: string;
   readonly flags: Readonly<Record<string, unknown>>;
   readonly onLeader: (leadership: Leadership) => void;
-  /** The node accepts other members. */
+  /** Called when the node accepts connections from other members. */
   readonly onListening: (node: TestNode) => void;
 }
 
@@ -25,19 +25,19 @@ interface Waiting {
 
 export class TestNode {
   readonly name: string;
-  /** `host:port` by the name of the port. They stay the same when the node restarts. */
+  /** The node's `host:port` addresses, by port name. They stay the same when the node restarts. */
   addresses: Addresses = {};
-  /** Whether its services have a leader. */
+  /** Whether the node runs a replicated service, which elects a leader. */
   isReplicated = false;
   private readonly options: TestNodeOptions;
   private readonly gate = new Int32Array(new SharedArrayBuffer(4));
-  /** The thread of a node that runs. */
+  /** The node's thread, or undefined if the node is not running. */
   private worker: Worker | undefined;
-  /** The last thread, which may still be about to end. */
+  /** The most recent thread. Unlike `worker`, it stays set after a failure, while the thread may still be exiting. */
   private thread: Worker | undefined;
   /** Resolves when the last thread has ended. */
   private exited: Promise<unknown> = Promise.resolve();
-  /** Calls of {@link ask} and {@link start}, in order. */
+  /** Pending calls of {@link ask} and {@link start}, in order. */
   private readonly waiting: Waiting[] = [];
   private readonly pausing: (() => void)[] = [];
 
@@ -71,8 +71,8 @@ export class TestNode {
       addresses: this.addresses,
     };
     const file = new URL("../../bin/node-worker.mjs", import.meta.url);
-    // Options of the test's process, such as loaders, are not for the node.
-    // Neither are its settings. Other variables may hold the passwords of databases.
+    // Do not pass on the test process's Node options, such as loaders, or its Quorate settings. Keep the other
+    // variables, which may hold database passwords.
     const variables = Object.entries(process.env).filter(
       ([name]) => !/^(NODE|QUORATE)_/.test(name),
     );
@@ -85,7 +85,7 @@ export class TestNode {
     this.exited = new Promise((resolve) => worker.once("exit", resolve));
     void this.exited.then(() => this.ended(worker, "the node has exited"));
     await this.wait();
-    // A test that does not stop its cluster can end nevertheless.
+    // Let the test's process exit even if it does not stop its cluster.
     worker.unref();
   }
 
@@ -104,7 +104,7 @@ export class TestNode {
     this.worker?.postMessage({ type: "locate", member, addresses } satisfies ToNode);
   }
 
-  /** Stands still, with all its connections, until {@link resume}. */
+  /** Freezes the node until {@link resume}. Its connections stay open. */
   async pause(): Promise<void> {
     const { worker } = this;
     if (worker === undefined) throw new Error(`${this.name} is not running`);
@@ -143,7 +143,7 @@ export class TestNode {
   private receive(message: FromNode): void {
     switch (message.type) {
       case "listening":
-        // Other ports stay the same, too.
+        // Keep the other addresses from the previous run, because the node will reuse those ports too.
         this.addresses = { ...this.addresses, ...message.addresses };
         return this.options.onListening(this);
       case "serving":
@@ -168,7 +168,9 @@ export class TestNode {
     for (const { reject } of this.waiting.splice(0)) reject(error);
   }
 
-  /** The lock of a killed node names this process, which still runs. */
+  /**
+   * Deletes a killed node's lock file. The lock names this process, which is still running, so it would not look stale.
+   */
   private releaseLock(): void {
     const { dataDir } = this.options;
     for (const file of readdirSync(dataDir)) {
