@@ -9,6 +9,8 @@ import { workspaces } from "../workspaces.mjs";
 import { statementsOf } from "./syntax.mjs";
 
 const COMMENT = /\/\*\*(?:[^*]|\*(?!\/))*\*\//.source;
+/** Declares `Symbol.asyncDispose`, which a project lacks unless it has Node's types or the target `esnext`. */
+const DISPOSABLE = '/// <reference lib="esnext.disposable" />\n';
 
 /** @param peers - Names of packages that users install if they need the types. */
 export function writeTypeFiles(directory, entries, peers) {
@@ -72,7 +74,8 @@ class TypeFiles {
     return Array.from(this.parts, ([file, parts]) => {
       const kept = parts.filter(({ isKept }) => isKept).map((part) => this.textOf(file, part));
       // Append `export {}`, because a declaration file without it would export all of its declarations.
-      return [this.placeOf(file), withJoinedImports([...kept, "export {};\n"].join("\n"))];
+      const text = withJoinedImports([...kept, "export {};\n"].join("\n"));
+      return [this.placeOf(file), /\[Symbol\.asyncDispose\]/.test(text) ? DISPOSABLE + text : text];
     });
   }
 

@@ -131,7 +131,7 @@ test("a browser project compiles without the types of Node, and the package has 
     await member.request({ type: "launch" });`,
   );
   const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
-  const flags = "--noEmit --strict --target esnext --module preserve --moduleResolution bundler";
+  const flags = "--noEmit --strict --target es2022 --module preserve --moduleResolution bundler";
   await installed.succeeds(`node ${compiler} ${flags} browser.mts`);
   assert.match(await installed.succeeds("cat node_modules/quorate/PROTOCOL.md"), /## K21/);
 });
