@@ -285,7 +285,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
 
   private async copy(chunks: Chunks, snapshot: OutgoingSnapshot): Promise<Spool> {
     const wrongType = "snapshot() must return a stream of Uint8Array, such as [bytes]";
-    if (ArrayBuffer.isView(chunks)) throw new TypeError(wrongType);
+    if (ArrayBuffer.isView(chunks) || !isIterable(chunks)) throw new TypeError(wrongType);
     const spool = this.openSpool();
     const writer = new ChunkWriter(spool);
     for await (const chunk of chunks) {
@@ -364,6 +364,11 @@ export function resultLost(): QuorateError {
 
 function sizeOf(job: CommandJob | Task): number {
   return typeof job === "function" ? JOB_BYTES : JOB_BYTES + job.bytes.length;
+}
+
+function isIterable(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return Symbol.iterator in value || Symbol.asyncIterator in value;
 }
 
 function isThenable(value: unknown): value is PromiseLike<unknown> {

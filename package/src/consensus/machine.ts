@@ -107,4 +107,9 @@ export function checkMachine(machine: SomeMachine | undefined): void {
       "machine.position must be a function that returns the last applied position",
     );
   }
+  // A missing `decode` would show only after the first command is committed, and would then stop every member.
+  const codec = machine?.codec;
+  if (codec && (typeof codec.encode !== "function" || typeof codec.decode !== "function")) {
+    throw new TypeError("machine.codec must have the functions encode and decode");
+  }
 }

@@ -178,6 +178,8 @@ test("wrong options are named, and a start that fails releases the directory", a
       /position\(\) returned null/,
     ],
     [{ electionMs: 0 }, /electionMs is 0/],
+    [{ electionMs: "500" }, /electionMs is "500"/],
+    [{ machine: Object.assign(new Journal(), { codec: JSON }) }, /codec must have the functions/],
     [{ timeoutMs: -1 }, /timeoutMs is -1/],
     [{ dataDirectory: "x" }, /dataDirectory/],
     [{ members: { a: "192.0.2.1:7000" } }, /secret/],
@@ -187,4 +189,31 @@ test("wrong options are named, and a start that fails releases the directory", a
   }
   await members.open("a");
   await assert.rejects(members.open("a", { members: { a: "127.0.0.1:0" } }), /in use/);
+});
+
+test("a call with wrong arguments is rejected, and has no effect", async (t) => {
+  const replica = await new Members(t, "a").open("a");
+  // The casts let through the mistakes that a caller without types can make.
+  await assert.rejects(open(undefined as never), /the options must be an object/);
+  await assert.rejects(replica.execute("x", { timeout: 5 } as never), /timeout is not an option/);
+  await assert.rejects(
+    replica.read(() => 1, { local: true } as never),
+    /are: timeoutMs, stale/,
+  );
+  assert.throws(() => replica.on("applied", undefined as never), /must be a function/);
+  for (const address of [undefined, "127.0.0.1", "http://127.0.0.1:7000"])
+    await assert.rejects(
+      replica.addMember("b", address),
+      /address of b must have the form host:port/,
+    );
+  assert.equal(await replica.execute("y"), 1);
+  assert.deepEqual(replica.members, [{ name: "a", isVoter: true }]);
+});
+
+test("a snapshot that is the state itself, instead of a stream, is explained", async (t) => {
+  const members = new Members(t, "a", { checkpointBytes: 1000 });
+  const machine = Object.assign(new Journal(), { snapshot: () => ({ lines: [] }) });
+  const replica = await members.open("a", { machine });
+  await Promise.allSettled([replica.execute("x".repeat(2000))]);
+  assert.match((await until(() => members.failures.get("a"))).message, /must return a stream/);
 });

@@ -8,7 +8,9 @@ import {
   type ReplicaConfig,
 } from "@quorate/consensus";
 import { createHost, HOST_OPTIONS, type HostOptions } from "@quorate/host/portable";
+import { parseAddress } from "@quorate/net/address";
 
+import { checkOptionNames } from "../option-names.ts";
 import { Applier } from "./applier.ts";
 import type { SomeMachine } from "./machine.ts";
 import { APPLIER_SETTINGS, RunningReplica } from "./running-replica.ts";
@@ -73,6 +75,7 @@ const OPTIONS: Record<keyof OpenOptions<SomeMachine>, true> = {
 export async function open<M extends SomeMachine>(
   options: OpenOptions<M>,
 ): Promise<RunningReplica<M>> {
+  checkOptions(options);
   const {
     machine,
     protocol = "raft",
@@ -82,7 +85,6 @@ export async function open<M extends SomeMachine>(
     onFatal,
     ...hostOptions
   } = options;
-  checkOptions(options);
   const applier = new Applier(machine, await spoolsIn(options.dataDir));
   // The machine's position decides whether the snapshot in the log is needed, so it must be known before the log is read.
   await applier.drained();
@@ -108,6 +110,7 @@ export async function open<M extends SomeMachine>(
     group,
     applier,
     timeoutMs,
+    checkAddress: (name, address) => checkAddress(options, name, address),
     stop: () => host.stop(),
     // Do not call `onFatal` before `open` has resolved, because `open` then throws the error itself.
     onFatal: (error) => (isOpen ? (onFatal ?? print)(error) : undefined),
@@ -126,11 +129,7 @@ export async function open<M extends SomeMachine>(
 
 function checkOptions(options: OpenOptions<SomeMachine>): void {
   // Reject unknown options, because a misspelled `founders`, for example, would found a second cluster.
-  const unknown = Object.keys(options).find((key) => !Object.hasOwn(OPTIONS, key));
-  if (unknown !== undefined)
-    throw new TypeError(
-      `${unknown} is not an option; the options are: ${Object.keys(OPTIONS).join(", ")}`,
-    );
+  checkOptionNames(options, OPTIONS);
   const { protocol = "raft", electionMs, checkpointBytes, onFatal } = options;
   if (!isEngineName(protocol))
     throw new RangeError(`protocol is ${String(protocol)}, but must be raft, paxos or zab`);
@@ -142,7 +141,23 @@ function checkOptions(options: OpenOptions<SomeMachine>): void {
 
 function checkWholeNumber(name: string, value: number | undefined, least: number): void {
   if (value === undefined || (Number.isSafeInteger(value) && value >= least)) return;
-  throw new RangeError(`${name} is ${value}, but must be a whole number from ${least}`);
+  // The quotes show that a value such as "500" from an environment variable is a string.
+  const shown = typeof value === "string" ? JSON.stringify(value) : value;
+  throw new RangeError(`${name} is ${shown}, but must be a whole number from ${least}`);
+}
+
+/** Keeps a member that nobody could connect to out of the cluster, because removing it again would use up its name. */
+function checkAddress(options: HostOptions, name: string, address: string | undefined): void {
+  // Only a transport of the application knows what its addresses look like.
+  if (options.transport !== undefined) return;
+  const isReachable =
+    address === undefined
+      ? Object.hasOwn(options.members, name)
+      : parseAddress(address) !== undefined;
+  if (isReachable) return;
+  throw new TypeError(
+    `the address of ${name} must have the form host:port for TCP, but is ${JSON.stringify(address)}`,
+  );
 }
 
 /** Limits the log in memory too, so that a small `checkpointBytes` does not leave it longer than the log on disk. */

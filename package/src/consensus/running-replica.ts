@@ -4,6 +4,7 @@ import { pause, QuorateError } from "@quorate/calls";
 import type { ReplicaConfig, ReplicaOutput, ReplicaResponse } from "@quorate/consensus";
 import { type Group, HostError, soon } from "@quorate/host/portable";
 
+import { checkOptionNames } from "../option-names.ts";
 import { type Applier, resultLost } from "./applier.ts";
 import { type Call, Calls, checkedTimeout } from "./calls.ts";
 import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";
@@ -32,6 +33,9 @@ export interface ReadOptions extends CallOptions {
    */
   readonly stale?: boolean;
 }
+
+const CALL_OPTIONS: Record<keyof CallOptions, true> = { timeoutMs: true };
+const READ_OPTIONS: Record<keyof ReadOptions, true> = { ...CALL_OPTIONS, stale: true };
 
 export interface MemberInfo {
   readonly name: string;
@@ -62,6 +66,8 @@ export interface ReplicaParts<M extends SomeMachine> {
   readonly group: Group<number>;
   readonly applier: Applier<M>;
   readonly timeoutMs?: number | undefined;
+  /** Throws if the transport could not reach a new member at this address. */
+  readonly checkAddress?: (name: string, address: string | undefined) => void;
   /** Stops the host of the group. */
   readonly stop: () => Promise<void>;
   /** Called once if the member has stopped by itself. */
@@ -155,7 +161,7 @@ export class RunningReplica<M extends SomeMachine> {
       const { group, applier } = this.parts;
       const bytes = applier.codec.encode(command);
       if (!ArrayBuffer.isView(bytes)) throw new TypeError("codec.encode must return a Uint8Array");
-      const call = this.calls.add("unknown", options?.timeoutMs ?? this.timeoutMs, resolve, reject);
+      const call = this.calls.add("unknown", this.timeoutOf(options), resolve, reject);
       call.request = group.submit(bytes, (response) => {
         call.request = undefined;
         if (response.type !== "executed") this.onRejected(call, response);
@@ -179,7 +185,7 @@ export class RunningReplica<M extends SomeMachine> {
       if (typeof query !== "function") throw new TypeError("read needs a function of the machine");
       const { group, applier } = this.parts;
       if (applier.isOverloaded) throw overloaded();
-      const call = this.calls.add("never", options?.timeoutMs ?? this.timeoutMs, resolve, reject);
+      const call = this.calls.add("never", this.timeoutOf(options, READ_OPTIONS), resolve, reject);
       const isStale = options?.stale === true;
       const run = async (): Promise<void> => {
         try {
@@ -216,6 +222,7 @@ export class RunningReplica<M extends SomeMachine> {
         `${event} is not an event; the events are: ${Object.keys(this.listeners).join(", ")}`,
       );
     }
+    if (typeof listener !== "function") throw new TypeError("the listener must be a function");
     this.listeners[event].add(listener);
     return () => void this.listeners[event].delete(listener);
   }
@@ -224,12 +231,14 @@ export class RunningReplica<M extends SomeMachine> {
    * Adds a member, which you open with the `founders` option before or after this call. It receives the state, and becomes a
    * voter once it has caught up. `address` is its `host:port`, or whatever your own transport needs.
    *
+   * @throws TypeError if TCP needs an address, and it is missing or malformed.
    * @throws QuorateError `refused` with the reason, `unavailable` (see its `outcome`), or `closed`.
    * @example
    * await replica.addMember("d", "10.0.0.4:7001");
    */
   async addMember(name: string, address?: string, options?: CallOptions): Promise<void> {
     const change = { type: "add", node: checkedName(name), as: "voter", address } as const;
+    this.parts.checkAddress?.(name, address);
     await this.administer(options, (timeoutMs) =>
       this.parts.group.reconfigure([change], { timeoutMs }),
     );
@@ -299,6 +308,12 @@ export class RunningReplica<M extends SomeMachine> {
     applier.release();
   }
 
+  /** @throws TypeError for an unknown option, such as `timeout` or `signal`. */
+  private timeoutOf(options: CallOptions | undefined, known = CALL_OPTIONS): number {
+    if (options !== undefined) checkOptionNames(options, known);
+    return options?.timeoutMs ?? this.timeoutMs;
+  }
+
   private closedError(outcome: QuorateError["outcome"]): QuorateError {
     const { failure: cause } = this;
     if (cause === undefined) return new QuorateError("closed", "the replica is closed", outcome);
@@ -335,8 +350,7 @@ export class RunningReplica<M extends SomeMachine> {
     request: (timeoutMs: number) => Promise<T>,
   ): Promise<T> {
     const deadlineMs =
-      performance.now() +
-      Math.min(checkedTimeout(options?.timeoutMs ?? this.timeoutMs), MAX_TIMER_MS);
+      performance.now() + Math.min(checkedTimeout(this.timeoutOf(options)), MAX_TIMER_MS);
     for (;;) {
       if (this.closing !== undefined) throw this.closedError("never");
       try {

@@ -7,6 +7,7 @@ import { types } from "node:util";
 
 import { createDraft } from "../json/draft.ts";
 import { toJson } from "../json/stored.ts";
+import { checkOptionNames } from "../option-names.ts";
 import type { Root } from "./json-machine.ts";
 
 /**
@@ -45,6 +46,13 @@ export interface Machine<State, Command, Result> {
  */
 export type CheckedMachine = Required<Machine<unknown, unknown, unknown>>;
 
+const PROPERTIES: Record<keyof CheckedMachine, true> = {
+  initial: true,
+  apply: true,
+  version: true,
+  migrate: true,
+};
+
 /**
  * Validates a machine and fills in its defaults.
  * @throws TypeError that names the invalid property.
@@ -52,6 +60,8 @@ export type CheckedMachine = Required<Machine<unknown, unknown, unknown>>;
 export function checkedMachine<State, Command, Result>(
   machine: Machine<State, Command, Result>,
 ): CheckedMachine {
+  // If a misspelled `migrate` were ignored, the old state would be stored under the new version for good.
+  checkOptionNames(machine, PROPERTIES);
   // The cast is safe because the functions only receive states and commands of this same machine.
   const {
     initial,

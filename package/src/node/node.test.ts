@@ -45,3 +45,8 @@ test("a node keeps the order of its key spaces", async (t) => {
   await node.stop();
   assert.throws(() => nodeWith("b,a"), /--keyspaces is b,a, but must begin with/);
 });
+
+test("a node with `members` in place of `cluster` does not found a cluster of its own", () => {
+  const options = { name: "n1", dataDir: "unused", members: { n1: "127.0.0.1:7001" } };
+  assert.throws(() => new Node(options), /members is not an option; the options are: .*cluster/);
+});

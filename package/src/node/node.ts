@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import type { RunningNode } from "@quorate/server";
 
 import { connect, type Quorate } from "../index.ts";
+import { checkOptionNames } from "../option-names.ts";
 import { Embedded, type NodeOptions, notStarted } from "./embedded.ts";
 import { type ChangeEvent, ChangeListeners } from "./change-events.ts";
 import { hostForwarding } from "./forwarding.ts";
@@ -44,6 +45,15 @@ export interface Replicated<State, Command, Result> {
 const FIRST_ID = 100;
 const IDS = 900;
 
+const OPTIONS: Record<keyof NodeOptions, true> = {
+  name: true,
+  dataDir: true,
+  cluster: true,
+  services: true,
+  flags: true,
+  onFatal: true,
+};
+
 /** A node that runs inside your program. The program's instances form the cluster. */
 export class Node {
   private readonly node: Embedded;
@@ -58,6 +68,8 @@ export class Node {
    * const node = new Node({ name: "n1", dataDir: "data/n1" });
    */
   constructor(options: NodeOptions) {
+    // If `members` in place of `cluster` were ignored, each instance would found a cluster of its own.
+    checkOptionNames(options, OPTIONS);
     this.node = new Embedded(options);
   }
 

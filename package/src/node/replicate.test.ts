@@ -66,6 +66,8 @@ test("a machine that cannot work is rejected at once", async (t) => {
   assert.throws(() => node.replicate("b", { initial: new Map(), apply() {} }), /initial is a Map/);
   assert.throws(() => node.replicate("c", { initial: 0, apply() {} }), /initial must be an object/);
   assert.throws(() => node.replicate("d", { ...adding(1), version: 0 }), /version is 0/);
+  const misspelled = { ...adding(1), version: 2, migration: () => ({ n: 0 }) };
+  assert.throws(() => node.replicate("e", misspelled), /migration is not an option/);
 });
 
 test("reads and results are copies", async (t) => {

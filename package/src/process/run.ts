@@ -10,6 +10,7 @@ import {
 } from "@quorate/host/portable";
 import type { Codec, Process, Vocabulary } from "@quorate/kernel";
 
+import { checkOptionNames } from "../option-names.ts";
 import { synchronous } from "./synchronous.ts";
 
 /** The codecs for a process's messages and records. The built-in protocols export their own, such as `commitCodecs`. */
@@ -120,12 +121,8 @@ const NO_RECORDS: Codec<never> = { write: lacksRecords, read: lacksRecords };
 export async function run<V extends Vocabulary, P = Process<V>>(
   options: RunOptions<V, P>,
 ): Promise<RunningProcess<V, P>> {
+  checkOptionNames(options, OPTIONS);
   const { name, codecs, onOutput, onNote, onFatal = printFatal } = options;
-  const unknown = Object.keys(options).find((key) => !Object.hasOwn(OPTIONS, key));
-  if (unknown !== undefined)
-    throw new TypeError(
-      `${unknown} is not an option; the options are: ${Object.keys(OPTIONS).join(", ")}`,
-    );
   const process = synchronous<V>(options.process);
   checkCodecs(codecs, process);
   let isRunning = true;
