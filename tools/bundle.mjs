@@ -113,8 +113,9 @@ function plugin({ onLoad, onResolve }, included, isEager) {
 }
 
 /**
- * Replaces `import()` by static imports. esbuild defers a module that is imported on demand, and all its dependencies, by
- * assigning their classes and constants later. V8 cannot treat such variables as constants, which slows down the hot paths.
+ * Replaces `import()` with static imports, to keep hot paths fast. For a dynamically imported module and all its
+ * dependencies, esbuild turns classes and constants into variables that are assigned later. V8 cannot optimize those as
+ * constants.
  */
 function withStaticImports(text, isStatic) {
   const imports = [];

@@ -8,8 +8,9 @@ import { pathToFileURL } from "node:url";
 import { walk, workspaces } from "./workspaces.mjs";
 
 /**
- * The packages whose test files are run in groups of `files` per process, so that modules are loaded and optimised only
- * once. In a group, the hooks of all files run first, so packages whose tests start clusters get smaller groups.
+ * To load and optimise modules only once, several test files share a process. Each entry says how many `files` do so
+ * for the matching packages. Packages whose tests start clusters get fewer, because the hooks of all files in a process
+ * run before any test.
  */
 const GROUPS = [
   { packages: /^(apps\/(cli\/dist\/(?!lab)|server)|client|package|tests|bench)/, files: 4 },
@@ -21,9 +22,9 @@ const GROUPS = [
   { packages: /^(runtime|services)\//, files: 16, isCold: true },
 ];
 /**
- * Code that reduces V8's inlining in groups with `isCold`, where V8 spends a fifth of the time optimising code that
- * runs only briefly. The other groups cannot use it: they start nodes in threads, and V8 would reject the nodes' code
- * cache under a different flag.
+ * Code that makes V8 inline less, for the groups of test files that have `isCold`. Their code runs only briefly, yet V8
+ * would spend a fifth of the time optimising it. The other groups start nodes in threads, and V8 would reject those
+ * nodes' code cache if this flag were changed.
  */
 const LESS_INLINING = `import { setFlagsFromString } from "node:v8";
 setFlagsFromString("--max-inlined-bytecode-size-cumulative=200");

@@ -74,8 +74,8 @@ const SUITES = {
     },
   },
   agents: { kind: "long", only: ["many-agents"], env: { QUORATE_AGENTS: "200" }, sample: {} },
-  // The sample omits some files. Every real application in those files, except Flink and Spark, is also used by a file
-  // that the sample runs.
+  // The `--sample` run omits some of these files. It still covers every third-party application except Flink and Spark,
+  // because other files use them too.
   clients: {
     kind: "clients",
     sample: {

@@ -1,7 +1,9 @@
 /**
- * An esbuild plugin with which the lab's page runs the production code of the ZooKeeper service. That code and the
- * runtime below it import modules of Node, and packages for Node. A simulated server calls only {@link SUPPLIED}: all
- * other functions throw, and esbuild drops the files that need them.
+ * An esbuild plugin that lets the lab's web page run the production code of the ZooKeeper service. That code and its
+ * runtime import Node's modules, and packages that need Node.
+ *
+ * A simulated server calls only the functions in {@link SUPPLIED}. All others are replaced by functions that throw, and
+ * esbuild drops the files that need them.
  */
 import { isBuiltin } from "node:module";
 import path from "node:path";

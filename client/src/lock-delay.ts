@@ -30,8 +30,8 @@ export async function awaitMarkers(
       const { entries } = await service.read({ prefix: prefixOf(name) });
       if (!entries.some(isEarlier)) return;
     } catch (error) {
-      // A role made for `etcdctl lock` may access only the queue. Its users cannot read markers, so they have no delay
-      // and ignore other holders' delays.
+      // An etcd role that was set up for `etcdctl lock` can access only the lock's queue, and not the marker keys that
+      // implement the lock-delay. If such a user asked for no delay, we go on and ignore earlier holders' delays.
       if (delay === 0 && hasCode(error, "refused")) return;
       throw error;
     }
@@ -41,8 +41,8 @@ export async function awaitMarkers(
 }
 
 /**
- * Writes this holder's marker, and then checks that the lock is still held.
- * @throws QuorateError `lost` if it is not, because the next holder may have missed the marker.
+ * Writes the marker key that makes later holders wait for this one, and then checks that the lock is still held.
+ * @throws QuorateError `lost` if the lock is gone, because the next holder may have missed the marker.
  */
 export async function putMarker(
   service: Service,

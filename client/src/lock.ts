@@ -111,7 +111,10 @@ export async function withLock<T>(
 export class Holder {
   private readonly locking: Locking;
   private readonly request: LockRequest;
-  /** The lock's session, followed by the session of the lock-delay marker if there is one. */
+  /**
+   * The session that holds the lock. With a lock-delay, a second session follows, which keeps later holders waiting
+   * after the first has ended.
+   */
   private readonly sessions: Session[] = [];
   /** The fencing token and the proof of ownership. It is undefined until the lock is held. */
   private place: HeldLock | undefined;

@@ -1,4 +1,7 @@
-/** The queue of a lock on etcd and ZooKeeper: a key below the lock's name for each client that holds it or waits. */
+/**
+ * On etcd and ZooKeeper, a lock is a queue of keys below the lock's name. Each client that holds the lock or waits for
+ * it has one key there.
+ */
 
 import { QuorateError } from "@quorate/calls";
 

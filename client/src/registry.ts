@@ -114,7 +114,8 @@ export async function discover(
   let addresses: readonly string[] | undefined;
   const live: LiveMap = await client.live(prefixOf(name), () => {
     const before = addresses;
-    // The initial list has not been read yet. It will include this change, so there is nothing to report.
+    // The caller has not been given the initial list yet. That list will include this change, so there is nothing to
+    // report.
     if (before === undefined) return;
     const now = read();
     if (now.length === before.length && now.every((each, index) => each === before[index])) return;

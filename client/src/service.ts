@@ -170,14 +170,18 @@ export interface Service {
    */
   read(keys: Keys, revision?: number): Promise<State>;
   commit(commit: Commit): Promise<Committed>;
-  /** @param graceSeconds - The servers keep the session for this much longer than the client relies on it. */
+  /**
+   * Opens a session, which the client renews in the background.
+   * @param graceSeconds - Extra time for which the servers keep an unrenewed session after `ttlSeconds` has passed.
+   */
   openSession(ttlSeconds: number, graceSeconds?: number): Promise<Session>;
   locks(names: Keys): Promise<readonly LockStatus[]>;
   /** Reports each change once and in order. The first batch confirms that the watch has begun. */
   watch(keys: Keys, options: FollowOptions): AsyncGenerator<Batch, void, undefined>;
   /**
-   * Yields the state of the keys with a prefix, and then changes or new states until the signal aborts. After the first
-   * state it throws no QuorateError and, except on Chubby, does not keep the process alive.
+   * Yields the current keys under a prefix, followed by their changes or by complete new states, until the signal
+   * aborts. Once the first state is yielded, it throws no QuorateError. From then on it also lets the process exit,
+   * except on Chubby.
    */
   follow(prefix: string, signal: AbortSignal): AsyncGenerator<State | Batch, void, undefined>;
   members(): Promise<readonly ClusterMember[]>;

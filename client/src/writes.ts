@@ -140,8 +140,8 @@ class Attempt implements Transaction {
     const read = this.read(key, this.first);
     this.first ??= read;
     const [entry] = (await read).entries;
-    // If a concurrent read of this key has finished first, keep its value. Without snapshots the two may differ, and
-    // the commit must check the one that was returned first.
+    // If a concurrent read of the same key finished first, keep the value that it saw. On a backend without snapshots
+    // the two reads may differ, and the commit must validate the value that the transaction saw first.
     const observed = this.observed.get(key) ?? {
       revision: entry?.revision ?? 0,
       value: entry?.value,

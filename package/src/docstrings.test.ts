@@ -10,11 +10,14 @@ import path from "node:path";
 import { test } from "node:test";
 
 /**
- * Entry points that this test skips, because their classes also have handlers that only drivers call.
- * `libraries.long.test.ts` requires and runs an example for each of their exports.
+ * Entry points that this test skips. Their classes include protocol handlers, which the runtime calls and users do not.
+ * `libraries.long.test.ts` checks the examples of their exports instead.
  */
 const LIBRARIES = /^\.\/(blockchain|clocks|commit|crdt|gossip|lab)$/;
-/** `quorate/consensus` is such a library too, except for `open` and its replica, which applications call. */
+/**
+ * Matches the protocol classes in `quorate/consensus`, which are skipped because users do not call their handlers.
+ * `open` and its replica are still checked.
+ */
 const PROTOCOL_SOURCES = /^@quorate\/consensus\b|json-state-machine/;
 /** Matches the declaration of a method, or of a property that holds a function. */
 const CALL = /^(?:static |readonly )*(\w+)\??(?:: )?[<(]/;

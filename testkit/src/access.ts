@@ -10,18 +10,21 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 
-/** A user may use the protected data, an admin is the service's own superuser, and an operator also has the node's token. */
+/**
+ * The roles in which a request is tried, from least to most privileged. A user may access the protected data. An admin
+ * is the service's own superuser, and an operator also has the node's token.
+ */
 export const ROLES = ["anonymous", "user", "admin", "operator"] as const;
 export type Role = (typeof ROLES)[number];
 
-/** Maps a role to the routes for which it is the lowest permitted role. Route names are separated by white space. */
+/** The expected access rules. Each role lists, separated by white space, the routes that need at least that role. */
 export type Rules = Readonly<Partial<Record<Role | "none", string>>>;
 
 /** A marker in the names and values of protected data, by which tests detect leaks. */
 export const SECRET = "classified";
 export const OPERATOR_TOKEN = "the-token-of-the-operator";
 
-/** Routes of one port that are tried in the same way. */
+/** A group of routes on one port, all of which a test can call with the same function. */
 export interface RouteSet {
   /** The port's name. If the port speaks several protocols, a space and the protocol's name follow. */
   readonly port: string;

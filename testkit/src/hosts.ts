@@ -19,7 +19,10 @@ const UNSHARE = ["unshare", "--net", "--mount"];
 /** Both subnets are reserved for tests of networks (RFC 2544). */
 const CLIENT_SUBNET = "198.18.0";
 const PEER_SUBNET = "198.19.0";
-/** The last byte of the first address that a host can get. The test has the address that ends with 1. */
+/**
+ * The last byte of the lowest IP address that a simulated host can get. The test process itself has the address ending
+ * in `.1`.
+ */
 const FIRST_HOST = 10;
 const MTU = 1500;
 

@@ -2,7 +2,8 @@
  * Redirects a program's outgoing connections, like a NAT. Preload it with `--import`. The `REDIRECTS` variable is a
  * JSON object that maps `host:port` to `host:port`.
  *
- * This lets nodes behind proxies all have the same `--cluster` flag, from which etcd's ids are derived.
+ * With it, nodes can reach each other through proxies and still all have the same `--cluster` flag. That matters
+ * because etcd's ids are derived from the flag.
  */
 
 import { Socket, type TcpSocketConnectOpts } from "node:net";

@@ -51,7 +51,10 @@ export class Security {
     };
   }
 
-  /** Issues a certificate, and returns the two flags, named `cert` and `key`, that point to its files. */
+  /**
+   * Issues a certificate and writes it and its key to files. Returns two flags that point to these files. `cert` and
+   * `key` are the names of the flags.
+   */
   shown(cert: string, key: string, issue: Issue, authority: Authority = this.authority): Flags {
     const identity = authority.issue(issue);
     return { [cert]: this.write(identity.cert), [key]: this.write(identity.key) };

@@ -1,4 +1,7 @@
-/** Named server processes that share a loopback address and a temporary directory. Every launcher builds on it. */
+/**
+ * A set of named server processes that share a loopback address and a temporary directory. It is the base class of the
+ * helpers that start Quorate, etcd and other servers for tests.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -10,7 +10,7 @@ export interface Speed {
   readonly delayMs?: number;
 }
 
-/** The most that a connection sends before the other connections get their turn. */
+/** A connection may send this many bytes at a time. Then the other connections on the link get their turn. */
 const SEGMENT_BYTES = 8 << 10;
 /** How far in advance a connection may reserve the link. Timers fire late, so the link would otherwise sit idle. */
 const AHEAD_MS = 50;

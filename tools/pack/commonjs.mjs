@@ -1,7 +1,9 @@
 /**
- * Turns a chunk of esbuild into CommonJS. esbuild splits code only into ES modules, and its own conversion puts a getter
- * behind each use of an imported name. Here imported names are constants, which is smaller and as fast as before. This is
- * correct since chunks have no cycles and do not assign to exported variables later.
+ * Converts one of esbuild's output chunks from an ES module to CommonJS.
+ *
+ * We need this because esbuild can split code only into ES modules. Its own conversion would also call a getter for
+ * each use of an imported name. Here, imported names become constants, which is smaller and just as fast as the
+ * original. That is safe because chunks have no import cycles, and never reassign an exported variable.
  */
 import { isBuiltin } from "node:module";
 import path from "node:path";

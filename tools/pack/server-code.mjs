@@ -1,6 +1,7 @@
 /**
- * The code for Node, Bun and Deno: entry points, command and threads with common chunks, so that each class exists once. It
- * is CommonJS, which `import`, `require` and Jest all load.
+ * Builds the package's code for Node, Bun and Deno. The entry points, the command and the worker threads share common
+ * chunks, so that each class exists only once. The output is CommonJS, because `import`, `require` and Jest can all
+ * load that.
  */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
@@ -13,8 +14,8 @@ import { toCommonJs } from "./commonjs.mjs";
 import { inShortLines } from "./syntax.mjs";
 
 /**
- * Code that resets the `name` of each exported class and function. These names appear in users' output, and esbuild
- * renames those that occur twice.
+ * Code that restores the original `name` of each exported class and function. esbuild renames one if its name occurs
+ * twice in the bundle, and users would see the changed name in their output.
  */
 const RESTORE_NAMES =
   'for(const[value,each]of Object.entries(module.exports))if(typeof each==="function")Object.defineProperty(each,"name",{value});';

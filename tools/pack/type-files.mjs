@@ -50,8 +50,8 @@ class TypeFiles {
   }
 
   /**
-   * Marks the parts that declare `name` as kept, along with everything that they refer to. A word that no part declares
-   * is ignored.
+   * Keeps the declarations of `name` in the published types, along with everything that they refer to. Does nothing if
+   * the file does not declare, import or export that name.
    */
   keep(file, name) {
     for (const part of this.read(file)) {

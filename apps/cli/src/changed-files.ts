@@ -6,7 +6,8 @@
 import fs from "node:fs";
 
 /**
- * Returns a function that reports whether any of the files has changed since that function was created or last called.
+ * Returns a function that tells whether any of the files has changed since its previous call. The first call compares
+ * with the files as they are now.
  */
 export function changedFiles(files: readonly string[]): () => boolean {
   const look = (): string => files.map(stampOf).join();

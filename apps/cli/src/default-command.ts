@@ -6,8 +6,8 @@ import type { Command } from "commander";
 const MISPLACED = new Set(["commander.excessArguments", "commander.unknownOption"]);
 
 /**
- * Adds a default subcommand. The parser treats a misspelled subcommand as an argument of the default one. If the
- * default rejects that argument, we report an unknown command instead.
+ * Adds a subcommand that runs when the user names none. The parser then mistakes a misspelled subcommand for an
+ * argument of this default command. If that argument is rejected, we report "unknown command" instead.
  */
 export function addDefault(parent: Command, nameAndArguments: string): Command {
   const command = parent.command(nameAndArguments, { isDefault: true });
@@ -19,7 +19,7 @@ export function addDefault(parent: Command, nameAndArguments: string): Command {
       word,
       parent.commands.map((each) => each.name()),
     );
-    // The word may be an argument of the default command.
+    // The word resembles no subcommand and the default command takes arguments, so keep the original error.
     if (guess === "" && command.registeredArguments.length > 0) throw error;
     parent.error(`unknown command '${word}'${guess}`, { code: "commander.unknownCommand" });
   });

@@ -15,8 +15,8 @@ export function collectSooner(): void {
 }
 
 /**
- * Limits on how much a small heap and its buffers may grow between two full collections. The target is half of the
- * buffers' size.
+ * Lower and upper limits on how much a small heap and its buffers may grow between two full garbage collections. Within
+ * these limits, we allow growth by half of the buffers' size.
  */
 const MIN_ROOM_BYTES = 32 << 20;
 const MAX_ROOM_BYTES = 96 << 20;

@@ -48,7 +48,7 @@ export class Running extends Program {
     atEnd(t, () => this.terminate());
   }
 
-  /** Waits for the first line, after the first `from` lines, for which `wanted` holds. */
+  /** Waits for an output line that satisfies `wanted`. The first `from` lines are skipped. */
   line(wanted: (line: string) => boolean, from: number = 0): Promise<string> {
     const found = () => this.lines.slice(from).find((line) => wanted(line));
     return this.until(`a line for ${wanted.toString()}`, found, COMMAND_MS);

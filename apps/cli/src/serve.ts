@@ -47,7 +47,10 @@ export function serve(
   return serveWith(() => nodeSettings({ flags, environment: process.env, file }), terminal);
 }
 
-/** Like {@link serve}, but takes a function that reads the settings, and hooks, as {@link runNode} does. */
+/**
+ * Like {@link serve}, but the caller supplies a function that reads the settings, and lifecycle callbacks. See {@link
+ * runNode}.
+ */
 export async function serveWith(
   read: () => CompleteSettings,
   terminal: Terminal,
@@ -80,7 +83,7 @@ interface NodeHooks {
   readonly logger?: Logger;
   /** Called once the node's ports are open. */
   readonly onServing?: () => void;
-  /** Called once the leaders have confirmed that the node can serve. */
+  /** Called once the leaders of the node's consensus groups have confirmed that it can serve clients. */
   readonly onReady?: () => void;
   /** Called whenever one of the node's groups reports a leader. */
   readonly onLeader?: () => void;
@@ -144,7 +147,8 @@ export async function runNode(
     if (onReady !== undefined) void node.ready().then((isReady) => isReady && onReady());
     const reason = await ended;
     if ("graceMs" in reason) return await node.stop(reason.graceMs);
-    // A removed node stops gracefully, so that it leaves the members' gossip like a node that was asked to stop.
+    // Stop gracefully if the cluster has removed this node, so that the other members see it leave the gossip instead
+    // of failing.
     await node.stop(isRemoval(reason.error) ? GRACE_MS : 0);
     if (isRemoval(reason.error)) throw reason.error;
     const text = `stopped itself: ${reasonOf(reason.error)}`;

@@ -1,6 +1,7 @@
 /**
- * Fail-over as clients of locks see it: the time from kill -9 of the master until a client has acquired a lock again, with a session
- * from before. Quorate's client finds the next master itself; for etcd, calls are sent to both survivors until one succeeds.
+ * Measures failover as the clients of locks see it. The time runs from `kill -9` of the master until a client with an
+ * existing session has acquired a lock again. Quorate's client finds the next master itself. For etcd, calls are sent
+ * to both surviving members until one succeeds.
  *
  *     npm run bench -w bench -- chubby-failover
  *

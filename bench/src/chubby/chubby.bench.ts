@@ -1,7 +1,10 @@
 /**
- * The lock service beside etcd's locks and ZooKeeper's lock recipe: how often 64 clients can acquire and release a lock of
- * their own in a second. All three answer each change through a log that is synced on three nodes. Rounds alternate; the best one of
- * each system counts. The second row of Quorate opens and closes the file of a lock each time, as `cell.lock` does.
+ * Compares the Chubby lock service with etcd's locks and ZooKeeper's lock recipe. Each of 64 clients acquires and
+ * releases its own lock, and we count how often they do so per second. All three systems sync every change to a log on
+ * three nodes.
+ *
+ * The systems take turns, and each one's best round counts. Quorate's second row also opens and closes the lock's file
+ * every time, as `cell.lock` does.
  *
  *     npm run bench -w bench -- chubby
  *

@@ -1,4 +1,7 @@
-/** Load on a consensus engine in memory: three nodes in the simulator without invariants. */
+/**
+ * Puts load on a consensus protocol without real I/O. Three nodes run in the simulator, with invariant checks turned
+ * off.
+ */
 
 import type { LogVocabulary, OrderedLog } from "@quorate/consensus";
 import type { EngineName, engines } from "@quorate/host";

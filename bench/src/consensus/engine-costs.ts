@@ -1,9 +1,9 @@
 /**
- * The cost of a batch of commands for an engine, counted in the simulator: messages, encoded bytes,
- * disk writes, and the number of sequential round trips and writes between proposal and commit.
+ * Uses the simulator to count what one batch of commands costs in a consensus protocol: messages, encoded bytes, disk
+ * writes, and the sequential round trips and writes between proposal and commit.
  *
- * No real time is measured. A link is a thousand times as slow as a disk, so the virtual duration
- * shows both the number of trips and of writes. Heartbeats are so rare that none is counted.
+ * No real time is measured. A message takes 1,000 virtual ms and a disk write takes 1, so both counts can be read from
+ * the total duration. Heartbeats are set so far apart that none is counted.
  */
 
 import type { LogVocabulary, OrderedLog } from "@quorate/consensus";
@@ -21,7 +21,7 @@ const NEVER = -1;
 const ROUNDS = 50;
 /** Number of batches that are proposed to fill the pipeline before counting starts. */
 const FILLING = 6;
-/** Interval between batches, so that three are in the pipeline. */
+/** Interval between proposed batches. It is chosen so that three batches are in flight at any time. */
 const PIPELINE_MS = (2 * LINK_MS + SYNC_MS) / 3;
 const IDLE = { heartbeatMs: 10_000_000, electionMs: 30_000_000 };
 
@@ -40,7 +40,7 @@ export interface Load {
  */
 export type Pace = "at rest" | "pipelined";
 
-/** Names of the engines, in the order of their table. */
+/** Names of the consensus protocols, in the order in which `engines` lists them. */
 // The cast is needed because `Object.keys` is typed as returning plain strings.
 export const ENGINE_NAMES = Object.keys(engines) as readonly EngineName[];
 
@@ -90,7 +90,10 @@ class Steady implements Choices {
   losesCheckpoint(): boolean {
     return false;
   }
-  /** As in production, a node handles all input of one moment before it sends. */
+  /**
+   * Makes a simulated node handle all input that is due at the same moment before it sends anything, as a production
+   * node does.
+   */
   busy(): boolean {
     return true;
   }

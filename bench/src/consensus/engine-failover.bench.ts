@@ -1,8 +1,10 @@
 /**
- * Write unavailability when a leader fails or stops, by engine, on three real processes. After
- * SIGKILL: the time from the signal to the next write that another node acknowledges. After
- * SIGTERM, when the leader transfers leadership first: the longest write of a client of another
- * node. The same clusters are reused, and engines alternate.
+ * Measures for each consensus protocol how long writes are unavailable when the leader fails or stops, on three real
+ * processes.
+ * - After SIGKILL, we measure the time from the signal until another node acknowledges a write.
+ * - After SIGTERM the leader first transfers its leadership, and we measure the slowest write at another node.
+ *
+ * The protocols take turns, and each keeps its cluster for all rounds.
  *
  *     npm run bench -w bench -- engine-failover
  */

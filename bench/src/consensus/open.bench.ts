@@ -1,7 +1,9 @@
 /**
- * The processor time that a command costs with `open` of quorate/consensus, beside hashicorp/raft with BoltDB. Each system runs
- * as three processes with synced writes and its default settings. The callers are in the leader's process, and each waits for
- * its last result. A command is 90 bytes of JSON that set a key in a map. The time is that of all three processes together.
+ * Compares the CPU time per command of `open` from quorate/consensus with that of hashicorp/raft on BoltDB. Each system
+ * runs as three processes, with synced writes and its default settings, and the CPU time of all three is added up.
+ *
+ * The callers run in the leader's process, and each waits for a result before it sends its next command. A command is
+ * 90 bytes of JSON that set a key in a map.
  *
  * The first run builds hashicorp/raft from Debian's packages. `--quick` runs a tenth of the commands.
  */

@@ -113,7 +113,8 @@ function figure(value: number | undefined, unit: "ms" | "kB"): string {
 }
 
 /**
- * Libraries that could not replay the whole trace within the limit, so that later results cover only a part of it.
+ * The libraries that hit the time limit while replaying an editing trace. Their later results cover only part of that
+ * trace.
  */
 const shortened = new Set<string>();
 

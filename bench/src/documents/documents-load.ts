@@ -37,7 +37,9 @@ export interface LoadSettings {
   readonly storeMs?: number;
 }
 
-/** The ids of the letters on both sides of a cursor, all by one client. */
+/**
+ * A cursor position, given as the Yjs clock values of the letters to its left and right. One client wrote both letters.
+ */
 type Cursor = readonly [left: number, right: number];
 
 /** The content of each document before people start typing. */

@@ -1,15 +1,16 @@
 /**
- * A thousand open documents with three editors each, on a node of its own and on an embedded one, beside Hocuspocus 4 with its database extension on PostgreSQL: the
- * time to open a stored document, and processor time and memory while people type. PostgreSQL's own time and memory are
- * not counted.
+ * Compares Quorate, both standalone and embedded, with Hocuspocus 4 and its database extension on PostgreSQL. A
+ * thousand documents are open, with three editors each. We measure the time to open a stored document, and the CPU time
+ * and memory while people type. PostgreSQL's own CPU time and memory are not counted.
  *
  *     npm run peers -- debian hocuspocus node-22
  *     npm run bench -w bench -- hocuspocus
  *
- * All servers run on Node 22, which Hocuspocus needs. Each document begins with a text of 3,000 edits. Each editor types
- * a letter in two seconds, and moves its cursor. `QUORATE_BENCH_NODES` is the size of the cluster (1),
- * `QUORATE_BENCH_ROUNDS` the number of rounds (3), and `QUORATE_BENCH_MS` the length of one (10,000, the longest time for
- * which Hocuspocus does not store a document).
+ * All servers run on Node 22, which Hocuspocus needs. Each document begins with a text of 3,000 edits. Each editor
+ * types a letter every two seconds, and moves its cursor.
+ *
+ * `QUORATE_BENCH_NODES` is the size of the cluster (1), and `QUORATE_BENCH_ROUNDS` the number of rounds (3).
+ * `QUORATE_BENCH_MS` is the length of a round (10,000, the longest that Hocuspocus waits before it stores a document).
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -43,8 +44,8 @@ const CLOSING_MS = 45_000;
 const OPENED = 200;
 
 /**
- * Source of the Hocuspocus server. It has the default settings, except that it tolerates silent editors, because they
- * stay idle while the other servers are measured.
+ * Source code of the Hocuspocus server. It has the default settings, except that it does not disconnect idle editors.
+ * Our editors are idle whenever another server is being measured.
  */
 const HOCUSPOCUS = `
 const { createRequire } = require("node:module");

@@ -1,6 +1,7 @@
 /**
- * Puts of 16 clients during a backup of half a million keys from the leader, and just before it, compared with a real etcd.
- * The command that saves the backup runs on the same machine. The figures cover all puts of five rounds.
+ * Measures how a backup affects writes, compared with a real etcd. Sixteen clients send puts just before and during a
+ * backup of half a million keys from the leader. The backup command runs on the same machine. The results cover all
+ * puts of five rounds.
  *
  *     npm run bench -w bench -- etcd-backup [--beside DIR]
  *

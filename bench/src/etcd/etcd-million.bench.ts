@@ -1,6 +1,6 @@
 /**
- * Memory of three members with a million keys with values of 100 bytes, and the time until they serve again after a restart,
- * beside a real etcd.
+ * Fills a three-member cluster with a million keys, each with a value of 100 bytes. Measures the members' memory and
+ * how long they take to serve again after a restart, compared with a real etcd.
  *
  *     npm run bench -w bench -- etcd-million
  *

@@ -1,11 +1,12 @@
 /**
- * Puts of 64 clients without a break, in short intervals, compared with a real etcd. The slow intervals show checkpoints
- * and other background work, which the median round of `etcd` hides.
+ * Runs continuous puts from 64 clients and measures them in short intervals, compared with a real etcd. Slow intervals
+ * reveal checkpoints and other background work. The `etcd` benchmark hides these, because it reports only its median
+ * round.
  *
  *     npm run bench -w bench -- etcd-sustained [--beside DIR]
  *
- * With `--beside`, Quorate in another built checkout of this repository is measured too.
- * `QUORATE_BENCH_MS` is the length of the measurement (default 40,000).
+ * With `--beside`, Quorate in another built checkout of this repository is measured too. `QUORATE_BENCH_MS` is the
+ * length of the measurement (default 40,000).
  */
 
 import { OTHER_CHECKOUT } from "../beside.ts";

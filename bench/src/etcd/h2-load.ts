@@ -1,7 +1,9 @@
 /**
- * A load generator for gRPC servers: keeps a number of unary calls in flight over a few HTTP/2
- * connections, and measures their latencies. It uses little CPU time, so that a small machine
- * measures the servers: requests are encoded once, and responses are recognised by their frames.
+ * A load generator for gRPC servers. It keeps a number of unary calls in flight over a few HTTP/2 connections, and
+ * measures their latencies.
+ *
+ * It shares a small machine with the servers, so it must use little CPU time or it would become the bottleneck. It
+ * therefore encodes each request only once, and looks only at a response's frames instead of decoding it.
  */
 
 import net, { type Socket } from "node:net";
@@ -231,7 +233,10 @@ class Connection {
   }
 }
 
-/** The HEADERS and DATA frames of a call, without a stream id. Like h2load, it indexes all fields but the path. */
+/**
+ * Encodes a call's HEADERS and DATA frames, with the stream id left blank. As in h2load, all headers except the path
+ * are sent as HPACK table indexes.
+ */
 function framesOf({ path, request }: Call): Buffer {
   const data = Buffer.alloc(5 + request.length);
   data.writeUInt32BE(request.length, 1);

@@ -1,6 +1,7 @@
 /**
- * The server's processor time for execution on a chain for development: viem's `multicall` of 1,000 `balanceOf`, a loop of 5 million gas,
- * and `hardhat_mine(5000)`. Beside it Hardhat's node, which runs revm, if it is installed. Rounds alternate; the best one counts.
+ * Measures a development node's CPU time for three workloads: viem's `multicall` of 1,000 `balanceOf` calls, a loop
+ * that uses 5 million gas, and `hardhat_mine(5000)`. If Hardhat's node (which runs revm) is installed, it is measured
+ * too. The nodes take turns, and each one's best round counts.
  *
  *     npm run peers -- hardhat
  *     npm run bench -w bench -- ethereum-execution --beside ../earlier

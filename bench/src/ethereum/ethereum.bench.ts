@@ -1,12 +1,13 @@
 /**
- * Transactions per second of the server's processor time on a chain for development with a block each second: transfers of
- * ether, and of a token. Beside it Hardhat's node, which is written in Rust, if it is installed. The
- * transactions are signed before. Rounds alternate; the better one counts.
+ * Measures how many transfers of ether, and of a token, a node executes per second of its CPU time. The node runs a
+ * development chain with one block per second. If Hardhat's node (written in Rust) is installed, it is measured too.
+ * The transactions are signed in advance. The nodes take turns, and each one's better round counts.
  *
  *     npm run peers -- hardhat
  *     npm run bench -w bench -- ethereum
  *
- * `QUORATE_BENCH_TRANSACTIONS` is the number of transactions of a round (1,000): more than 1,024 of one account are refused.
+ * `QUORATE_BENCH_TRANSACTIONS` is the number of transactions per round (1,000). A node refuses more than 1,024 from one
+ * account.
  */
 
 import { cpuSeconds } from "../clusters.ts";

@@ -1,7 +1,10 @@
 /**
- * 10,000 clients on connections of their own, each with a lease or session of 30 s, a registration, a watch of its own
- * and one that all share, against three members: ours beside etcd 3.5 and ZooKeeper 3.9. The leader is killed and a
- * follower restarted while all keys change. It fails if a client of Quorate loses its lease, its session or an event.
+ * Runs 10,000 clients against a three-member cluster, and compares Quorate with etcd 3.5 and ZooKeeper 3.9. Each client
+ * has its own connection, a lease or session of 30 s, and a key that registers it. It watches one private key and one
+ * shared key.
+ *
+ * While all keys change, the leader is killed and a follower is restarted. The benchmark fails if a client of Quorate
+ * loses its lease, its session or an event.
  *
  *     npm run bench -w bench -- fleet [--clients 10000] [--only etcd|zookeeper|quorate|etcd-quorate]
  *

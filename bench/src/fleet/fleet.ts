@@ -41,7 +41,7 @@ const AT_ONCE = 250;
 const EVENT_MS = 90_000;
 const PHASE_MS = 600_000;
 const POLL_MS = 100;
-/** The longest time for which a lease or session that is not renewed may outlive its time to live. */
+/** How late a server may be in expiring a lease or session, after its time to live has run out. */
 const EXPIRY_MS = 3000;
 
 export class Fleet {

@@ -4,7 +4,7 @@
  */
 
 export const SHARED_KEY = "/shared";
-/** The parent of all registrations. */
+/** The parent path of the keys that clients create to register themselves. */
 export const REGISTRY = "/registry";
 /** A dummy value that stands in for a client's address and labels, or for a configuration. */
 export const VALUE: string = "x".repeat(100);
@@ -40,7 +40,7 @@ export interface Operator {
   prepare(): Promise<void>;
   /** Writes to a key, and resolves to the key's new version. */
   change(key: string): Promise<number>;
-  /** The number of registrations. */
+  /** Counts the clients that are currently registered below {@link REGISTRY}. */
   registered(): Promise<number>;
   close(): void;
 }

@@ -77,7 +77,8 @@ function playSubject(
     steps: () => samples.after(simulation.steps),
   };
   const { finding, steps, served } = play(subject, run, { spectator, budget: last });
-  // The simulator reports a spent event budget as a livelock. The run must have ended for that reason and no other.
+  // The run must have ended because it used up its budget of events, and for no other reason. The simulator reports
+  // that as a livelock.
   if (finding?.invariant !== "livelock") throw new Error(`${finding?.invariant}: ${finding?.text}`);
   if (served * 1_000 < steps) throw new Error(`only ${served} operations served`);
 }

@@ -27,9 +27,7 @@ export interface MemoryJob {
   readonly events: readonly number[];
 }
 
-/**
- * Settings that lower a protocol's limits on its own state where the default is high, such as ten thousand sessions.
- */
+/** Lower limits for protocols whose state may grow large by default, for example to ten thousand sessions. */
 const SETTINGS: { readonly [subject: string]: { readonly [name: string]: number } } = {
   replica: { nodes: 5, sessions: 100 },
 };

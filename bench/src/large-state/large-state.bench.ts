@@ -1,12 +1,14 @@
 /**
- * One member with a gigabyte of values of 10 kB, and one with a million values of 100 bytes, beside etcd 3.5. Requests of
- * 10 kB fill it, and then overwrite twice as many random keys, with eight compactions. It is killed and restarted, and a
- * second member joins. Memory is anonymous memory, without mapped files.
+ * Compares Quorate with etcd 3.5 on two large data sets: a gigabyte of 10 kB values, and a million 100-byte values.
+ *
+ * A single member is filled by requests of 10 kB. Then random keys are overwritten, twice as often as there are keys,
+ * with eight compactions. Finally the member is killed and restarted, and a second member joins. We report anonymous
+ * memory, which excludes mapped files.
  *
  *     npm run bench -w bench -- large-state [--beside DIR] [--peer none]
  *
- * `QUORATE_BENCH_MB` is the size of the large values, and `QUORATE_BENCH_KEYS` the number of the small ones; 0 omits them.
- * With `--beside`, the peer is Quorate in another built checkout.
+ * `QUORATE_BENCH_MB` is the total size of the large values, and `QUORATE_BENCH_KEYS` is the number of small values. 0
+ * skips that data set. With `--beside`, we compare with Quorate in another built checkout instead of etcd.
  */
 
 import { readFileSync } from "node:fs";

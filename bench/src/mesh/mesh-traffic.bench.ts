@@ -1,7 +1,9 @@
 /**
- * Bytes that a member of the mesh sends, in the simulator, before TLS: for one change at 30 and at 1,000 members, and
- * while idle with little and with much data. Every member has written before. Takes some minutes; `--quick` has
- * 200 members instead of 1,000.
+ * Uses the simulator to count the bytes that a mesh member sends, without TLS overhead. It measures the traffic for one
+ * change in meshes of 30 and 1,000 members, and the idle traffic with little and with much data. Every member has made
+ * a write beforehand.
+ *
+ * This takes a few minutes. `--quick` uses 200 members instead of 1,000.
  *
  *     npm run bench -w bench -- mesh-traffic
  */

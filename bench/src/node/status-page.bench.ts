@@ -1,6 +1,6 @@
 /**
- * Response times of the views of the status page with a million keys and a million znodes, beside those with a thousand.
- * A tenth of them are locks.
+ * Measures how fast a node answers the status page's queries when it holds a million keys and a million znodes,
+ * compared with a thousand of each. A tenth of them are locks.
  *
  *     npm run bench -w bench -- status-page
  */

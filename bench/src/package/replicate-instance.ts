@@ -18,8 +18,8 @@ export type Order =
   /** The reply is 1 if this instance is the leader of the state machine's group. */
   | { readonly type: "leads" }
   /**
-   * The reply is the longest event loop turn since the previous `pause` order, in ms of either the main thread's CPU
-   * time or wall-clock time.
+   * Asks for the longest time, in ms, that the event loop was blocked since the previous `pause` message. `by` selects
+   * the main thread's CPU time or wall-clock time.
    */
   | { readonly type: "pause"; readonly by: "processor" | "clock" };
 

@@ -1,6 +1,6 @@
 /**
- * Time until a cluster of three nodes within a test serves, with the package as users install it. Each cluster is the first one
- * of its process.
+ * Measures how long a test waits for a three-node cluster to start serving, using the package as users install it. Each
+ * measurement runs in a new process.
  *
  *     npm run bench -w bench -- test-cluster
  */

@@ -79,8 +79,8 @@ async function measure(
 
 async function measureAll(title: string, endpoints?: readonly string[]): Promise<void> {
   const sameRows = (tx: Transaction) => update(tx, 0);
-  // Without a cluster, let MariaDB decide, because PostgreSQL would skip its prepare step if it were the deciding
-  // database.
+  // Without a cluster, one database records the commit decision. Choose MariaDB, because PostgreSQL would skip its
+  // prepare step in that role.
   const options = endpoints === undefined ? { decidedBy: "stock" } : {};
   report(title, [
     ...(await measure(postgres.url, endpoints, {

@@ -1,6 +1,7 @@
 /**
- * Transactions without a cluster that update one row in PostgreSQL and one in MariaDB, beside bare prepares and commits
- * on the drivers, with no log and no recovery. Target: 1. Rounds alternate; the better round of each counts.
+ * Measures transactions that update one row in PostgreSQL and one in MariaDB, without a Quorate cluster. The baseline
+ * sends plain prepares and commits through the drivers, with no log and no recovery. The target ratio is 1. The two
+ * take turns, and each one's better round counts.
  *
  *     npm run bench -w bench -- no-cluster
  */

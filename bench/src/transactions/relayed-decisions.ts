@@ -1,6 +1,6 @@
 /**
- * Writes transactions' commit decisions to the relay. Like the Node client, it batches them: a request briefly waits
- * for other transactions that are still being prepared.
+ * Writes transactions' commit decisions to the relay, our baseline of bare replicated writes (see relay.ts). Like the
+ * Node client, it batches them: a request briefly waits for other transactions that are still being prepared.
  */
 
 import type { Relay } from "../zookeeper/relay.ts";

@@ -1,10 +1,12 @@
 /**
- * What atomicity costs. Rounds alternate between the two that are compared; the better round of each counts.
+ * Measures what atomicity costs, in two comparisons. The contestants take turns, and each one's better round counts.
  *
- * - PostgreSQL and MariaDB, one row in each: transactions that the ledger or PostgreSQL decides, beside the same prepares
- *   and commits without a decision, and with one in a relay (relay.ts).
- * - Two key spaces, one key in each: transactions of the client for Node, which share requests, and transactions with a
- *   connection and a request each, beside two etcd clusters that take the two writes separately.
+ * - A transaction writes one row in PostgreSQL and one in MariaDB, and either the cluster or PostgreSQL records the
+ *   commit decision. One baseline runs the same prepares and commits without recording a decision. Another records it
+ *   with bare replicated writes (relay.ts).
+ * - A transaction writes one key in each of two key spaces. It runs either through the Node client, which batches
+ *   transactions, or with its own connection and request. The baseline sends the two writes separately to two etcd
+ *   clusters.
  *
  *     npm run bench -w bench -- transactions
  */

@@ -29,8 +29,8 @@ export class EphemeralFile {
   }
 
   private async writeNow(contents: Uint8Array): Promise<number> {
-    // Retry the creation whose outcome is unknown. If it had succeeded, the retry has no effect, so we still write the
-    // contents below.
+    // If an earlier attempt to create the file has an unknown outcome, retry it first. The retry changes nothing if
+    // that attempt succeeded, so we still write the new contents afterwards.
     if (this.handle !== undefined) await this.create(contents);
     try {
       if (this.file !== undefined) return await this.file.write(contents);

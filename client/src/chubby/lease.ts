@@ -67,7 +67,8 @@ export class ChubbyLease implements Session {
     } catch (error) {
       signal.throwIfAborted();
       if (!this.isCertain) throw lostLock(name);
-      // Drop the error's unknown outcome, because ending the session withdraws the lock request anyway.
+      // Rethrow the error without its `unknown` outcome. Even if the lock request was executed, ending the session
+      // withdraws it.
       throw error instanceof QuorateError ? new QuorateError(error.code, error.summary) : error;
     }
   }

@@ -20,7 +20,10 @@ export async function readLocks(cell: Chubby, names: Keys): Promise<readonly Loc
   return locks.flat();
 }
 
-/** Removes lock files from the entries. They hold their holders' values, and are not the application's keys. */
+/**
+ * Filters out the files that serve as locks. Their contents belong to the lock holders, so they do not count as the
+ * application's keys.
+ */
 export async function withoutLocks(cell: Chubby, state: State): Promise<State> {
   const entries = state.entries.map(async (entry) => {
     const path = `/${entry.key}`;

@@ -63,8 +63,8 @@ const CONNECT_MS = 2000;
  */
 const STREAMS = 1000;
 /**
- * The timeout of a repeatable call is split into this many parts. If a node does not answer within one part, we try
- * another node.
+ * A call that is safe to repeat gets this many attempts within its timeout, each with an equal share of the time. If a
+ * node does not answer within its share, we try another node.
  */
 const ATTEMPTS = 3;
 /** With this metadata, a node that has no leader rejects a call before executing anything. */

@@ -88,8 +88,8 @@ export class Etcd implements Service {
   }
 
   /**
-   * Pings with `memberList`, because it needs no permission and a node without a leader rejects it like any other call
-   * of ours.
+   * Checks that the cluster is serving. We call `memberList` because it needs no permission, and still fails if the
+   * node has no leader.
    */
   async ping(signal: AbortSignal): Promise<void> {
     await this.endpoints.call(METHODS.memberList, {}, { signal, isBackground: true });

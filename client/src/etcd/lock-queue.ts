@@ -18,8 +18,8 @@ import { follow } from "./watch.ts";
 const RETRY_MS = 200;
 
 /**
- * Joins the lock's queue, and waits until no earlier key blocks the request or its signal aborts. Once the lock is
- * held, deleting our key ends `validity`.
+ * Joins the lock's queue, and waits until it is our turn or the request's signal aborts. If our key in the queue is
+ * deleted while we hold the lock, `validity` is ended.
  */
 export async function enterQueue(
   endpoints: Endpoints,

@@ -73,7 +73,7 @@ export async function* followEvents(
     const stream = await unlessAborted(signal, endpoints.stream(METHODS.watch, options));
     if (stream === undefined || isOver()) return stream?.cancel();
     signal.addEventListener("abort", stream.cancel, { once: true });
-    /** Set if we abandoned this stream because of an error that a new stream may not have. */
+    /** The error that made us abandon this stream, if a new stream may work. */
     let givenUp: QuorateError | undefined;
     try {
       create(stream, rangeOf(keys), position.start);
@@ -143,9 +143,10 @@ class Position {
   }
 
   /**
-   * Advances the position past a response, and returns its events without those already reported.
-   * @throws QuorateError `compacted` if the response comes from a different cluster, whose revisions mean other
-   *   changes.
+   * Records that the watch has reached this response, and returns those of its events that have not been reported
+   * before.
+   * @throws QuorateError `compacted` if the response comes from a different cluster, where the same revision numbers
+   *   stand for other changes.
    */
   advance({ header, created, events }: WatchResponse): EventBatch {
     const id = header?.clusterId;
@@ -171,9 +172,9 @@ class Position {
     const { witness, options } = this;
     const revision = this.next - 1;
     if (options.isSingleStream === true) {
-      // Skip the witness read and only compare revisions. The caller has just read the keys, so a lower revision is
-      // rare, and mistaking a lagging member for a restore only costs another read. We allow for `start - 1`, because
-      // our own server confirms a watch with that revision.
+      // Detect a restored cluster from the revision alone, without reading a key. The caller has just read the keys, so
+      // a lower revision is rare. If it only comes from a lagging member, the false alarm just costs another read.
+      // `start - 1` is accepted because Quorate's server confirms a watch with that revision.
       if (header !== undefined && header.revision < this.start - 1) throw restored();
       return;
     }
@@ -184,8 +185,8 @@ class Position {
       revision,
       options,
     );
-    // The witness is compacted, so we cannot check it. If the compaction removed changes that we need, the stream
-    // itself will fail.
+    // The revision that we wanted to compare has been compacted, so we cannot check for a restore. If the compaction
+    // removed changes that we need, the stream itself will fail.
     if (found === "compacted") return;
     if (found === "future" && witness === undefined && options.allowsFuture === true) return;
     if (found === "future" || (witness !== undefined && !agree(witness, found))) throw restored();

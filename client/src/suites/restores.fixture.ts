@@ -81,7 +81,10 @@ function copy(from: string, to: string): void {
   cpSync(from, to, { recursive: true, filter: (file) => !/\.sock(et)?$/.test(file) });
 }
 
-/** Starts every recipe, and returns a function that waits until each has done its work once more. */
+/**
+ * Starts using each of the client's higher-level features (the recipes). Returns a function that waits until every one
+ * of them has made progress again.
+ */
 async function startRecipes(q: Quorate): Promise<() => Promise<void>> {
   const dues: number[] = [];
   const failures: unknown[] = [];
@@ -188,7 +191,7 @@ export function testEtcdRestores(server: string, start: Start): void {
     await post("role/add", { name: "root" });
     await post("user/grant", { user: "root", role: "root" });
     const login = { user: "root", password: "secret" };
-    // Use three clients, so that each first encounters the change with a different kind of request.
+    // Use three clients, so that each one discovers through a different kind of request that a login is now required.
     const [q, watcher, writer] = [1, 2, 3].map(() => clientOf(t, address, login)) as [
       Quorate,
       Quorate,

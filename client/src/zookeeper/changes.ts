@@ -2,8 +2,8 @@
  * Commits changes as one ZooKeeper `multi`, with version checks for the conditions.
  *
  * A version check alone is not enough, because a node that was deleted and recreated can have the same version as
- * before. Recreating it does advance its parent's sequence counter, though. So the `multi` also checks that the parent
- * has had no new child: it creates a sequential node, and deletes the node with the number that it expects.
+ * before. Creating a node does advance its parent's sequence counter, though. So the `multi` also checks that counter.
+ * It creates a sequential child and deletes the child with the expected number, which fails if the counter has moved.
  */
 
 import { QuorateError } from "@quorate/calls";
@@ -81,7 +81,8 @@ class Attempt {
   private readonly isEphemeral: boolean;
   private readonly operations: Operation[] = [];
   /**
-   * The parent directories of the keys in the conditions, by path. The `multi` checks that they have had no new child.
+   * The state of each directory that contains a key from the commit's conditions, by path. The `multi` checks that no
+   * child has been created in these directories since we read them.
    */
   private readonly parents = new Map<string, Stat>();
   private deleted = 0;

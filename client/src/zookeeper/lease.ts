@@ -43,7 +43,10 @@ export class ZooKeeperLease implements Session {
   private readonly running = new Set<Promise<unknown>>();
   private ended: Promise<void> | undefined;
 
-  /** @param shared - A session that has already counted this lease in its `join`. */
+  /**
+   * @param shared - The session that holds this lease's nodes. The caller must already have called its `join`, which
+   *   counts the lease.
+   */
   constructor(shared: SharedSession) {
     this.shared = shared;
     this.session = shared.ensemble;
@@ -116,7 +119,9 @@ export class ZooKeeperLease implements Session {
     if (this.session.isClosed) await this.session.close();
   }
 
-  /** Tries once to delete a node, and gives up ownership of the path unless a retry is needed. */
+  /**
+   * Tries once to delete one of the lease's nodes. Unless a retry is needed, the lease then stops tracking the path.
+   */
   private async delete(path: string): Promise<void> {
     const key = keyOf(this.session, path);
     if (!isData({ key })) await this.deleteUnique(path);

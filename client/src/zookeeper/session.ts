@@ -49,7 +49,9 @@ export interface CallOptions {
 
 interface Route {
   readonly connection: ClientConnection;
-  /** When the last renewal on this connection was sent, or the request that opened it. */
+  /**
+   * When we sent the last renewal on this connection. Before the first renewal, it is when we sent the connect request.
+   */
   askedAt: number;
 }
 
@@ -65,8 +67,8 @@ const MOST_MS = 2 ** 31 - 1;
 /** Number of renewals per session timeout. */
 const RENEWALS = 4;
 /**
- * The timeout of a repeatable call is split into this many parts. If a server does not answer within one part, we try
- * another server.
+ * A call that is safe to repeat gets this many attempts within its timeout, each with an equal share of the time. If a
+ * server does not answer within its share, we try another server.
  */
 const ATTEMPTS = 3;
 
@@ -191,8 +193,8 @@ export class EnsembleSession {
       onClose: () => this.wake(),
     }).catch(async (error: unknown) => {
       const failure = notConnected(endpoint, error, { tls, timeoutMs: CONNECT_MS });
-      // A server that has lost changes just closes the connection, and so does one that lags behind or has no leader.
-      // `hasGoneBack` tells these cases apart.
+      // A server closes the connection without a reason if it has not seen our last zxid, or has no leader. It may only
+      // be lagging, or the ensemble may have lost data. `hasGoneBack` checks for lost data.
       const wasRefused = this.lastZxid > 0 && performance.now() - askedAt < CONNECT_MS;
       const isLost = wasRefused && failure.type !== "absent" && (await this.hasGoneBack(endpoint));
       throw isLost ? this.expire("the ensemble was restored or emptied") : failure;
@@ -265,8 +267,8 @@ export class EnsembleSession {
   }
 
   /**
-   * Sends one renewal. Its answer confirms only the previous renewal, because a server forwards renewals to the leader
-   * at intervals and may be cut off before it forwards this one.
+   * Renews the session once. The reply proves only that the previous renewal reached the leader. A server forwards
+   * renewals at intervals, so it may still be cut off before it forwards this one.
    */
   private async renew(route: Route): Promise<void> {
     const { connection } = route;

@@ -14,7 +14,10 @@ import { type EnsembleOptions, EnsembleSession } from "./session.ts";
 
 export class SharedSession {
   readonly ensemble: EnsembleSession;
-  /** Once this validity has ended, the session accepts no new leases, and it closes when its last lease ends. */
+  /**
+   * Tracks whether the session is certainly still alive. Once that is in doubt, the session accepts no new leases, and
+   * it closes when its last lease ends.
+   */
   readonly validity: Validity = new Validity();
   /** For each ephemeral node's path, the lease that wrote it last. */
   readonly owners: Map<string, object> = new Map();

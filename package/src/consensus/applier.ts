@@ -24,7 +24,7 @@ import {
 import { IncomingSnapshot, OutgoingSnapshot } from "./snapshots.ts";
 import { ChunkReader, ChunkWriter, type Spool } from "./spool.ts";
 
-/** The queue is full at this size. Each job counts with {@link JOB_BYTES} in addition to its command. */
+/** The job queue counts as full at this many bytes. A job's size is that of its command plus {@link JOB_BYTES}. */
 const QUEUE_BYTES = 1 << 20;
 const JOB_BYTES = 128;
 /** Above this queue size, reads are refused. It leaves room for the largest command, plus 100,000 reads. */
@@ -59,7 +59,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   readonly machine: M;
   readonly codec: CommandCodec<unknown>;
   listener: ApplierListener | undefined;
-  /** Position of the last command that the machine contains. */
+  /** Position of the last command that is reflected in the application's state. */
   position = 0;
 
   /** `machine` without its command type. Commands are type-checked where they enter, in `execute`. */
@@ -69,15 +69,17 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   private committed = 0;
   /** The position that the machine reported from its own disk at startup. */
   private storedPosition = 0;
-  /** The jobs that the loop has not taken yet. */
+  /** The jobs (commands, reads, snapshots and restores) that are waiting for their turn. */
   private queue: (CommandJob | Task)[] = [];
   private queuedBytes = 0;
   private lastCommand: CommandJob | undefined;
-  /** The snapshot that the queued restore job will load, if there is such a job. */
+  /** The received snapshot that is waiting to be loaded into the application's state machine, if any. */
   private nextRestore: { readonly spool: Spool; readonly position: number } | undefined;
   /** The promise of the loop that works through the queue, or undefined while the loop is idle. */
   private working: Promise<void> | undefined;
-  /** Isolated snapshots that are being copied while the loop keeps applying commands. */
+  /**
+   * Copies of snapshots that are in progress. With `hasIsolatedSnapshots`, commands keep being applied during a copy.
+   */
   private readonly copies = new Set<Promise<void>>();
   private readonly spools = new Set<Spool>();
   private sliceEndMs = 0;
@@ -124,7 +126,8 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
     this.committed = header!.committed;
     this.lastCommand = undefined;
     if (spool === undefined) return;
-    // If snapshots arrive faster than the machine restores them, the waiting job takes the latest, so that they do not pile up.
+    // If snapshots arrive faster than the application can restore them, the newest replaces the one that is waiting, so
+    // that they do not pile up.
     if (this.nextRestore === undefined) this.schedule(() => this.restore());
     this.nextRestore?.spool.close();
     this.nextRestore = { spool, position: header!.position };
@@ -138,9 +141,9 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   // The interface for the running replica.
 
   /**
-   * Attaches a caller to the command that the replica has just answered. The replica answers each command before it
-   * applies the next (replica-S13). Returns false if the machine will not compute the result, because it receives the
-   * command as part of a snapshot.
+   * Arranges for `caller` to get the result of the command that was just queued. This works because the replica answers
+   * each command before it hands over the next (replica-S13). Returns false if there will be no result, because the
+   * application receives that command only as part of a snapshot.
    */
   claim(position: number, caller: Caller): boolean {
     if (position <= this.storedPosition) this.failAsForeign(position - 1);
@@ -150,19 +153,25 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   }
 
   /**
-   * Call this once the replica has confirmed that it has delivered all commands that were committed before this process
-   * started.
+   * Call this once the replica has delivered every command that was committed before this process started. It checks
+   * that the application's own disk is not ahead of the log.
    */
   onCaughtUp(): void {
     if (this.committed < this.storedPosition) this.failAsForeign(this.committed);
   }
 
-  /** Whether reads must be refused. The replica holds commands back by itself, but reads would pile up behind a machine that hangs. */
+  /**
+   * Whether new reads must be refused because the job queue is too long. The replica stops delivering commands by
+   * itself, but reads would keep piling up if the application's state machine hangs.
+   */
   get isOverloaded(): boolean {
     return this.queuedBytes >= OVERLOAD_BYTES;
   }
 
-  /** Adds a job to the queue. It never runs within the call, which may be part of a step of the replica. */
+  /**
+   * Adds a job to the queue. The job never runs synchronously, because the caller may be in the middle of a protocol
+   * step.
+   */
   schedule(job: CommandJob | Task): void {
     if (this.isStopped) return;
     this.queue.push(job);
@@ -202,7 +211,7 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
       for (const job of jobs) {
         if (this.isStopped) break;
         try {
-          // A synchronous machine costs no promise and no microtask.
+          // Await only real promises, so that a synchronous state machine does not pay for a microtask per job.
           const running = typeof job === "function" ? job() : this.applyCommand(job);
           if (isThenable(running)) await running;
         } catch (error) {
@@ -318,14 +327,17 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   }
 
   /**
-   * Whether the state on the machine's own disk already includes this position, so that a snapshot there is
-   * unnecessary.
+   * Whether the application keeps its state on its own disk, and that state already includes `position`. It then does
+   * not need to restore a snapshot of that position.
    */
   private contains(position: number): boolean {
     return this.machine.position !== undefined && position <= this.position;
   }
 
-  /** Opens a spool that {@link release} closes, because a replica that stops does not close its snapshots. */
+  /**
+   * Opens a temporary store for a snapshot, and remembers it so that {@link release} can close it. A replica does not
+   * close its snapshots when it stops.
+   */
   private openSpool(): Spool {
     const spool = this.newSpool();
     this.spools.add(spool);

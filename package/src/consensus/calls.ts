@@ -14,7 +14,8 @@ export class Call implements Caller {
   readonly outcome: Outcome;
   readonly timeoutMs: number;
   /**
-   * When the call times out. The first sweep that finds the call sets this, so that most calls never read the clock.
+   * When the call times out. The periodic deadline check sets this when it first sees the call, so calls that finish
+   * quickly never read the clock.
    */
   deadlineMs: number | undefined;
   /** The replica's request id for the command, until the command is committed. */

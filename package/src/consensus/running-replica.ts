@@ -10,8 +10,8 @@ import { type Call, Calls, checkedTimeout } from "./calls.ts";
 import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";
 
 /**
- * The settings of a replica that runs an {@link Applier}. Its queues are shorter than those of a service, because an
- * application's machine may be slow enough to fill them, and they share the application's memory.
+ * Overrides a replica's defaults when it runs an application's state machine. It queues fewer bytes than for a built-in
+ * service, because a slow application may fill the queues, and they use the application's memory.
  */
 export const APPLIER_SETTINGS: Pick<ReplicaConfig, "queuedBytes"> = { queuedBytes: 16 << 20 };
 
@@ -94,8 +94,8 @@ export class RunningReplica<M extends SomeMachine> {
     members: new Set(),
   };
   /**
-   * The values of the last `leader` and `members` events. We compare with them, because the log also reports changes
-   * that leave these values the same.
+   * The values that we reported in the last `leader` and `members` events. The log sometimes signals a change although
+   * these are still the same, so we compare before emitting an event.
    */
   private lastLeader: string | undefined;
   private lastMembers = "";
@@ -397,7 +397,7 @@ export class RunningReplica<M extends SomeMachine> {
   }
 }
 
-/** Calls a function of the application whose errors have no caller to go to. @internal */
+/** Calls one of the application's callbacks, and catches its errors because no caller is waiting for them. @internal */
 export function guarded<Value>(
   what: string,
   callback: (value: Value) => unknown,

@@ -12,15 +12,19 @@ export interface Header {
   /** Number of commands in the log up to the snapshot. */
   readonly committed: number;
   /**
-   * Position of the last command in the machine's stream. It exceeds `committed` if a machine with its own disk was ahead of
-   * the log that its member replayed after a restart. Whoever restores the snapshot then skips the commands in between.
+   * Position of the last command that the snapshot's data includes. It can exceed `committed` after a restart, if the
+   * application keeps its state on its own disk and the log replay has not caught up with it. A member that restores
+   * the snapshot then skips the commands in between.
    */
   readonly position: number;
 }
 
 const headerCodec = struct<Header>({ committed: uint, position: uint });
 
-/** A snapshot that the replica has opened. It becomes ready when the machine's stream is in the spool. */
+/**
+ * A snapshot that the replica wants to store or send. It is ready once the application's stream has been copied into a
+ * temporary buffer, the spool.
+ */
 export class OutgoingSnapshot implements SnapshotSource {
   isReady = false;
   /** Whether the replica no longer needs the snapshot, so that copying the stream can stop. */
@@ -47,7 +51,7 @@ export class OutgoingSnapshot implements SnapshotSource {
   }
 }
 
-/** A snapshot that arrives from another member, or from this member's log at its start. */
+/** A snapshot that is being received, either from another member or from this member's own log at startup. */
 export class IncomingSnapshot implements SnapshotSink {
   header: Header | undefined;
   /** Buffers the snapshot's bytes. It is undefined if the machine does not need the snapshot. */

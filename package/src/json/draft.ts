@@ -25,7 +25,7 @@ export interface Draft {
   /** The proxy that the application reads and modifies. */
   readonly view: object;
   /**
-   * The edits that turn the base into what the view shows, appended to `all`.
+   * Appends to `all` the edits that the application has made through the proxy, relative to `base`.
    * @throws TypeError if JSON would change an assigned value.
    */
   edits(path?: Path, all?: Edit[]): Edit[];
@@ -138,8 +138,8 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
   private runs: Run[];
   private length: number;
   /**
-   * The id for the next inserted element. We skip one id after the stored ones, so that no run mixes stored and
-   * inserted elements.
+   * The id for the next inserted element. We leave a gap of one after the original elements' ids, so that a run of
+   * consecutive ids never mixes original and inserted elements.
    */
   private nextId: number;
 
@@ -168,7 +168,7 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
         nextStored = firstId + count;
         while ((touched.at(-1) ?? Infinity) < nextStored) {
           const id = touched.pop()!;
-          // An id before this run belongs to an element that was removed.
+          // An id below the current run's first id belongs to an element that was removed, so skip it.
           if (id < firstId) continue;
           const [at, value] = [index + id - firstId, values.get(id)];
           if (isKept(value, itemAt(items, id))) draftOf(value)?.edits([...path, at], all);

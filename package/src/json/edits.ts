@@ -34,8 +34,8 @@ export function applyEdits<T extends Container>(root: T, edits: readonly Edit[])
 }
 
 /**
- * Applies an edit to the container at `depth` in its path. The casts are safe because a draft of this same value
- * computed the path.
+ * Follows the edit's path from `container`, which is at `depth` in that path, and applies the edit at its end. The
+ * casts are safe because the path was recorded on this same value.
  */
 function applyBelow(container: unknown, edit: Edit, depth: number): Container {
   const [array, object] = [container as StoredArray, container as StoredObject];

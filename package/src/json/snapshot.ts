@@ -144,8 +144,9 @@ export class JsonSink implements SnapshotSink {
 }
 
 /**
- * Estimates a value's size as JSON, and stops counting above `limit`. A B-tree counts as infinite, so rows contain only
- * plain values, which `JSON.stringify` can write and which need no conversion after `JSON.parse`.
+ * Estimates a value's size as JSON, and stops counting above `limit`. A large container, which is stored as a B-tree,
+ * counts as infinite. That keeps it from being inlined in a snapshot row, so rows can go through `JSON.stringify` and
+ * `JSON.parse` without conversion.
  */
 function sizeOf(value: unknown, limit: number): number {
   if (!isContainer(value)) return VALUE_BYTES + (typeof value === "string" ? value.length : 0);

@@ -45,7 +45,10 @@ export function isArray(value: unknown): value is StoredArray {
   return Array.isArray(value) || value instanceof LargeArray;
 }
 
-/** The stored form of a JSON value. It may share parts with `json`, which must not change afterwards. */
+/**
+ * Converts a JSON value to its in-memory representation, in which large arrays and objects are B-trees. The result may
+ * share parts with `json`, which must not change afterwards.
+ */
 export function fromJson(json: unknown): unknown {
   if (!isContainer(json)) return json;
   const values: readonly unknown[] = Array.isArray(json) ? json : Object.values(json);
@@ -98,7 +101,10 @@ export function propertyOf(object: StoredObject, key: string): unknown {
   return Object.hasOwn(object, key) ? object[key] : undefined;
 }
 
-/** A new version of an object in which `key` has a stored value, or is deleted if `value` is undefined. */
+/**
+ * Returns a new version of an object in which `key` is set to `value`, or is deleted if `value` is undefined. `value`
+ * must already be converted by {@link fromJson}.
+ */
 export function withProperty(object: StoredObject, key: string, value: unknown): StoredObject {
   if (!(object instanceof LargeObject)) {
     // Unlike an assignment, a computed key also works for `__proto__`.

@@ -1,7 +1,9 @@
 /**
- * Tracks one instance's commands until they have results. The commands go to the leader in order, batched into one
- * request at a time. A request is resent until its answers appear in this instance's receipt, the record of its last
- * request in the replicated state.
+ * Tracks the commands of one instance of the application until they have results. They go to the leader in order, in
+ * batches, with one request in flight at a time.
+ *
+ * The replicated state holds a "receipt" for each instance: its last executed request, with the answers. A request is
+ * resent until it appears there.
  */
 
 import { randomUUID } from "node:crypto";
@@ -22,7 +24,7 @@ const RESEND_MS = 200;
 const STOPPED = "the node has stopped";
 
 export interface CallerLinks {
-  /** This instance's receipt in the committed state. */
+  /** Returns this instance's receipt from the committed state: its last executed request, with the answers. */
   readonly receipt: () => Receipt | undefined;
   /** Sends a request to the leader, which may be this instance. Returns false if no leader is known. */
   readonly send: (request: Pick<Request, "id" | "after" | "commands">) => boolean;
@@ -42,8 +44,8 @@ interface Current {
   readonly commands: readonly string[];
   readonly deadlineMs: number;
   /**
-   * The `after` value with which the request was last sent. It is undefined if the request was never sent, in which
-   * case its commands cannot have run.
+   * The id of this instance's receipt (the record of its last executed request) when this request was last sent. It is
+   * undefined if the request was never sent, in which case its commands cannot have run.
    */
   after: string | undefined;
   resendMs: number;
@@ -75,8 +77,8 @@ export class Caller {
   }
 
   /**
-   * Schedules a check of the receipt and the pending calls. Deferring it lets calls made in the same tick share one
-   * request.
+   * Schedules a pass that resolves answered calls and sends waiting ones. It is deferred, so that calls made in the
+   * same tick share one request.
    */
   wake(): void {
     if (this.isUpdateDue) return;
@@ -113,8 +115,9 @@ export class Caller {
     const { current, calls } = this;
     if (current !== undefined) {
       if (this.settle(current)) return this.wake();
-      // The receipt has changed since we sent the request, because an older request took effect or this instance caught
-      // up. What we sent can then never run, so send it again.
+      // A request runs only while our receipt (the record of our last executed request) is the one that it names. The
+      // receipt has since changed, because an older request took effect or this instance caught up. So send the request
+      // again with the new receipt's id.
       if (current.after !== undefined && current.after !== (this.links.receipt()?.id ?? ""))
         this.resend();
       return;
@@ -151,8 +154,8 @@ export class Caller {
   }
 
   /**
-   * Resolves the calls if the receipt answers this request. Commands that the runner did not get to go into the next
-   * request.
+   * If the request's answers have been committed, resolves its calls and returns true. Only the first commands may have
+   * been executed, and the rest then go into the next request.
    */
   private settle(current: Current): boolean {
     const receipt = this.links.receipt();
@@ -160,15 +163,15 @@ export class Caller {
     for (const [at, { resolve, reject }] of this.end(receipt.answers.length).entries()) {
       const answer = receipt.answers[at]!;
       if ("error" in answer) reject(new QuorateError("refused", answer.error));
-      // Copy the result, because the receipt is part of the replicated state, which the application must not change.
+      // Copy the result, because it is part of the replicated state, which the application must not change.
       else resolve(jsonCopy(answer.result, []));
     }
     return true;
   }
 
   /**
-   * Fails the calls of the current request. If it was sent, it may still take effect, but never after a later request,
-   * because that one replaces the receipt.
+   * Fails the calls of the request in flight. If it was sent, it may still take effect. It cannot do so after a later
+   * request, though, because a request is only valid directly after the one that it names as its predecessor.
    */
   private giveUp({ commands, after }: Current, code: QuorateError["code"], reason: string): void {
     const outcome = after === undefined ? "never" : "unknown";

@@ -62,8 +62,8 @@ export class ChangeListeners {
     if (event.type !== "accepted" || this.listeners.size === 0) return;
     for (const [at, edits] of event.proposal.edits.entries()) {
       if (edits.length === 0) continue;
-      // If the state had another version's format, its edits would mean nothing to this instance's code, so report a
-      // reset instead.
+      // If the state was in another version's format before this command, this instance's code could not interpret the
+      // edits. Report a reset instead.
       const isCurrent = event.roots[at]!.version === this.machine.version;
       this.emit(event.roots[at + 1]!, isCurrent ? edits : undefined);
     }

@@ -24,9 +24,9 @@ export interface Request {
   /** The name of the instance that sent the request. */
   readonly from: string;
   /**
-   * The id of the sender's receipt when it made the request, or empty if it had none. A request is executed only while
-   * the receipt still has this id. Executing it replaces the receipt, so it runs at most once, however often it is
-   * sent.
+   * Identifies the sender's last executed request by the id of its receipt in the replicated state, or is empty if
+   * there is none. The new request is executed only while that receipt is current. Executing it replaces the receipt,
+   * so it runs at most once, however often it is sent.
    */
   readonly after: string;
   /** A hash of the sender's code, so that the leader can tell whether it runs the same `apply`. */

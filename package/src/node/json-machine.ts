@@ -25,11 +25,14 @@ export type Answer = { readonly result?: unknown } | { readonly error: string };
 
 /** Records an instance's last request that has taken effect, together with its answers. */
 export interface Receipt {
-  /** The id of the proposal that has executed the request. */
+  /** The id of the log entry (the proposal) that carried the request's changes. */
   readonly id: string;
   /** The id of the request. */
   readonly request: string;
-  /** One answer for each executed command. The runner may have executed only the request's first commands. */
+  /**
+   * One answer for each executed command. If the request did not fit into one log entry, only its first commands were
+   * executed.
+   */
   readonly answers: readonly Answer[];
 }
 
@@ -44,12 +47,15 @@ export interface Proposal extends Receipt {
   readonly edits: readonly (readonly Edit[])[];
 }
 
-/** One immutable version of the replicated data: the state and the receipts. */
+/**
+ * One immutable version of the replicated data: the application's state, and a record of each instance's last executed
+ * request.
+ */
 export interface Head {
   /** The id of the last accepted proposal. */
   readonly id: string;
   readonly root: Root;
-  /** Each instance's receipt, by instance name. */
+  /** Each instance's last executed request with its answers, by instance name. */
   readonly receipts: ReadonlyMap<string, Receipt>;
 }
 
@@ -59,7 +65,7 @@ export type MachineEvent =
   | { readonly type: "rejected"; readonly proposal: Proposal }
   | { readonly type: "restored" };
 
-/** Proposals are submitted as the JSON that the runner has produced, and are parsed only to be applied. */
+/** The codec for log entries. An entry is submitted as ready-made JSON text, and is parsed only when it is applied. */
 const proposals: CommandCodec<string> = {
   encode: (json) => Buffer.from(json),
   decode: (bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(),
@@ -68,7 +74,7 @@ const proposals: CommandCodec<string> = {
 /** The state machine that applies proposals. A proposal's result is whether it was accepted. */
 export class JsonMachine implements Machine<string, boolean> {
   readonly codec: CommandCodec<string> = proposals;
-  /** A head never changes, so proposals can be applied while its snapshot is written. */
+  /** Each version of the state is immutable, so new entries can be applied while a snapshot is being written. */
   readonly hasIsolatedSnapshots = true;
   head: Head = { id: "", root: { version: 0 }, receipts: new Map() };
   private readonly onEvent: (event: MachineEvent) => void;
@@ -111,8 +117,8 @@ export class JsonMachine implements Machine<string, boolean> {
 }
 
 /**
- * A {@link Head} in the form of a stored value, for snapshots. The receipts are a JSON string, because they hold plain
- * values instead of stored ones.
+ * The replicated data in the shape that a snapshot stores. `receipts` is a JSON string, because it holds plain values,
+ * whereas the snapshot writer expects large arrays and objects to be B-trees.
  */
 type Snapshot = { readonly id: string; readonly root: Root; readonly receipts: string };
 
@@ -120,7 +126,10 @@ function* piecesOf(source: JsonSource): Generator<Uint8Array> {
   for (let piece = source.next(); piece !== undefined; piece = source.next()) yield piece;
 }
 
-/** The head after a proposal whose parent is `head`. Pass `root` if the edits are applied already. */
+/**
+ * Returns the version of the replicated data that results from applying a proposal to `head`, which must be the
+ * proposal's parent. Pass `root` if the proposal's edits have already been applied.
+ */
 export function advance(
   head: Head,
   { id, request, answers, from, edits }: Proposal,

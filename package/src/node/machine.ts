@@ -81,7 +81,8 @@ export function checkedMachine<State, Command, Result>(
 }
 
 /**
- * Initializes or migrates a draft of the root to the machine's version, and returns its state.
+ * Brings the application's state up to the machine's version, by initializing or migrating it, and returns it. `root`
+ * must be a proxy that records these changes.
  * @throws Error if the state is newer than the code, or if the migration fails.
  */
 export function upgraded(root: Root, machine: CheckedMachine): unknown {
@@ -107,7 +108,8 @@ export function readState(
   root: Root,
   select?: (state: unknown) => unknown,
 ): unknown {
-  // Skip the draft if neither `select` nor `migrate` has to run, because copying through a draft is slower.
+  // If neither `select` nor `migrate` has to run, copy the state directly. Copying it through a change-recording proxy
+  // is slower.
   if (select === undefined && root.version === machine.version) return toJson(root.state);
   try {
     // The cast is safe because the proxy has the same properties as `root`.

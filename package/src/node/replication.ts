@@ -1,6 +1,6 @@
 /**
- * One machine of `replicate` on one instance. It is a {@link JsonMachine} on the same replica that `open` returns. A command
- * passes through these parts:
+ * Runs one state machine from `Node.replicate` on one instance of the application. It is a {@link JsonMachine},
+ * replicated in the same way as a machine passed to `open`. A command passes through these parts:
  *
  *     Caller ──request──▶ Runner on the leader ──proposal──▶ log ──▶ JsonMachine on every instance ──receipt──▶ Caller
  */

@@ -23,8 +23,8 @@ import {
 import { type CheckedMachine, messageOf, resultCopy, upgraded } from "./machine.ts";
 
 /**
- * A proposal takes no more commands once its edits and results reach this size. The remaining commands come in a later
- * request.
+ * Commands are batched into one log entry until their edits and results reach this size. The remaining commands come in
+ * a later request.
  */
 export const BATCH_BYTES: number = 512 << 10;
 /**
@@ -32,11 +32,11 @@ export const BATCH_BYTES: number = 512 << 10;
  * one log entry.
  */
 export const COMMAND_BYTES: number = 15 << 20;
-/** A proposal takes no more commands after this time, so that slow commands do not block the event loop for long. */
+/** Commands are batched into one log entry for at most this long, so that slow commands do not block the event loop. */
 const BATCH_MS = 10;
 /**
- * How long other runners wait for a guest (an instance that runs its own requests) whose proposal was rejected. The
- * wait is limited because the guest may have crashed.
+ * During an upgrade, an instance whose code differs from the leader's proposes its own changes. If its proposal loses a
+ * race, the other instances hold back so that it can retry. They wait at most this long, because it may have crashed.
  */
 const TURN_MS = 250;
 
@@ -57,14 +57,14 @@ export class Runner {
   /** The proposals that the log has not decided yet, oldest first. */
   private readonly pending = new Set<Proposal>();
   /**
-   * The guests (instances that run their own requests) whose last proposal was rejected, in the order of rejection. All
-   * runners see the same rejections, and let the first of these guests go next. Otherwise a busy leader, which learns
-   * of each commit first, would win every race.
+   * The instances that are owed a turn, in order. Each proposes its own changes because the leader runs different code,
+   * and its last proposal lost a race. All instances see the same rejections, and let the first of these go next.
+   * Otherwise a busy leader would win every race, because it learns of each commit first.
    */
   private readonly losers = new Set<string>();
-  /** Timer that ends the priority of the first guest in `losers`. */
+  /** Limits how long we hold back our proposals for the first instance in `losers`. */
   private turn: NodeJS.Timeout | undefined;
-  /** Requests that are held back while a guest has priority, by instance name. */
+  /** Requests that we hold back while another instance has its turn to propose, by the sender's name. */
   private readonly held = new Map<string, () => void>();
 
   constructor(machine: CheckedMachine, log: ProposalLog) {
@@ -73,14 +73,15 @@ export class Runner {
   }
 
   /**
-   * Runs a request, unless it has run already. The caller finds the outcome in its receipt.
+   * Runs a request and proposes its changes, unless it has run already. The sender later finds the answers in the
+   * replicated state.
    * @param isGuest - Whether this instance runs its own request because the leader has declined it.
    */
   run(request: Request, isGuest: boolean): void {
     const again = (): void => this.run(request, isGuest);
     let head = this.log.head();
-    // Build on our pending proposals. The parent check skips those that are already applied or are going to be
-    // rejected.
+    // Start from the state that our pending proposals will produce. Skip a proposal that was computed from a different
+    // state, because it is either applied already or going to be rejected.
     for (const each of this.pending) if (each.parent === head.id) head = advance(head, each);
     if ((head.receipts.get(request.from)?.id ?? "") !== request.after) return;
     const [first = request.from] = this.losers;
@@ -156,7 +157,7 @@ export class Runner {
   }
 }
 
-/** A command that has run on a draft. */
+/** The outcome of running one command, before it is committed: its answer, and its edits to the state. */
 interface Step {
   readonly answer: Answer;
   readonly edits: readonly Edit[];
@@ -167,8 +168,8 @@ interface Step {
 }
 
 /**
- * Runs one command on a draft. An error becomes the command's answer and goes through the log too, because it depends
- * on the state like any other result.
+ * Runs one command on a proxy that records its changes to the state. If the command throws, the error becomes its
+ * answer. That goes through the log too, because it depends on the state like any other result.
  */
 function runCommand(machine: CheckedMachine, root: Root, command: string): Step {
   try {

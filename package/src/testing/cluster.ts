@@ -44,8 +44,8 @@ export class Cluster {
   /** The leader of each service in the latest term that any node has reported. */
   private readonly leaderships = new Map<string, Leadership>();
   /**
-   * The sides of the current partition: for each node that was cut off, the names passed in that call of {@link cut}.
-   * All other nodes form one side.
+   * The current network partition. It maps each node that was passed to {@link cut} to all nodes on its side. The
+   * remaining nodes together form one more side.
    */
   private readonly sides = new Map<string, readonly string[]>();
 
@@ -259,8 +259,8 @@ export class Cluster {
   }
 
   /**
-   * Returns the first service that has a replicated log. Nodes report all their groups before they serve, and those
-   * names are the fallback if `services` is `all`.
+   * Returns the first configured service that has a replicated log. If `services` is `all`, it uses the first consensus
+   * group that the nodes have reported, which they do before they serve.
    */
   private firstReplicated(): string {
     const names = [...this.services, ...this.leaderships.keys()];

@@ -33,7 +33,8 @@ function portsOf(all: Addresses): Readonly<Record<string, number | undefined>> {
   const ports = Object.entries(all).map(([name, address]) => {
     return [portSetting(name), parseAddress(address)?.port] as const;
   });
-  // Skip ports without a setting, such as those of key spaces. They are derived from the others.
+  // Skip ports that have no setting of their own, such as those of key spaces. The node derives them from its other
+  // ports.
   return Object.fromEntries(ports.filter(([name]) => name in settingTable));
 }
 

@@ -61,7 +61,8 @@ export class TestNode {
     this.releaseLock();
     this.resume();
     const plan: NodePlan = {
-      // Clients in this process take their token from the same variable.
+      // Give the node the operator token file from the environment, because clients in this process use that same
+      // token.
       flags: {
         operatorTokenFile: process.env["QUORATE_OPERATOR_TOKEN_FILE"],
         ...flags,
@@ -123,7 +124,7 @@ export class TestNode {
   /** Terminates the thread of the node without a shutdown, like a crash. */
   async kill(): Promise<void> {
     const { thread, worker, exited } = this;
-    // Keeps the process running until the thread has ended, also the thread of a node that has failed.
+    // Keep the process alive until the thread has exited, even if its node has already failed.
     thread?.ref();
     if (worker === undefined || this.isPaused) await thread?.terminate();
     else await endThread(worker, (gate) => this.pauseAt(gate, worker));

@@ -26,8 +26,8 @@ export interface Comparison<Request> {
 }
 
 /**
- * Runs one seed against all servers. If it finds an unknown mismatch, it returns a report with the case shrunk until no
- * request can be omitted.
+ * Generates a test case from the seed and plays it against all servers. If their answers differ in a way that is not
+ * yet known, it shrinks the case to a minimal list of requests and returns a report.
  */
 export async function compareSeed<Request>(
   comparison: Comparison<Request>,

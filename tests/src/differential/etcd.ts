@@ -1,6 +1,6 @@
 /**
- * Random requests of etcd's KV, Lease and Watch services. Revisions count from the start of a case. gRPC does not order
- * concurrent calls, so only reads overlap.
+ * Generates random requests for etcd's KV, Lease and Watch services. Revisions are relative to the start of the test
+ * case. Only reads are sent concurrently, because gRPC does not keep concurrent calls in order.
  */
 
 import { on } from "node:events";
@@ -185,8 +185,8 @@ async function watch(
   }
   const events: unknown[] = [];
   watches.push(async () => {
-    // Mark the end of the events with a put and a delete. One of the two passes any filter, and both come after any
-    // start revision.
+    // Write a put and a delete as end markers, so that we know when all events have arrived. Whatever the watch's
+    // filter, one of the two gets through. Both come after any start revision that a test case can choose.
     const { key } = create;
     for (let i = 0; i < 2; i++) await kv.put({ key });
     const end = Number((await kv.put({ key })).header.revision);

@@ -1,6 +1,9 @@
 /**
- * Random JSON-RPC calls for a development chain, from a snapshot with four small contracts. `tx:N` and `filter:N` stand for
- * earlier results. JSON-RPC does not order concurrent calls, so only reads overlap. Messages of errors are not compared.
+ * Generates random JSON-RPC calls for a development chain. Each test case starts from a snapshot with four small
+ * contracts. The placeholders `tx:N` and `filter:N` refer to the results of earlier calls.
+ *
+ * Only reads are sent concurrently, because JSON-RPC does not keep concurrent calls in order. Error messages are not
+ * compared.
  */
 
 import { until } from "@quorate/testkit/wait";

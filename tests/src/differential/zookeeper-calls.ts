@@ -113,8 +113,8 @@ export class Calls {
     if (dice.below(6) === 0) return this.ofTheme();
     const part = (): Single =>
       dice.below(4) === 0 ? ["check", this.path(), this.version()] : this.write(true);
-    // Quota cases use no multi, because ZooKeeper checks every part of a multi against the quota usage from before its
-    // first part.
+    // Test cases about quotas use no multi. ZooKeeper checks each part of a multi against the usage from before the
+    // multi, so it ignores what the earlier parts have added.
     const multi: Call = this.theme === "quotas" ? this.write() : ["multi", dice.list(0, 3, part)];
     const [write, read] = [this.write(), this.read()];
     return dice.pick<Call[]>(write, write, write, read, read, this.rare(), multi);

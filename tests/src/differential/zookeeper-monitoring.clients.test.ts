@@ -1,7 +1,7 @@
 /**
- * The four-letter words and the AdminServer beside those of ZooKeeper 3.9, after the same requests. Times, sizes on disk and
- * ids are compared by their type, all other fields by their value. A mismatch is a bug, or a new entry of
- * `tests/differences.yaml`.
+ * Sends the same requests to Quorate and to ZooKeeper 3.9, and then compares the output of their four-letter words and
+ * AdminServers. Times, sizes on disk and ids only need to have the same type. All other fields must be equal. A
+ * mismatch is either a bug or needs a new entry in `tests/differences.yaml`.
  */
 
 import assert from "node:assert/strict";

@@ -1,4 +1,7 @@
-/** Processes of an application in a folder of its own, with the packed package, the packages of a peer, and a database. */
+/**
+ * Runs an application's processes in their own folder. The application gets the packed `quorate` package, its
+ * third-party dependencies, and a database.
+ */
 
 import fs from "node:fs";
 import path from "node:path";

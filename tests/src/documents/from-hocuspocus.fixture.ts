@@ -1,4 +1,7 @@
-/** Runs the two servers of the guide's "From Hocuspocus" in turn. Clients, table and the receiver of the webhook stay the same. */
+/**
+ * Tests the guide's section "From Hocuspocus" by running its two example servers one after the other. The clients, the
+ * database table and the webhook receiver stay the same for both.
+ */
 
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";

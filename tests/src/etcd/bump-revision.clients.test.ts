@@ -17,7 +17,7 @@ import { Etcd3 } from "etcd3";
 /** The amount by which the revision is bumped. It deliberately exceeds 32 bits. */
 const AMOUNT = 5_000_000_000;
 const BUMP = ["--bump-revision", String(AMOUNT)];
-/** Offset of the port of the first key space. */
+/** The port of the first transaction key space, as an offset from the node's first port. */
 const KEY_SPACE = 12;
 const COMPACTED = /required revision has been compacted/;
 
@@ -36,8 +36,8 @@ function restore(cluster: Cluster, name: NodeName, file: string, more: readonly 
 }
 
 /**
- * Starts a watch on `key`, waits until it has received a write that the restored cluster will lack, and pauses it. The
- * pause is needed because etcdctl requires a leader, and would exit if it reconnected before the election.
+ * Starts an `etcdctl watch` on `key`, and waits until it has seen a write that the restore will lose. Then it pauses
+ * the process, because etcdctl would exit if it reconnected before the new cluster has a leader.
  */
 async function watchLostWrite(t: TestContext, etcdctl: Etcdctl): Promise<Program> {
   const watch = etcdctl.talk("watch", "key", "--rev=1");

@@ -145,7 +145,7 @@ export const SCRIPT: readonly Step[] = [
   txn("", "get a --rev 99999", ""),
   step("txn -w json", 'value("a") = "3"\n\nput a 5\nget a\n\nget b\n\n'),
   step("watch a --rev 2 --progress-notify=bogus"),
-  // Hashes are compared while no key has a lease: lease ids are random and part of the hash.
+  // Compare the hashes now, before any key has a lease. Lease ids are random and go into the hash.
   step("endpoint hashkv"),
   step("compaction 3 --physical"),
   step("endpoint hashkv"),

@@ -1,5 +1,6 @@
 /**
- * A state with more values than a member has memory. At its full size it needs 45 GB of disk:
+ * Tests a store whose values do not fit into a member's memory. By default it runs with a small store. At its full size
+ * it needs 45 GB of disk:
  *
  *     QUORATE_STATE_MB=8000 node --test tests/dist/etcd/large-state.long.test.js
  */

@@ -19,7 +19,8 @@ test("a lease expires with its keys after its time to live without a keep-alive,
       let renewed = 0;
       for (let round = 0; round < 3; round++) {
         await pause(1000);
-        // Take the time before sending the request, because the servers restart the lease's countdown later than that.
+        // Read the clock before sending the renewal. The servers restart the lease's countdown after that, so it cannot
+        // expire earlier than we assume.
         renewed = performance.now();
         const { TTL } = await lease.keepaliveOnce();
         assert.equal(Number(TTL), ttl);

@@ -1,4 +1,7 @@
-/** Members of `quorate etcd` leave, return and restart as the scripts of kubeadm, Helm charts and Ansible roles make them. */
+/**
+ * Removes, re-adds and restarts members of `quorate etcd` in the same ways as kubeadm, Helm charts and Ansible roles
+ * do.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,7 +16,10 @@ import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { Program } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-/** A member with TLS and one certificate for its host, and the address from which it connects. */
+/**
+ * A simulated machine that runs one member with TLS. Its certificate names both its own IP address and 127.0.0.1, which
+ * is where its outgoing connections come from.
+ */
 class Machine {
   readonly name: string;
   readonly host: string = ownAddress();

@@ -47,7 +47,10 @@ export class Load {
   private stopping = false;
   /** A counter that makes each written value unique, so that every read identifies the write that it saw. */
   private written = 0;
-  /** Acknowledged keys of the client that writes each key once. */
+  /**
+   * The keys whose writes were acknowledged to the write-once client, which puts each key a single time. All of them
+   * must exist at the end.
+   */
   private readonly acknowledged: string[] = [];
   private unexpected: unknown;
 

@@ -78,8 +78,8 @@ test("the primary stays while its node is killed, paused and cut off, and a repl
       await survivesFaults(cluster, primary);
 
       await primary.remove();
-      // Isolate the replica's node. The replica's watch stays open, but that node never reports that the leader key has
-      // expired.
+      // Isolate the Quorate node that the PostgreSQL replica uses. The replica's watch stays open, but the isolated
+      // node never reports that Patroni's leader key has expired.
       cluster.network.isolate(await leadingNodeOf(cluster, other));
       const hasFailedOver = (list: readonly Member[]): boolean => primaryOf(list) === other.name;
       await members(other, `${other.name} is the primary`, hasFailedOver);

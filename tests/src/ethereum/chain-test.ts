@@ -13,7 +13,8 @@ const NAMES = ["n1", "n2", "n3", "n4"] as const;
 /**
  * Registers the client test for one kind of chain.
  *
- * @param confirmations - Number of blocks after which this engine rarely replaces a transaction.
+ * @param confirmations - How many blocks the clients wait for. After that many, this kind of chain is unlikely to undo
+ *   a transaction.
  */
 export function testChain(kind: string, confirmations: number): void {
   void test(`clients use a chain by ${kind} while each validator is killed`, async (t) => {

@@ -1,5 +1,6 @@
 /**
- * The controllers of MetaMask (`tests/metamask`) in a page of another origin, on a chain of four validators of which one is killed.
+ * Runs MetaMask's wallet controllers (`tests/metamask`) in a web page that calls the nodes across origins. The chain
+ * has four validators, and one of them is killed.
  */
 
 import assert from "node:assert/strict";

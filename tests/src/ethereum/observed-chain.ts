@@ -15,7 +15,10 @@ import { RECIPIENT } from "./client-sessions.ts";
  * The deadline is long because proof of work, which usually finds a block within seconds, sometimes needs much longer.
  */
 const DEADLINE_MS = 120_000;
-/** A block at this depth must never be replaced, although proof of work only calls it final much later. */
+/**
+ * We require that a block is never replaced once this many blocks follow it. Proof of work itself calls a block final
+ * only much later.
+ */
 const SETTLED = 20n;
 /** Number of blocks that the other nodes create while a node is down. */
 const MISSED = 3n;

@@ -1,6 +1,7 @@
 /**
- * Fuzzes every port of real nodes for a fixed time while another client writes. `QUORATE_FUZZ_SECONDS` is the time for
- * both clusters together, `QUORATE_FUZZ_SEED` the seed. From four minutes on, one node after the other is killed.
+ * Fuzzes every port of real nodes for a fixed time while another client writes. It does so on an open cluster and on a
+ * secured one. `QUORATE_FUZZ_SECONDS` is the total time for both, and `QUORATE_FUZZ_SEED` is the seed. In runs of four
+ * minutes or more, the nodes are also killed in turn.
  */
 
 import assert from "node:assert/strict";

@@ -19,7 +19,7 @@ export interface Target {
   session(random: Random): Session;
 }
 
-/** Number of silent connections that stay open, for each target. */
+/** Number of connections to each target that the fuzzer keeps open without sending anything. */
 const SILENT = 40;
 const SILENT_MS = 20_000;
 const CONNECT_MS = 5_000;

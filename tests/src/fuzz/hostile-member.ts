@@ -1,8 +1,9 @@
 /**
- * The messages of a hostile member: a correct hello, and then arbitrary frames for the group of etcd.
+ * Generates the messages of a hostile cluster member: a correct handshake, followed by arbitrary frames for the etcd
+ * service's consensus group.
  *
- * A Byzantine member may stop the cluster or lose its data by messages of the consensus protocol, which tolerates only
- * crashes. So where other clients must be served meanwhile, these messages are left out.
+ * The consensus protocols tolerate only crashes, so forged protocol messages may stop the cluster or lose its data.
+ * Tests that expect other clients to be served during the attack therefore leave those messages out.
  */
 
 import fs from "node:fs";

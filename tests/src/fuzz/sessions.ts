@@ -13,8 +13,8 @@ import { create, multi, setData } from "../../../services/zookeeper/dist/state/r
 import type { Session } from "./bytes.ts";
 
 /**
- * The key sorts after the value. If a mutation turns a put into a range deletion, the range is therefore empty, and it
- * cannot delete what other clients have written.
+ * The key for the fuzzer's etcd requests. A mutation may turn a put into a deletion of the range from this key to
+ * `VALUE`. The key sorts after `VALUE`, so that range is empty and other clients' data is safe.
  */
 const KEY = Buffer.from("~fuzz");
 const VALUE = Buffer.from("!".repeat(40));

@@ -148,8 +148,8 @@ test("a member that loses its disk and reaches nobody at first does not take its
   }));
 
 test("an empty member finds a cluster that has another token than its settings, even after silence", () => {
-  // Only the nodes in this set get the token as a flag. Removing one imitates a restore, after which the token is only
-  // in the members' data.
+  // Only the nodes in this set are started with `--cluster-token`. Taking a node out of it imitates a restored member,
+  // which has the token only in its data directory.
   const withToken = new Set<NodeName>(NAMES);
   const flagsOf = (name: NodeName): readonly string[] => {
     return withToken.has(name) ? ["--cluster-token", "restored"] : [];

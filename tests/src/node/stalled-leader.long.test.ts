@@ -9,8 +9,8 @@ import { works } from "../etcd/checks.ts";
 import { post } from "./requests.ts";
 
 /**
- * This election timeout is far above a busy machine's pauses, yet low enough that the wait for a stalled leader stays
- * at its minimum.
+ * The election timeout is far above the pauses of a busy machine. It is no higher than this, because the time to detect
+ * a stalled leader would then grow with it.
  */
 const FLAGS = ["--election-ms", "1000"];
 

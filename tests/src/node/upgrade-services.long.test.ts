@@ -1,4 +1,7 @@
-/** The services other than etcd continue with the data of an earlier release, which `tests/data/make-services.sh` has written. */
+/**
+ * Checks that the services other than etcd can use data from an earlier release. `tests/data/make-services.sh` wrote
+ * that data.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,8 +17,8 @@ import { quorate } from "@quorate/testkit/node-process";
 import { until } from "@quorate/testkit/wait";
 
 /**
- * The names of the test data. The script writes `checkpoint` before the nodes take their checkpoints, and `log`
- * afterwards.
+ * The old data has two sets of entries with these names. The `checkpoint` entries were written before the nodes took
+ * their checkpoints, and the `log` entries afterwards.
  */
 const WRITTEN = ["checkpoint", "log"] as const;
 

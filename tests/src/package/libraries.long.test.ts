@@ -74,7 +74,8 @@ test("each class and function of the libraries has an @example that runs", async
       .flatMap(([name]) => {
         const code = examples.get(name === "raftDefaults" ? "leaderDefaults" : name) ?? "";
         assert.ok(code.includes(name), `quorate/${library}: ${name} has no example`);
-        // This example listens on a fixed port for ever. The conformance suite of the transport runs the relay instead.
+        // Skip this example, because it listens on a fixed port forever. The WebSocket transport's conformance tests
+        // cover the relay instead.
         if (name === "webSocketRelay") return [];
         return installed.write(`${library}-${name}.mjs`, `${header}{${withChecks(code)}}`);
       });

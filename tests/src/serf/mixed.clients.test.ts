@@ -16,7 +16,7 @@ const LOCAL = { flags: ["-profile=local"] } as const;
 /** Time until a command is repeated if it has not reached all members. */
 const GOSSIP_MS = 1000;
 
-/** Factor for the protocol's time limits on a busy machine. */
+/** The protocol's time limits are multiplied by this factor, to allow for a busy machine. */
 const BUSY = 2;
 
 /**
@@ -130,7 +130,8 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
           detectionMs < bounds.unconfirmedMs,
           "a suspicion without confirmations takes longer",
         );
-        // Check that the victim still answers, so that no probe before this moment can have failed.
+        // Check that the agent we are about to kill still answers. That shows that no failure probe can have found it
+        // dead before now.
         const askedAt = performance.now();
         await cluster.members(victim);
         await cluster.kill(victim);
@@ -164,8 +165,8 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
       await cluster.agree("q2 left, q4 alive, r1 alive, r3 alive", ["r1", "r3", "q4"]);
       await cluster.serf("q4", "force-leave", "-prune", "q2");
       await cluster.agree("q4 alive, r1 alive, r3 alive", ["q4"], 0);
-      // Retry the operator's command. With HashiCorp's agents, each push/pull advances the Lamport time of q2's leave,
-      // so the command may carry an older time and be ignored (gossip-G44).
+      // Retry the operator's command, because it may be ignored as outdated. HashiCorp's agents advance the Lamport
+      // time of q2's departure with each push/pull, so the command's time can be lower (gossip-G44).
       await until("q2 is removed at all members", async () => {
         try {
           await cluster.agree("q4 alive, r1 alive, r3 alive", ["r1", "r3", "q4"], GOSSIP_MS);

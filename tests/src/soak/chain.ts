@@ -9,7 +9,10 @@ import { keyOf, send } from "../ethereum/client-sessions.ts";
 import type { ObservedChain } from "../ethereum/observed-chain.ts";
 import { Clients, THINK_MS, type Workload } from "./workload.ts";
 
-/** The flags of a chain whose validators are the founders. Writes the node's key to `directory`, where it survives a lost disk. */
+/**
+ * Returns a node's flags for a blockchain whose validators are the cluster's founding nodes. It writes the node's
+ * validator key to `directory`, so that the key survives the loss of the node's disk.
+ */
 export function validatorFlags(name: NodeName, directory: string): readonly string[] {
   const keyFile = path.join(directory, `${name}.keystore`);
   const passwordFile = path.join(directory, `${name}.password`);

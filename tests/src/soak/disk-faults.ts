@@ -15,7 +15,7 @@ import { NAMES, type NodeName } from "@quorate/testkit/cluster";
 import { flipBit } from "../node/disk.ts";
 import { type Fault, patiently, type Stage } from "./workload.ts";
 
-/** Values of this size are stored in a file of values, not in the checkpoint. */
+/** Values of this size are large enough that a node stores them in a separate file instead of in its checkpoint. */
 const VALUE_BYTES = 4000;
 /** The exit status with which a node asks its supervisor for a restart (EX_TEMPFAIL). */
 const TRY_AGAIN = 75;
@@ -27,7 +27,8 @@ export const DISK_FAULTS: Readonly<Record<string, Fault>> = {
     cluster.launch(victim);
   },
 
-  // A member votes and acknowledges writes, and then gets an earlier copy of its disk, as from a snapshot of its volume.
+  // A member votes and acknowledges writes. Then its disk is replaced by an earlier copy, as if its volume had been
+  // restored from a snapshot.
   async "rolled-back-disk"(stage) {
     const { cluster, victim, scale } = stage;
     const [dataDir, copy] = [cluster.dataDir(victim), path.join(cluster.directory, "copy")];
@@ -86,8 +87,8 @@ export const DISK_FAULTS: Readonly<Record<string, Fault>> = {
 };
 
 /**
- * Starts the victim as systemd or Kubernetes would: if it ends because its directory was rejected, it is started once
- * more, and then sets the directory aside. Resolves to whether that was necessary.
+ * Starts the damaged node as systemd or Kubernetes would. If it exits because its data directory was rejected, it is
+ * started once more, and then moves that directory aside. Resolves to whether the second start was needed.
  */
 async function startsAnew({ cluster, victim }: Stage): Promise<boolean> {
   const first = cluster.launch(victim);

@@ -1,4 +1,7 @@
-/** What operators do to a running cluster. The soak takes these in turn with its faults. */
+/**
+ * Things that operators do to a running cluster, such as taking a backup. The soak test runs them in turn with its
+ * faults.
+ */
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";

@@ -36,7 +36,10 @@ import {
 } from "./workload.ts";
 
 export interface SoakOptions {
-  /** No fault begins after this time, except in the first round. */
+  /**
+   * How long to keep injecting faults. The test still goes through the whole list of faults once, even if that takes
+   * longer.
+   */
   readonly durationMs: number;
   /** Names from {@link FAULTS}. */
   readonly faults: readonly string[];

@@ -10,8 +10,8 @@ import type { ObservedChain } from "../ethereum/observed-chain.ts";
 import type { FreezableDisk } from "../node/disk.ts";
 
 /**
- * A set of clients that work on their own data during one round. If they throw an `AssertionError`, a guarantee was
- * violated.
+ * A set of clients that work on their own data while the soak test goes once through its faults. If they throw an
+ * `AssertionError`, a guarantee was violated.
  */
 export interface Workload {
   /** Number of operations that have succeeded. */
@@ -31,7 +31,10 @@ export interface Round {
   readonly name: string;
   /** Registers a cleanup function to run when the round has ended. */
   readonly after: (close: () => unknown) => void;
-  /** Counts an event that is allowed, but worth knowing. */
+  /**
+   * Counts an event for the soak test's summary. Use it for events that violate no guarantee, but are worth knowing
+   * about.
+   */
   readonly note: (event: string) => void;
 }
 
@@ -57,8 +60,8 @@ export const TXN_OPS = 1000;
 export const THINK_MS = 1000;
 const RETRY_MS = 250;
 /**
- * How long a cluster without faults may fail to serve before it counts as unavailable. It allows for an overloaded
- * machine.
+ * How long the cluster may take to serve again after a fault has ended, before it counts as unavailable. The limit is
+ * generous, to allow for an overloaded machine.
  */
 export const PATIENCE_MS = 180_000;
 

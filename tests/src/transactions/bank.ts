@@ -106,8 +106,8 @@ export class Bank {
       if (outcome !== "committed") continue;
       for (const place of places) {
         if (place === "etcd") continue;
-        // If a database records the decision, the transaction's id already ends with its name, and its branch has that
-        // same id.
+        // A branch's id is normally the transaction's id plus the database's name. If this database recorded the commit
+        // decision, the transaction's id already ends with its name, and the branch uses that id unchanged.
         const isThere = branches.has(`${tx}.${place}`) || (tx.endsWith(place) && branches.has(tx));
         assert.ok(isThere, `${tx} at ${place}`);
       }

@@ -1,4 +1,7 @@
-/** The ledger and the key spaces on each engine, while the leader of the ledger is killed. */
+/**
+ * Runs transactions across key spaces on each consensus protocol, while killing the leader of the group that records
+ * commit decisions (the ledger).
+ */
 
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";

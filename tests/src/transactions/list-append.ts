@@ -1,4 +1,7 @@
-/** The list-append workload on key spaces, for the isolation judge. */
+/**
+ * A workload whose transactions append to lists in several key spaces and read them. Its history is checked for
+ * isolation anomalies.
+ */
 
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
@@ -14,8 +17,9 @@ const CLIENTS = 4;
 const ROUND = 25;
 
 /**
- * Runs the workload at `cluster` while nodes are killed and restarted, and asserts that the history is strictly serializable.
- * @param victimOf - The node of each kill, counted from 0.
+ * Runs the list-append workload on `cluster` while nodes are killed and restarted, and asserts that the history is
+ * strictly serializable.
+ * @param victimOf - Chooses which node to kill next. Its argument is the number of kills so far.
  */
 export async function appendDuringKills(
   cluster: Cluster,

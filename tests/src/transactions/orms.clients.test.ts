@@ -32,8 +32,8 @@ for (const [file, title] of Object.entries(FILES)) {
     const program = project.start(["--test-force-exit", `test/${file}.test.js`], {
       ORDERS_URL: addressOf(postgres),
       STOCK_URL: addressOf(mariadb),
-      // Use a time zone other than UTC, to catch timestamps that depend on options which only one of two connections
-      // has.
+      // Use a time zone other than UTC. If two connections were configured differently, their timestamps would then
+      // disagree and the tests would notice.
       TZ: "America/New_York",
     });
     t.after(() => program.kill());

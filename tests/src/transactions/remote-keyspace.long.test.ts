@@ -86,7 +86,8 @@ test("only the cluster of a transaction ends its branches in another cluster", a
       outcome: "committed",
     });
 
-    // While we wait out the time that a client has to finish its branches, recovery runs in both clusters.
+    // Recovery first gives a client some time to finish its own transactions. It runs in both clusters while we wait
+    // here.
     await settled(home);
     assert.deepEqual(await inDoubt(), { txs: [stranger] });
     assert.equal((await command(far, "tx", "list")).stdout, "no transaction is in doubt\n");

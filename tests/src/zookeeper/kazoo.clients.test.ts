@@ -1,4 +1,7 @@
-/** The test suite of kazoo with threads: its clients and recipes. All but three tests run: those need Travis or Kerberos. */
+/**
+ * Runs kazoo's own tests of its clients and recipes, with its threading handler. Only three tests are skipped, because
+ * they need Travis or Kerberos.
+ */
 
 import { test } from "node:test";
 

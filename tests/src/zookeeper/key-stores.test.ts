@@ -19,7 +19,7 @@ import {
 } from "../../../services/zookeeper/dist/compat/zoo-config.js";
 
 const HOST = "127.0.0.1";
-/** The authority in the key store, and the one in the trust store. */
+/** Two certificate authorities. `own` goes into the server's key store, and `trusted` into its trust store. */
 const [own, trusted] = [new Authority("own"), new Authority("trusted")];
 const stranger = { ...own.issue({ names: [HOST] }), ca: own.pem };
 const member = { ...trusted.issue({ names: [HOST] }), ca: own.pem };

@@ -94,15 +94,18 @@ async function statusAt(ensemble: Ensemble, id: number) {
   };
 }
 
-/** The addresses of the log's members, by name. A server that waits to be added lists itself, too. */
+/**
+ * Returns the peer address of each member of the consensus group, by name, as server `id` sees them. A server that is
+ * waiting to be added also lists itself.
+ */
 async function membersAt(ensemble: Ensemble, id: number): Promise<Record<string, string>> {
   const { members } = await statusAt(ensemble, id);
   return Object.fromEntries(members.map(({ name, peer }) => [name, peer]));
 }
 
 /**
- * Sends server 1 a reconfig that replaces the servers 2 and 3 by 4 and 5, which answer at their election ports but do
- * not catch up. Resolves when `/zookeeper/config` has changed.
+ * Asks server 1 to replace the servers 2 and 3 with 4 and 5. The new servers are fakes that answer at their election
+ * ports but never catch up. Resolves when `/zookeeper/config` has changed.
  */
 async function beginReplacement(t: TestContext, ensemble: Ensemble): Promise<void> {
   const silent = [4, 5].map((id) => {
@@ -313,8 +316,8 @@ test("of concurrent reconfigs with the same version, one succeeds", async (t) =>
   await lists(ensemble, 1, FOUNDERS);
   const [, before] = await reconfigure(clients[0]!, {});
   const version = Number.parseInt(before.split("version=")[1]!, 16);
-  // Change only an election port. That does not change the log's membership, so the log cannot be what rejects some of
-  // the concurrent requests.
+  // Send concurrent reconfigs that change only an election port. They leave the consensus group's membership alone, so
+  // any rejection must come from the check of the configuration's version.
   const changes = clients.map((client, index) => {
     const joining = `server.3=${ensemble.member(3)}${index}`;
     return reconfigure(client, { joining, version });

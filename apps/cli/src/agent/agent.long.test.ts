@@ -102,7 +102,8 @@ test("SIGHUP reloads handlers, tags and log level; an invalid file changes nothi
   const write = (content: unknown): void => fs.writeFileSync(config, JSON.stringify(content));
   write({ tags: { version: "1" } });
   const agent = start(t, "-node=n1", `-config-file=${config}`);
-  // New tags within the coalescing window of the join would be delivered with the join (gossip-G47).
+  // Wait for the join event before changing the tags. An agent coalesces events that are close in time, so it would
+  // otherwise report the new tags as part of the join (gossip-G47).
   await agent.prints(/"msg":"member-join"/);
   write({
     tags: { version: "2" },

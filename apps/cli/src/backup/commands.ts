@@ -263,7 +263,10 @@ async function checkRestore(
   refuse("restore", stillWorks({ reports: old, silent }), laterEntries(old, groups), remedy);
 }
 
-/** @throws CliError if other members run, and have a leader or later entries. */
+/**
+ * Refuses to recover while the old cluster is still running, unless `--force` is given.
+ * @throws CliError if other members are running and have a leader, or have log entries that this member lacks.
+ */
 async function checkRecovery(remains: Remains, flags: RecoverFlags): Promise<void> {
   if (flags.force === true) return;
   const others = readKnownMembers(flags.dataDir).filter(({ name }) => name !== remains.formerName);
@@ -328,8 +331,8 @@ function aboutInterruption(bumpRevision: number): readonly string[] {
 }
 
 /**
- * Returns a message that explains the effect of `--bump-revision` on the key spaces or, if the flag was not given, when
- * it is needed.
+ * Returns a message about `--bump-revision`. If the flag was given, the message describes its effect on the key spaces.
+ * Otherwise it explains when the flag is needed.
  */
 function aboutRevisions(
   keySpaces: readonly string[],

@@ -54,8 +54,8 @@ export function stillWorks({ reports, silent }: Running): string | undefined {
 }
 
 /**
- * Describes how many entries the running members have committed beyond each group's `index`. Returns undefined if there
- * are none.
+ * Describes how many log entries the old cluster's running members have committed beyond the saved data, which ends at
+ * each group's `index`. Returns undefined if there are no such entries.
  */
 export function laterEntries(
   reports: readonly NodeReport[],

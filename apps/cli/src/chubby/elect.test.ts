@@ -14,8 +14,8 @@ test("a leader that loses the lock while it writes its name becomes a candidate 
   const elect = (name: string) =>
     ask("elect", name, "--delay", "0", "--value", "me", ...at, "--", "true");
   /**
-   * Faults to inject, by the name of a Chubby call. Each fault takes the lock away once, just before the next call with
-   * that name.
+   * Faults to inject, keyed by the name of a Chubby call. A fault runs once, just before the client next makes that
+   * call, and takes the client's lock away.
    */
   const faults = new Map<string, (cell: Chubby, body: object) => Promise<unknown>>();
   const call = Reflect.get(Chubby.prototype, "call");

@@ -60,7 +60,9 @@ export async function operate(
   });
 }
 
-/** Whether the node could not run the operation, which had no effect. Another node may be able to. */
+/**
+ * Whether this node was unable to run the operation. Nothing has changed in that case, so another node can be tried.
+ */
 function isUnable(result: OperationResult): boolean {
   return (result.type === "refused" && result.status === 503) || isUnknownPath(result);
 }

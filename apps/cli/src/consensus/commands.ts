@@ -26,9 +26,9 @@ interface GroupState {
   readonly generation: number;
   readonly leader: string | null;
   readonly term: number;
-  /** Members that have reached this generation. */
+  /** Members that have completed the group's latest switch of protocol. */
   readonly moved: readonly string[];
-  /** Members in an earlier generation, and those that do not answer. */
+  /** Members that have not completed the latest switch of protocol, or that do not answer. */
   readonly behind: readonly string[];
 }
 
@@ -142,7 +142,8 @@ async function membersBehind(
   generation: number,
 ): Promise<readonly string[]> {
   const state = groupStates(await survey(target)).find((each) => each.group === group);
-  // A later generation than the requested one means that the group was switched again.
+  // Each switch of protocol increments the generation. A higher one than we are waiting for means that the group has
+  // since been switched again.
   if (state === undefined || state.generation < generation) return ["all members"];
   return state.behind;
 }

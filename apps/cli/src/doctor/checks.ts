@@ -18,12 +18,13 @@ export interface Diagnosis extends Result {
 type Reports = readonly NodeReport[];
 
 /**
- * The minimum number of round trips or disk syncs that should fit into one election timeout. Our advice suggests twice
- * as many, as etcd does.
+ * An election timeout should be at least this many times as long as a network round trip or a disk sync. When it is
+ * not, we recommend twice this factor, as etcd does.
  */
 const PER_TIMEOUT = 5;
 /**
- * A node needs memory of this multiple of its memory quotas, plus {@link BASE_BYTES} (docs/operating/deployment.md).
+ * A node needs this many bytes of memory per byte of its memory quotas, plus {@link BASE_BYTES}
+ * (docs/operating/deployment.md).
  */
 const PER_QUOTA = 3;
 const BASE_BYTES = 512 * 2 ** 20;

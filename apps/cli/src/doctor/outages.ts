@@ -7,7 +7,10 @@ import type { Survey } from "../status/survey.ts";
 import { byteSize } from "../terminal/units.ts";
 import type { Finding, Result } from "./result.ts";
 
-/** A node needs disk space of this multiple of its quotas, plus {@link BASE_BYTES} (docs/operating/sizing.md). */
+/**
+ * A node needs this many bytes of disk space per byte of its quotas, plus {@link BASE_BYTES}
+ * (docs/operating/sizing.md).
+ */
 const PER_QUOTA = 4;
 const BASE_BYTES = 512 * 2 ** 20;
 

@@ -10,8 +10,8 @@ import { type ClusterFlags, type Endpoints, endpointsOf } from "../cluster/endpo
 import { CliError } from "../errors.ts";
 
 /**
- * How long to keep trying to connect. An open connection needs no timeout, because the node closes it if storing takes
- * too long.
+ * How long to keep trying to connect. Once connected we need no timeout, because the node closes the connection if it
+ * takes too long to store an edit.
  */
 const TIMEOUT_MS = 15_000;
 

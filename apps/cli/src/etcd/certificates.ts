@@ -154,8 +154,8 @@ function readPeers(
     throw usage(`--peer-${prefix}cert-file and --peer-${prefix}key-file must be given together`);
   };
   const [own, authorities, lists] = [identity(""), file("trusted-ca"), file("crl")];
-  // Without a CA file, the default authorities apply. Auto-TLS verifies nothing, so an empty list saves the time to
-  // load them.
+  // Without a CA file, Node's default certificate authorities are trusted. Auto-TLS verifies no certificates, so we
+  // pass an empty list and save the time of loading the defaults.
   const trust = isGenerated ? { ca: [] } : authorities && { ca: readAuthorities(authorities) };
   const isMutual = authorities !== undefined || options.isOn("peer-client-cert-auth");
   const { accepting, dialling } = tlsRules(options, "peer");

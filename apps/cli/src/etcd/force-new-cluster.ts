@@ -67,8 +67,8 @@ export async function forceNewCluster(
       log(`has no effect, since ${cause}`);
       return false;
     }
-    // Also ask the listed members that the data does not name. The data omits founders that never connected, and may
-    // omit all founders' addresses.
+    // Ask the members from `--initial-cluster` as well as those recorded in the data directory. The directory does not
+    // record founding members that never connected, and it may lack the addresses of all founding members.
     const named = new Set([remains.formerName, ...remains.peers.map((peer) => peer.name)]);
     await refuseSplit([...remains.peers, ...listed.filter((each) => !named.has(each.name))], tls);
     log(`drops the other members. ${survey(remains).join("\n")}`);

@@ -258,7 +258,8 @@ test("members behind mapped ports share a certificate, are ready with a quorum, 
     return (await request(`${peerA}/status`, options)).status === 200;
   });
 
-  // c stops before b is renamed, so it cannot tell a the new name at the end.
+  // Stop member `c` before member `b` is renamed. That way, `a` cannot learn the new name from `c` at the end of the
+  // test.
   const c = start(2);
   await ready(c);
   await c.terminate();
@@ -274,7 +275,8 @@ test("members behind mapped ports share a certificate, are ready with a quorum, 
     fs.readFileSync(site.file("a/member/addresses.json"), "utf8").includes("b:2"),
   );
   await Promise.all([a.killed(), renamed.killed()]);
-  // A restarted member answers only once it has a majority. With b down, a must have b's name from its own disk.
+  // A restarted member answers only once it has a majority, so start `a` and `c`. Member `b` stays down, so `a` must
+  // read b's name from its own disk.
   await ready(start(0), start(2));
   assert.deepEqual((await membersAt(`${host}:2379`)).slice(0, 2), listed);
 });

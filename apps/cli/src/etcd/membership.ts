@@ -49,9 +49,9 @@ export async function membershipOf(
   const names = cluster.map((founder) => founder.name);
   const given = options.get("initial-cluster-token") ?? "etcd-cluster";
   const usual = foundingToken(given, urls.cluster);
-  // Check whether this directory already belongs to a founder. A failed first start leaves the directory behind, which
-  // makes scripts choose `existing` for the next start. Try both tokens, because `quorate serve` uses the token exactly
-  // as given.
+  // Check whether this directory belongs to a founding member after all. A failed first start leaves the directory
+  // behind, and scripts that see it pass `--initial-cluster-state=existing` the next time. Try two forms of the cluster
+  // token, because `quorate serve` uses the token exactly as given.
   const former = [usual, given].find((token) => {
     return identity?.nodeId === name && identity.clusterId === clusterIdOf(names, token);
   });

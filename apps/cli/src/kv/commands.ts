@@ -99,7 +99,10 @@ export async function del(
   return EXIT.fine;
 }
 
-/** Removes the versions of all keys that were replaced before a revision; default: before the current one. */
+/**
+ * Compacts the history: discards the old versions that were replaced before `revision`. The default is the current
+ * revision.
+ */
 export async function compact(
   revision: number | undefined,
   flags: ClientFlags,

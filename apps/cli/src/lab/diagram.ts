@@ -7,7 +7,8 @@ import { causesOf, type TraceEvent } from "@quorate/lab";
 import { traceDiagram } from "@quorate/lab/diagram";
 
 /**
- * Maximum number of steps in a diagram, since each takes a column. With `--shrink`, fewer steps lead to a violation.
+ * Maximum number of steps in a diagram, because each step takes a column. `--shrink` shortens a failing run, so that
+ * more of it fits.
  */
 const STEPS = 60;
 

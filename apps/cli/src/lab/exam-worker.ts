@@ -37,7 +37,7 @@ export interface Grade {
   readonly text?: string;
   /** The failing run, shrunk if that was requested, in the form that `quorate replay` takes. */
   readonly run?: string;
-  /** Number of decisions before and after shrinking. */
+  /** The length of the failing run before (`from`) and after (`to`) shrinking, counted in the simulator's decisions. */
   readonly from?: number;
   readonly to?: number;
 }
@@ -77,14 +77,17 @@ async function grade({ protocol, bug: name, budget, shrink }: Paper): Promise<Gr
   };
 }
 
-/** Returns the checker's counterexample if the shrunk run is still long. */
+/** Asks the model checker for a shorter counterexample. It is used when a failing run is still long after shrinking. */
 function shorter(protocol: string, bug: string): Partial<Grade> {
   const { model, states, path } = foundByModel(protocol, bug, MODEL_STATES);
   if (model === undefined || states === undefined || path === undefined) return {};
   return { model, states, path };
 }
 
-/** Searches models for a bug that no seed has found, if there are suitable models. */
+/**
+ * Runs the model checker to find a planted bug. Returns an empty result if the bug cannot be planted in any of the
+ * protocol's models.
+ */
 function foundByModel(protocol: string, bug: string, maxStates?: number): Partial<Grade> {
   if (!plantedOf(protocol).includes(bug)) return {};
   const { model, states, verdict } = findPlanted(protocol, bug, { maxStates });

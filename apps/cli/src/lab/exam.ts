@@ -99,8 +99,8 @@ function report(protocol: string, grades: readonly Grade[], { paint }: Terminal)
   const runs = grades
     .filter(({ found }) => found)
     .map(({ bug, sentence, run, path }) => {
-      // A checker's counterexample is already the shortest. It is found by repeating the search,
-      // not replayed.
+      // The model checker's counterexample is already as short as possible. To see it again, the user repeats the
+      // search with `check` instead of using `replay`.
       const again =
         run === undefined || path !== undefined
           ? `check ${protocol} --bug ${bug}`

@@ -26,8 +26,8 @@ export type Experiments = ReadonlyMap<
 >;
 
 /**
- * Whether the flags select an experiment instead of a search for bugs. `--svg` together with `--seed` does not: it
- * draws that seed's run.
+ * Whether the flags ask for an experiment (a measurement) instead of a search for bugs. `--svg` alone asks for an
+ * experiment's chart, but together with `--seed` it draws that seed's run.
  */
 export function isExperiment({ experiment, svg, seed, nodes }: ExperimentFlags): boolean {
   const isChart = svg !== undefined && seed === undefined;

@@ -16,7 +16,9 @@ export interface Shard {
 /** Maximum number of failures that are kept; others are only counted. */
 const KEPT_FAILURES = 100;
 
-/** Start at most one thread per this many runs, because starting a thread takes as long as a few runs. */
+/**
+ * Each worker thread must have at least this many runs to do, because starting a thread takes as long as a few runs.
+ */
 const RUNS_PER_THREAD = 5;
 
 /** A range of consecutive seeds. */

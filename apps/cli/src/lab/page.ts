@@ -55,8 +55,8 @@ export async function lab(
 }
 
 /**
- * Returns the URL fragment that shows a protocol or a run in the lab's page. Runs that were not recorded by hand in the
- * page get the prefix `run/`, which makes the page explain them.
+ * Returns the URL fragment that opens a protocol or a run in the lab's web page. A run that a user played by hand in
+ * that page opens as it is. Any other run gets the prefix `run/`, which opens the view that explains it.
  * @throws CliError if the page cannot visualize the protocol.
  */
 export async function addressOf(given: string): Promise<string> {

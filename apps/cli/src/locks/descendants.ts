@@ -28,7 +28,8 @@ export function newMark(): string {
 }
 
 /**
- * Starts a process that carries the mark, with the extra environment variables in `env`.
+ * Starts a process with the extra environment variables in `env`. The process is tagged with `mark`, so that we can
+ * find its descendants later.
  * @param descriptors - Open files that the process inherits under the same numbers.
  */
 export function withMark(
@@ -77,8 +78,8 @@ export class Descendants {
     // If no process was found, the system may have no process table, so signal the child directly.
     if (rows.length === 0) this.child?.kill(name);
     for (const { pid, isForeground } of rows) {
-      // The terminal has already sent SIGINT to foreground processes, and many programs skip their cleanup on a second
-      // one.
+      // On Ctrl-C the terminal has already sent SIGINT to the foreground processes. Do not send another, because many
+      // programs skip their cleanup on a second SIGINT.
       if (name === "SIGINT" && isForeground) continue;
       try {
         process.kill(pid, name);
@@ -123,8 +124,8 @@ export class Descendants {
 }
 
 /**
- * Opens the file that marks a job's processes. Returns undefined if it cannot be created, which leaves the environment
- * variable as the only mark.
+ * Opens a file that a job's processes inherit, so that we can recognize them. Returns undefined if the file cannot be
+ * created. They are then recognized only by an environment variable.
  */
 function openMark(mark: string): number | undefined {
   try {

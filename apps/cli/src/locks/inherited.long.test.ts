@@ -100,7 +100,7 @@ test(
       const { program, end, holder } = shell(t, `$RUN --ttl 60 -- sh -c "$WORK"`);
       await holder();
       node.child.kill("SIGSTOP");
-      // Pause the node for longer than the 9 s after which the lock would be lost with the default TTL.
+      // Pause the node for 10 s. With the default TTL, the holder would lose the lock after 9 s.
       await pause(10_000);
       node.child.kill("SIGCONT");
       end();

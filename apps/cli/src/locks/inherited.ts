@@ -13,7 +13,7 @@ import { MARK_DESCRIPTOR, orEmpty } from "./process-table.ts";
 export interface Inherited {
   /** Open files and pipes beyond the standard streams, as after `3>log`. Known only on Linux. */
   readonly descriptors: readonly number[];
-  /** Whether this process may run under `nohup`, which leaves no standard stream on a terminal. */
+  /** Whether this process appears to run under `nohup`. We assume so if none of its standard streams is a terminal. */
   readonly ignoresHangup: boolean;
 }
 

@@ -23,7 +23,10 @@ export interface HoldFlags extends ClientFlags {
   readonly leaveBackground?: boolean;
 }
 
-/** A command that ignores the loss of its lock is killed after half of the lock-delay, and at the latest after this time. */
+/**
+ * A command that keeps running after its lock is lost gets SIGKILL after half of the lock-delay (`--delay`). This is
+ * the upper limit for that wait.
+ */
 const KILL_MS = 5000;
 const RETRY_MS = 200;
 /**

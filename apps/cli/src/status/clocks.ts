@@ -1,7 +1,7 @@
 import { duration } from "../terminal/units.ts";
 import type { Survey } from "./survey.ts";
 
-/** Returns a warning for each member whose clock any node reports as wrong. */
+/** Returns a warning for each member whose clock is wrong according to at least one node. */
 export function wrongClocks({ nodes }: Survey): readonly string[] {
   const reported = nodes.flatMap(({ report }) => Object.entries(report?.wrongClocksMs ?? {}));
   return Array.from(new Map(reported), ([member, aheadMs]) => {

@@ -37,7 +37,7 @@ export interface GroupSurvey {
   readonly leader: string | undefined;
   readonly term: number;
   readonly voters: readonly string[];
-  /** Voters that answer, are healthy, and follow that leader or are the leader. */
+  /** The voters that count towards a quorum now: they answer, are healthy, and are the current leader or follow it. */
   readonly able: readonly string[];
   /** Whether the group can commit. */
   readonly quorum: boolean;
@@ -55,7 +55,8 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   const seeds = await fetchAll(endpoints, tls);
   const reports = seeds.flatMap(({ result }) => (result.type === "report" ? [result.report] : []));
   if (reports.length === 0) throw unreachable(seeds);
-  // The node with the most committed entries is last, so its addresses take precedence.
+  // Sort the reports by committed entries, so that the addresses from the most up-to-date node overwrite the others in
+  // the map.
   const members = new Map(
     reports
       .toSorted((a, b) => committed(a) - committed(b))
@@ -65,8 +66,8 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   const answered = new Map(reports.map((report) => [report.name, report]));
   const left = [...members].filter(([name]) => !answered.has(name)).map(([, http]) => http);
   const [seed = ""] = endpoints;
-  // Over a local socket, let that node fetch the others' status, because their ports may require a member's
-  // credentials.
+  // If we reached a node through its Unix socket, ask it to fetch the other members' status for us. Their ports may
+  // require credentials that only a member has.
   const more = seed.startsWith("unix:")
     ? await fetchMembers(seed, { timeoutMs: TIMEOUT_MS })
     : await fetchAll(left, tls);

@@ -5,8 +5,8 @@ import type { Terminal } from "./terminal.ts";
 const INTERVAL_MS = 3000;
 
 /**
- * Returns a function that reports the bytes of a step so far, such as `checked 1200 of 8000 MB`. It writes a line to standard
- * error every few seconds, so a short command writes none.
+ * Returns a function that reports how many bytes have been processed, as in `checked 1200 of 8000 MB`. It prints to
+ * standard error only every few seconds, so a short command prints nothing.
  */
 export function progressOn(
   { warn }: Pick<Terminal, "warn">,

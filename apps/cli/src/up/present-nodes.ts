@@ -45,8 +45,8 @@ export async function joinedNodes(dataDir: string): Promise<readonly JoinedNode[
 }
 
 /**
- * Returns the founding members of a cluster that `quorate recover` or `restore` created in `dataDir`, or undefined if
- * there is none. The old cluster's other nodes must not be started, because they would found it again.
+ * If `quorate recover` or `restore` has created a new cluster in `dataDir`, returns its founding members, and otherwise
+ * undefined. Only these may be started, because the remaining nodes would bring the old cluster back.
  */
 export function continuedFounders(
   dataDir: string,
@@ -100,8 +100,8 @@ export async function checkFounders(
 }
 
 /**
- * Returns the founders that have lost their data although other nodes still know them. If a majority of them were
- * started, they would found an empty cluster next to the nodes that still have data.
+ * Returns the founding members whose data is gone although other nodes remember them. If a majority of the founders
+ * started without data, they would create a second, empty cluster.
  * @throws ServerError if too few nodes have data to continue.
  */
 export async function lostFounders(

@@ -38,7 +38,10 @@ interface Supervised {
   child: Child | undefined;
   /** The node's addresses while it is serving, and otherwise undefined. */
   addresses: Addresses | undefined;
-  /** The node's addresses from the moment it accepts connections from other members, which is before it serves. */
+  /**
+   * The node's addresses, set as soon as it accepts connections from other members. That happens before it serves
+   * clients.
+   */
   located: Addresses | undefined;
   /** The reason of the last exit, if the node has reported one. */
   failure: Extract<NodeMessage, { type: "failed" | "removed" }> | undefined;
@@ -53,14 +56,20 @@ const FIRST_RESTART_MS = 200;
 const LAST_RESTART_MS = 30_000;
 /** Once a node has served for this long, its restart delay is reset to the minimum. */
 const STEADY_MS = 30_000;
-/** After this time, the remaining nodes start even if none serves yet. */
+/**
+ * At first only one node per core is started. After this time the remaining nodes start too, even if no node is serving
+ * yet.
+ */
 const HEAD_START_MS = 1000;
 /** After this time, nodes that do not serve yet are reported. */
 const LATE_MS = 10_000;
 /** A node that takes longer than this to stop is killed. */
 const STOP_MS = 5000;
 const TRANSFER_MS = 2000;
-/** Time for leadership transfer when the remaining nodes stop. It is short because no successor is left. */
+/**
+ * Time allowed for leadership transfer when the last nodes of the cluster stop. It is short because no node is left to
+ * take over.
+ */
 const LAST_TRANSFER_MS = 100;
 
 export class Supervisor {

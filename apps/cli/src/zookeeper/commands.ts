@@ -90,8 +90,8 @@ export async function exportDirectory(
   flags: AdminFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  // Omit the zxid from the end of the snapshot, so that ZooKeeper can read it whatever `digest.enabled` is. The file
-  // name carries the zxid anyway.
+  // Ask for a snapshot without the trailing zxid, so that ZooKeeper can read it with `digest.enabled` on or off. The
+  // file name contains the zxid anyway.
   const response = await request(flags, "snapshot?last_zxid=false", {});
   const snapshot = new Uint8Array(await response.arrayBuffer());
   const zxid = (response.headers.get("last_zxid") ?? "0").replace(/^0x/, "");

@@ -1,6 +1,6 @@
 /**
- * Builds a node's settings from a `zoo.cfg` and a `ServerPlacement`, which takes over the role of `--cluster` and
- * `--join`.
+ * Builds a node's settings from a `zoo.cfg` and a `ServerPlacement`. The placement says which ensemble the server
+ * belongs to and under which name, so it replaces `--cluster` and `--join`.
  */
 
 import { RenewableTls } from "@quorate/net";

@@ -38,18 +38,22 @@ import { type Hooks, settingsReader } from "./node-settings.ts";
 const REJOIN_MS = 500;
 /** Interval between attempts to open a port. */
 const BIND_MS = 1000;
-/** How often a server that has no leader yet asks the others whether its placement is still valid. */
+/**
+ * How often a server without a leader asks the other servers whether it still belongs to their ensemble under its
+ * current name.
+ */
 const WATCH_MS = 5000;
 const REMEDY = "delete it and start again while the other servers run";
 
 /**
- * Signals that this server's placement is invalid, for example because the other servers have a leader in a different
- * ensemble.
+ * Signals that this server has assumed the wrong ensemble or member name, for example because the other servers have a
+ * leader in a different ensemble.
  */
 class Outvoted extends Error {}
 
 /**
- * Returns the placement that the server saved when it first had a leader, or undefined if there is none.
+ * Returns the server's placement (its ensemble and member name), which it saved when it first had a leader. Returns
+ * undefined if none was saved.
  * @throws ZooConfigError or ServerError if the saved data is unusable.
  */
 export function finalPlace(config: ZooConfig): ServerPlacement | undefined {
@@ -111,8 +115,8 @@ export class ZooKeeperProcess {
       if (saved !== undefined && retained === undefined) return saved;
       const found = await queryPlace(config, retained);
       if (saved !== undefined) {
-        // Check the answer for this server's own removal. Servers that were removed along with it cannot report that on
-        // their peer ports.
+        // Check whether the other servers list this server as removed. The peer connections may never tell us, because
+        // peers that were removed at the same time cannot report it.
         if ("waitingFor" in found || found.source?.removed.includes(saved.name) !== true)
           return saved;
         forgetCluster(saved.dataDir);
@@ -171,10 +175,11 @@ export class ZooKeeperProcess {
   }
 
   /**
-   * Until the server has a leader, keeps asking the others whether its placement is still valid.
+   * Until the server has a leader, keeps asking the other servers whether it has assumed the right ensemble and member
+   * name.
    *
-   * The peer connections cannot tell us. A minority of founders that accept each other would wait forever. So would a
-   * server whose peers now run under new names or in another ensemble.
+   * The peer connections do not reveal such a mistake. A minority of founders that accept each other would wait
+   * forever, and so would a server whose peers now have new names or belong to another ensemble.
    */
   private async watch(
     place: ServerPlacement,
@@ -191,7 +196,8 @@ export class ZooKeeperProcess {
       if (found === undefined || "waitingFor" in found || hasEnded()) continue;
       const { hasLeader = false, removed = [] } = found.source ?? {};
       if (isDeepStrictEqual(identityOf(found), identityOf(place))) {
-        // A server with a saved placement learns from its log when others are removed, so it only checks its own name.
+        // A server that has already had a leader (`isSaved`) learns from its log when other servers are removed. It
+        // therefore checks only for its own removal.
         const names = place.isSaved ? [place.name] : place.members.map(({ name }) => name);
         const gone = names.find((name) => removed.includes(name));
         if (gone !== undefined) onFatal(new Outvoted(`server ${gone} was removed`));
@@ -202,7 +208,8 @@ export class ZooKeeperProcess {
   }
 
   /**
-   * Abandons a placement after an error, so that the server can look for a new one.
+   * After an error, gives up the ensemble and member name that the server has assumed, so that it can look for the
+   * right ones.
    * @throws the same error if the server must stop instead.
    */
   private leave(place: ServerPlacement, error: unknown): void {
@@ -218,7 +225,8 @@ export class ZooKeeperProcess {
       outcome = `the directory is now ${setAside(dataDir)}, and ${outcome}`;
     } else if (isOfOtherEnsemble(error)) throw otherEnsemble(dataDir);
     else if (!(error instanceof Outvoted)) {
-      // The placement may be a wrong guess if the server could not reach an established member when it started.
+      // If the server could not reach an established member at startup, it had to guess its ensemble and name, and the
+      // guess may be wrong.
       const isMisplaced = !isSaved && source?.hasLog !== true;
       if (refusal === undefined || !isMisplaced) throw error;
     }

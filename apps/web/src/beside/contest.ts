@@ -20,8 +20,8 @@ export interface Group {
   /** The first action of a new contest, for protocols that would otherwise sit idle. */
   readonly opening?: Action;
   /**
-   * The table's label for the time without service. `isInterrupted` tells from a headline's tone whether a moment
-   * counts as such time.
+   * The label of the table row that shows how long service was interrupted. `isInterrupted` decides whether a moment
+   * counts as interrupted, based on the tone of the status headline at that moment.
    */
   readonly interruption: string;
   readonly isInterrupted: (tone: Headline["tone"]) => boolean;

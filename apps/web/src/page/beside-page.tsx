@@ -28,8 +28,8 @@ export class Beside {
   }
 
   /**
-   * Shows `#side-by-side` or `#side-by-side/LINE`. Playback starts by itself if the line has neither a time nor
-   * actions.
+   * Opens the URL `#side-by-side` or `#side-by-side/LINE`, where LINE encodes the protocols, the seed and what has
+   * happened so far. Playback starts by itself if LINE has neither a time nor actions.
    */
   async open(hash: string): Promise<void> {
     const line = hash.split("/")[1] || START;

@@ -12,7 +12,9 @@ import { LessonPage } from "./lesson-page.tsx";
 import { Navigation } from "./navigation.tsx";
 import { USUAL_SPEED } from "./player.ts";
 
-/** The longest real time for playing a run from one question to the next. Longer stretches are sped up. */
+/**
+ * Playing from one question of a lesson to the next takes at most this much real time. Longer stretches are sped up.
+ */
 const LONGEST_MS = 6_000;
 
 const CHAPTERS: readonly Chapter[] = await Promise.all(

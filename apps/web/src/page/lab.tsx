@@ -30,7 +30,10 @@ export class Lab {
     this.root = root;
   }
 
-  /** Starts a new run for `#` or `#PROTOCOL`, or shows the moment `#LINE`. */
+  /**
+   * Opens a URL. `#` and `#PROTOCOL` start a new run. Anything else is an encoded run, which is shown at the moment
+   * that it names.
+   */
   async open(hash: string): Promise<void> {
     const named = await loadDisplay(hash.slice(1) || FIRST_PROTOCOL);
     if (named !== undefined) return this.begin(named, {}, "replace");
@@ -92,8 +95,8 @@ export class Lab {
   }
 
   /**
-   * Sends a client request that was made in the picture. A picture may send one for each key press, so this adds no
-   * entry to the browser's history.
+   * Sends a client request that the reader made directly in the cluster's picture. Every key press there may be a
+   * request, so no entry is added to the browser's history.
    */
   private ask(node: NodeId, words: readonly string[]): void {
     this.session!.ask(node, words);

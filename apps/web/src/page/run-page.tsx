@@ -36,7 +36,10 @@ export class RunViewer {
     this.root = root;
   }
 
-  /** Shows the run in `#run/LINE`, or a form that asks for a line if the URL has no valid one. */
+  /**
+   * Opens the URL `#run/LINE`, where LINE is a run as `quorate replay` takes it. If LINE is missing or invalid, shows a
+   * form that asks for it.
+   */
   async open(hash: string): Promise<void> {
     try {
       if (hash.length > PREFIX.length) {

@@ -39,8 +39,8 @@ export function blocks(cut: Cut, from: NodeId, to: NodeId): boolean {
 }
 
 /**
- * Returns the actions that reconnect an isolated node: heal everything, then restore the cuts that do not name the
- * node. If no cut names it, the other nodes' cuts are what isolates it, so none is restored.
+ * Returns the actions that reconnect an isolated node: heal the whole network, then cut again what did not involve this
+ * node. If no cut mentions the node, it was isolated by the cuts around the other nodes, so these stay healed too.
  */
 export function reconnecting(cuts: Cuts, node: NodeId): readonly Action[] {
   const kept = cuts.filter((cut) => {

@@ -16,7 +16,8 @@ export interface Recordable<V> {
   /** The timer that the page shows around a node, with its longest duration. */
   readonly timer?: { readonly name: string; readonly maxMs: number; readonly text: string };
   /**
-   * Creates an extra observer of the run, for a picture that needs more than each node's view.
+   * Creates an extra observer of the run. A protocol provides one if its picture needs more than the per-node state
+   * that `view` extracts.
    * @param tell - Adds an event to the event list. Use it for events that the protocol does not report itself.
    */
   chronicle?(tell: (sentence: Sentence) => void): Spectator;

@@ -97,7 +97,8 @@ export class Recording<V = unknown> implements Spectator {
   /** For each clogged node, the time until which its incoming and outgoing messages are held back. */
   private readonly clogs: Map<NodeId, number> = new Map();
   /**
-   * The texts of the minor events since the last major one. A text that repeats is a retry, and is not listed again.
+   * The texts of the minor entries in the event list since the last major entry. An event with the same text is taken
+   * to be a retry, and is not listed again.
    */
   private readonly retries: Set<string> = new Set();
   /**
@@ -129,7 +130,7 @@ export class Recording<V = unknown> implements Spectator {
     this.finding = this.play.advanceTo(this.untilMs);
   }
 
-  /** Replaces the actions after `untilMs`. */
+  /** Replaces the run's scheduled actions for the time that has not been simulated yet (after `untilMs`). */
   revise(interventions: readonly Intervention[]): void {
     this.play.revise(interventions);
   }

@@ -18,7 +18,7 @@ import { Frame } from "./frame.ts";
 import { GoalTimes } from "./goals.ts";
 import { Recording } from "./recording.ts";
 
-/** The most virtual time that an operation or a button may skip while it waits for the right moment. */
+/** Some buttons fast-forward the run to a suitable moment. They skip at most this much virtual time. */
 const AHEAD_MS = 2_000;
 
 /** The maximum length of a run. A longer one would take too much memory, and more steps than the simulator allows. */

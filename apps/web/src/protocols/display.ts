@@ -44,8 +44,8 @@ export interface Operation {
   readonly key: string;
   readonly hint: string;
   /**
-   * Whether a generated client request to `node` is the kind of operation that this button sends. `nodes` is the whole
-   * cluster.
+   * Whether a request is of the kind that this button sends. The simulator generates candidate requests for `node`
+   * until one is accepted. `nodes` is the whole cluster.
    */
   accepts(request: unknown, node: NodeId, nodes: readonly NodeId[]): boolean;
   /**

@@ -17,7 +17,7 @@ const MOST_STEPS = 2_000_000;
 
 /** Limits on the length of a run that is explained. A longer run would take too much memory. */
 interface Limits {
-  /** The most steps that a run may have to be shown. */
+  /** A run with more simulation steps than this is not shown. */
   readonly steps?: number;
   /** The most events that are traced. Defaults to `Tracer`'s own limit. */
   readonly traced?: number;
@@ -43,13 +43,13 @@ interface CorrectRun {
   /** Whether every invariant holds without the bug. */
   readonly isFixed: boolean;
   /**
-   * The first step at which the two runs differ, in each run. The second is undefined if the run without the bug has
-   * ended by then.
+   * The first step at which the runs with and without the bug differ, as it occurs in each of them. `without` is
+   * undefined if the run without the bug has already ended.
    */
   readonly firstDifferent: readonly [withBug: TraceEvent, without: TraceEvent | undefined];
   /**
-   * The causes to compare with the buggy run's: the steps that led to the same node's last step, up to the same time.
-   * Those before `firstDifferent` occur in both runs.
+   * The causal history in the run without the bug, for comparison. It leads to the last step that the same node took by
+   * the time the buggy run ended. Steps before `firstDifferent` occur in both runs.
    */
   readonly causes: readonly TraceEvent[];
 }
@@ -117,8 +117,8 @@ function correctRun(
 }
 
 /**
- * Serializes an event for comparison. The `eager` flag is left out, because it makes no difference to a message that
- * has no disk write to wait for.
+ * Serializes an event so that two runs can be compared. The `eager` flag (send without waiting for the disk) is left
+ * out, because it has no effect when no disk write is pending.
  */
 function textOf(event: TraceEvent | undefined): string {
   return JSON.stringify(event, (key, value: unknown) => (key === "eager" ? undefined : value));

@@ -23,7 +23,7 @@ interface Action {
 /** How long the page waits for the confirming click. It is also the interval between dry runs of a removal. */
 const CONFIRM_MS = 5000;
 /**
- * A click that follows the previous one sooner than this is no confirmation, because it comes from a double click or a
+ * A second click within this time does not count as a confirmation, because it probably comes from a double click or a
  * held key.
  */
 const HASTY_MS = 700;

@@ -95,7 +95,8 @@ export class Monitor {
     for (const { name, leader, term } of groups) {
       const before = this.groups.find((group) => group.name === name);
       const isNew = before !== undefined && (before.leader !== leader || before.term !== term);
-      // Only announce the new leader. The event list gets the same news from the leader's own history.
+      // Announce a new leader to screen readers, but do not add it to the event list. The leader itself reports that
+      // event.
       if (isNew && leader !== null) this.announcement = `${leader} leads ${name} in term ${term}`;
     }
     for (const { name, report } of cluster.members) {

@@ -18,7 +18,7 @@ export type Answer<T> =
   | { readonly value: T; readonly refusal?: undefined }
   | { readonly value?: undefined; readonly refusal: Refusal };
 
-/** The response type of each view, by the view's name. */
+/** The response type of each query that a service offers to the status page, by the query's name. */
 interface ViewResponses {
   readonly list: Listing;
   readonly details: Details;
@@ -88,7 +88,9 @@ export function usePolled<T>(
   return latest?.request === request ? latest.answer : undefined;
 }
 
-/** Polls one of a group's views with the reader's credentials, and returns the latest answer. */
+/**
+ * Repeatedly sends a replication group the query `name` with the reader's credentials, and returns the latest answer.
+ */
 export function useView<Name extends keyof ViewResponses>(
   group: string,
   name: Name,

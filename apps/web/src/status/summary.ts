@@ -36,8 +36,8 @@ export function groupsOf(members: readonly Member[]): readonly Group[] {
 
 export function summariesOf(members: readonly Member[]): readonly Summary[] {
   const all = groupsOf(members);
-  // Prefer the report with the highest term that names a leader, and the leader's own among those. A follower's report
-  // stands in when the leader is too busy to answer in time.
+  // Choose whose report to show for each group. Among the reports that name a leader, the highest term wins, and then
+  // the leader's own report. A follower's report is used if the leader was too busy to answer in time.
   const rank = ({ leader, term, role }: Group): number =>
     leader === null ? -1 : 2 * term + Number(role === "leader");
   return Array.from(new Set(all.map(({ name }) => name)), (name) => {

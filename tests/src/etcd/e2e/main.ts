@@ -1,6 +1,7 @@
 /**
- * Runs etcd's own end-to-end tests with `quorate etcd` as the binary. Fails unless the failures are those of
- * `tests/differences.yaml`. The tests use fixed ports of localhost: 2379, 2380, and from 10000 and 20000 on.
+ * Runs etcd's own end-to-end tests with `quorate etcd` as the binary. It succeeds only if exactly the tests listed in
+ * `tests/differences.yaml` fail. The tests use fixed ports on localhost: 2379, 2380, and ranges starting at 10000 and
+ * 20000.
  *
  *     npm run test:etcd [-- PATTERN]
  */

@@ -43,8 +43,8 @@ export class ControlPlane {
       `--etcd-cafile=${certificate("etcd/ca.crt")}`,
       `--etcd-certfile=${certificate("apiserver-etcd-client.crt")}`,
       `--etcd-keyfile=${certificate("apiserver-etcd-client.key")}`,
-      // The interval exceeds the time from the last progress notification to a reconnect, so that no watch falls behind
-      // the compaction.
+      // Keep the compaction interval longer than the time between a watch's last progress notification and its
+      // reconnect. Otherwise the revision at which it resumes might already be compacted.
       "--etcd-compaction-interval=20s",
       `--bind-address=${this.host}`,
       `--advertise-address=${this.host}`,

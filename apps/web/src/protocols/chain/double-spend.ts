@@ -16,7 +16,7 @@ import type { Tag } from "./words.ts";
 
 const SHOP = "shop";
 const ATTACKER = "attacker";
-/** The attack's outcome stays in the headline until this many blocks have followed the payment. */
+/** The page's headline keeps showing the attack's outcome until this many blocks have followed the payment. */
 const TOLD_BLOCKS = 12;
 
 /** The latest attack, as the shop's node sees it. */
@@ -27,7 +27,7 @@ interface Attack {
   readonly isSecret: boolean;
   /** Whether the attacker's chain has spent the coin, and is heavier than the shop's. */
   readonly isAhead: boolean;
-  /** The number of blocks in the shop's chain from the one with the payment onwards. */
+  /** How many confirmations the payment has: its own block plus all later blocks in the shop's chain. */
   readonly confirmations: number;
   /** Whether the attack has failed, because the attacker's chain now also contains the payment to the shop. */
   readonly isGivenUp: boolean;
@@ -81,8 +81,8 @@ export function attackButtons(frame: Frame<ChainView>): readonly ActionButton[] 
   const button = { label: "Double spend", key: "s", hint };
   const { nodes, running, hasCuts, operations } = frame;
   if (hasCuts || running.length < Math.max(3, nodes.length)) return [{ ...button, actions: [] }];
-  // Put the signers of the latest blocks on the attacker's side. Under proof of authority they may not sign the next
-  // block, so on the shop's side they could not confirm the payment.
+  // Put the nodes that signed the latest blocks on the attacker's side of the partition. Proof of authority forbids
+  // them to sign again so soon, so they would be of no use for confirming the payment on the shop's side.
   const { state } = running[0]!.view!;
   const recent = state.type === "authority" ? state.recent : [];
   const order = [...new Set([...recent, ...nodes.map(({ id }) => id)])];

@@ -26,7 +26,7 @@ export interface Layout {
   readonly omitted: number;
 }
 
-/** A block with a notable tag stays in the picture until the chain is this many blocks higher. */
+/** A block with a highlighted label stays in the picture until the chain has grown by this many blocks. */
 const NOTABLE = 16;
 
 export function layoutOf(

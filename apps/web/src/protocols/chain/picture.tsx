@@ -61,7 +61,9 @@ function Node(props: PictureProps & { readonly node: FrameNode<ChainView> }): Co
   );
 }
 
-/** Groups the nodes by partition: each node joins the first group whose first member it has a working link to. */
+/**
+ * Groups the nodes by network partition. A node joins a group if it has a working link to that group's first member.
+ */
 function sidesOf(frame: Frame<ChainView>): readonly (readonly FrameNode<ChainView>[])[] {
   const sides: FrameNode<ChainView>[][] = [];
   for (const node of frame.nodes) {

@@ -18,7 +18,10 @@ export interface ChainView {
   readonly isFaulty: boolean;
 }
 
-/** Extracts the view of a node. Returns `before` if neither the head nor the last final block has changed. */
+/**
+ * Extracts what the page shows of a node. Returns the previous result, `before`, if neither the head nor the last final
+ * block has changed.
+ */
 export function viewOf({ engine, isFaulty }: ChainProcess, before?: ChainView): ChainView {
   const { hash: head, block, state } = engine.tree.head;
   const final = engine.finalized.height;

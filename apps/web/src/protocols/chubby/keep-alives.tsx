@@ -44,8 +44,8 @@ export function KeepAlives({
     const line = isCall
       ? { x1: x + 2, y1: bottom, x2: endX + 2 + SLANT, y2: hasFailed ? middle : top }
       : { x1: x - SLANT, y1: top, x2: endX - 1, y2: hasFailed ? middle : bottom };
-    // A reply and the next call share one label to their right. The label is left out if it would overlap the next
-    // arrow or a fault's bar.
+    // A KeepAlive reply and the call that follows it share one label, drawn to their right. The label is left out if it
+    // would overlap the next arrow, or a bar that shows a fault.
     const reply = arrows[i - 1]?.flight.to === client ? arrows[i - 1]!.name : "";
     const label = reply || name;
     const labelX = line.x2 + (hasFailed ? 3 : 0);

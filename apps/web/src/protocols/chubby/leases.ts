@@ -67,8 +67,8 @@ export class Leases implements Spectator {
   /** Maps each session to the client that began it. */
   private readonly owners: Map<string, NodeId> = new Map();
   /**
-   * The latest lease expiry that was seen for each node and session, by that node's clock. A different value means a
-   * new lease.
+   * The last lease expiry that we saw for each pair of node and session, in that node's clock time. When the value
+   * changes, a new lease has begun.
    */
   private readonly ends: Map<string, number> = new Map();
   /** The highest revision that any replica has reached so far. */
@@ -123,7 +123,8 @@ export class Leases implements Spectator {
     const graceEndMs = this.timeOf(node, now, leaseEnd + session.remainingMs(leaseEnd));
     const hasJeopardy = session.state(leaseEnd) !== "valid";
     deadlines.set(atMs, { session: session.name, leaseEndMs, graceEndMs, hasJeopardy });
-    // If the reply waited for a paused client, its lease may already have expired. Such a lease is not recorded.
+    // A paused client may process a reply so late that the lease in it has already expired. Such a lease is not
+    // recorded.
     if (leaseEndMs > atMs) this.add(atClient, leaseEndMs);
   }
 

@@ -24,8 +24,8 @@ interface LaneProps {
 }
 
 /**
- * The fraction of the lane's height given to the master's leases, and again to the client's. Successive leases overlap,
- * so they alternate between two rows.
+ * The master's leases and the client's leases each get this fraction of the lane's height. Successive leases overlap in
+ * time, so they are drawn in two alternating rows.
  */
 export const SIDE = 0.35;
 /** The distance in pixels from the bottom of the lane to the middle of the labels below it. */
@@ -124,7 +124,7 @@ interface StaggeredProps extends Pick<LaneProps, "axis" | "y" | "height"> {
 function Staggered({ axis, leases, letter, y, height }: StaggeredProps): ComponentChildren {
   const shown = leases.filter(({ fromMs, endMs }) => fromMs <= axis.atMs && endMs > axis.fromMs);
   return shown.map(({ number, fromMs, endMs }) => {
-    // The lease after next is drawn in the same row, so this bar must end where that one begins.
+    // Leases alternate between two rows, so this bar must end where the next lease in the same row begins.
     const nextMs = leases[number + 1]?.fromMs ?? Infinity;
     const name = `${letter}${number}`;
     return (

@@ -10,13 +10,13 @@ export interface CellView {
    */
   readonly generation?: number | undefined;
   /**
-   * For a client, the cached content generation of each file in `FILES`. It is 0 if the client has cached that the file
-   * does not exist.
+   * For a client, the version (content generation) at which it has cached each file in `FILES`. The value 0 means that
+   * it has cached the file's absence.
    */
   readonly files?: readonly (number | undefined)[];
 }
 
-/** Extracts the view of a node. Returns `before` if nothing in it has changed. */
+/** Extracts what the page shows of a node. Returns the previous result, `before`, if nothing has changed. */
 export function viewOf(process: CellNode, before: CellView | undefined): CellView {
   const view = read(process);
   const isSame =

@@ -103,8 +103,8 @@ function headlineOf(frame: CommitFrame, protocol: CommitProtocol): Headline {
   const blocked = frame.running.filter(({ id, view }) => {
     return view!.doubts.some((doubt) => protocol.isBlocked(frame, id, doubt));
   });
-  // After a violation, do not report blocked nodes, because they may be blocked on a different transaction than the
-  // violation's.
+  // Once an invariant is violated, do not report blocked nodes. They may be blocked on a transaction that has nothing
+  // to do with the violation.
   if (blocked.length > 0 && frame.finding === undefined) {
     const text = `${are(blocked.map(({ id }) => id))} blocked`;
     return { text, explanation: protocol.blocking, tone: "bad" };

@@ -62,7 +62,8 @@ const LABEL = 15;
 
 const RULE = 22;
 /**
- * An event that follows a silence longer than this is taken to be caused by a timeout, and gets a rule with its time.
+ * If nothing happens for longer than this, we assume that the next event is a timeout. The diagram then gets a
+ * horizontal line with the time.
  */
 const SILENCE_MS = 120;
 
@@ -171,8 +172,8 @@ export class Layout {
   }
 
   /**
-   * Draws a fault as a rule. A fault after the transaction's last entry is drawn only while some participant is still
-   * in doubt.
+   * Draws a fault as a horizontal line. A fault after the transaction's last event is drawn only while some participant
+   * is still in doubt.
    */
   private fault({ text, atMs }: Fault): void {
     const isOver = atMs > this.transaction.entries.at(-1)!.atMs;
@@ -188,7 +189,7 @@ export class Layout {
   }
 
   private rule(text: string, isFault: boolean, atMs: number): number {
-    // Extend the arrows of messages that are still in flight, so that they end below the new rule.
+    // Extend the arrows of messages that are still in flight, so that they end below the new horizontal line.
     const crossing = [...this.drawn].flatMap(([{ dueMs = 0 }, arrow]) =>
       dueMs >= atMs ? [arrow] : [],
     );

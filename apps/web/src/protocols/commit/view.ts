@@ -25,7 +25,7 @@ export interface CommitView {
   readonly text: string;
 }
 
-/** Extracts the view of a node. Returns `before` if nothing in it has changed. */
+/** Extracts what the page shows of a node. Returns the previous result, `before`, if nothing has changed. */
 export function viewOf(
   { polls, branches }: CommitNode,
   before: CommitView | undefined,

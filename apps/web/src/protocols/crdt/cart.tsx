@@ -93,7 +93,10 @@ function requestText(request: Request): string {
   return request.type === "edit" ? commandText(request.command) : request.type;
 }
 
-/** Extracts the view of a replica. Returns `before` if its version vector has not changed. */
+/**
+ * Extracts what the page shows of a replica. Returns the previous result, `before`, if the replica's version vector has
+ * not changed.
+ */
 function viewOf(replica: ShopReplica, before: CartView | undefined): CartView {
   const version = JSON.stringify(replica.version);
   if (before?.version === version) return before;

@@ -9,7 +9,7 @@ import { NodeButton } from "../../stage/node-button.tsx";
 import { Cross, MessageShape } from "../../stage/shapes.tsx";
 import type { StageProps } from "../display.ts";
 
-/** The part of a replica's view that all CRDT displays share. */
+/** The part of a replica's state that the page shows for every kind of CRDT. */
 export interface Versioned {
   /** For each node, how many of its changes this replica has applied. */
   readonly vector: ReadonlyMap<NodeId, number>;
@@ -70,7 +70,10 @@ function Card<V extends Versioned>(props: CardProps<V>): ComponentChildren {
   );
 }
 
-/** Shows a replica's vector. A counter is underlined while another replica's is higher. */
+/**
+ * Shows a replica's version vector. A counter is underlined while some other replica has a higher count for the same
+ * node.
+ */
 function Vector(props: { frame: Frame<Versioned>; name: string; view: Versioned }) {
   const { frame, name, view } = props;
   const counters = frame.nodes.map(({ id }) => {

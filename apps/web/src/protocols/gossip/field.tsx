@@ -55,8 +55,8 @@ export function Field(props: FieldProps): ComponentChildren {
       </div>
     );
   }
-  // Only the highlighted node has a DOM element, the listbox's single option. The arrow keys change which node it
-  // stands for.
+  // For screen readers the grid is a listbox with a single option, which represents the highlighted node. The arrow
+  // keys move the highlight. The other nodes have no DOM elements.
   const option = `field-${ringed.id}`;
   return (
     <div

@@ -38,7 +38,7 @@ export const GOALS: readonly Goal<GossipView>[] = [
   },
 ];
 
-/** Whether all running nodes have the given stance on the news being followed. */
+/** Whether all running nodes hold the same belief, `stance`, about the event or fault that the picture is following. */
 function isShared(frame: Frame<GossipView>, stance: Stance): boolean {
   const count = countsOf(frame)[stance];
   return count > 0 && count === frame.running.length;

@@ -12,8 +12,8 @@ export interface Spread {
   readonly spanMs: number;
   readonly tickMs: number;
   /**
-   * For each stance, the number of nodes at `SAMPLES + 1` evenly spaced times on the axis. Times after the current
-   * moment are left out.
+   * One curve for each belief that a node can hold, such as "suspect". It gives the number of such nodes at `SAMPLES +
+   * 1` evenly spaced times, up to the moment on screen.
    */
   readonly counts: ReadonlyMap<Stance, readonly number[]>;
 }
@@ -31,8 +31,8 @@ const TICKS_MS = [500, 1_000, 2_000, 3_000, 5_000, 10_000, 15_000, 30_000, 60_00
 export function spreadOf(frame: Frame<GossipView>): Spread {
   const changes = changesOf(frame);
   const passedMs = frame.atMs - topicOf(frame).atMs;
-  // The time axis ends at the last change. While some node still holds a suspicion, it keeps growing with the current
-  // time instead.
+  // The time axis normally ends at the last change. As long as some node still holds a suspicion, the axis extends to
+  // the current time instead.
   const suspects = changes.reduce(
     (sum, { stance, by }) => sum + (stance === "suspect" ? by : 0),
     0,
@@ -54,7 +54,8 @@ export function spreadOf(frame: Frame<GossipView>): Spread {
 }
 
 /**
- * Lists each time that a node took or left a stance. A node that is down or paused does not count towards any stance.
+ * Lists every change in what a node believes about the news that the picture is following. A node counts as believing
+ * nothing while it is down or paused.
  */
 function changesOf(frame: Frame<GossipView>): readonly Change[] {
   const topic = topicOf(frame);

@@ -72,7 +72,8 @@ function nodeOf(action: Action): NodeId | undefined {
 }
 
 /**
- * Returns the topic at the frame's time. Until something happens, it is a placeholder event that no node has received.
+ * Returns the piece of news that the picture follows at the frame's time. Before anything has happened, this is a
+ * placeholder event that no node has received.
  */
 export function topicOf({ chronicle, atMs }: Frame): Topic {
   return (chronicle as Topics).track.at(atMs) ?? NO_TOPIC; // Safe: this display created the chronicle.
@@ -86,7 +87,7 @@ export function stanceOf(view: GossipView, topic: Topic): Stance {
   return record.state === "suspect" ? "suspect" : "dead";
 }
 
-/** The number of running nodes with each stance. */
+/** Counts the running nodes by what they believe about the news that the picture is following. */
 export function countsOf(frame: Frame<GossipView>): Readonly<Record<Stance, number>> {
   const topic = topicOf(frame);
   const counts = { old: 0, informed: 0, suspect: 0, dead: 0, refuted: 0 };
@@ -94,7 +95,7 @@ export function countsOf(frame: Frame<GossipView>): Readonly<Record<Stance, numb
   return counts;
 }
 
-/** Lists the stances that are possible for a topic, each with its text in the legend. */
+/** Lists what a node can believe about a piece of news, each with its text in the legend. */
 export function stancesOf(topic: Topic): readonly (readonly [Stance, string])[] {
   if (topic.type === "event") {
     return [

@@ -13,7 +13,7 @@ export interface GossipView {
   readonly differences: Differences;
 }
 
-/** Extracts the view of a node. Returns `before` if nothing in it has changed. */
+/** Extracts what the page shows of a node. Returns the previous result, `before`, if nothing has changed. */
 export function viewOf({ clockTimes, swim }: Serf, before: GossipView | undefined): GossipView {
   const event = clockTimes[1] - 1;
   const differences = swim.members.differences();

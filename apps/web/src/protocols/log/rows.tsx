@@ -41,7 +41,7 @@ export interface RowsOf<V> {
 
 interface RowsProps<V> extends StageProps {
   readonly of: RowsOf<V>;
-  /** The content of the strip above the rows. */
+  /** What to draw in the strip above the nodes' rows, such as the list of ballots in Paxos. */
   readonly children: ComponentChildren;
 }
 

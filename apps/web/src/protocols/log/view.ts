@@ -28,11 +28,11 @@ export interface LogView {
   readonly last: Entry | undefined;
 }
 
-/** How many of the latest entries a view keeps. This is more than any picture shows. */
+/** How many of a node's latest log entries are recorded for display. This is more than any picture shows. */
 const ENTRIES = 12;
 export type AnyLog = OrderedLog<never> & ObservedLog;
 
-/** Extracts the view of a node. Returns `before` if nothing in it has changed. */
+/** Extracts what the page shows of a node. Returns the previous result, `before`, if nothing has changed. */
 export function viewOf(process: AnyLog, before: LogView | undefined): LogView {
   const { role, term, leader, commitIndex, configuration, log } = process;
   const { lastIndex } = log;

@@ -30,9 +30,15 @@ const REPLIES = new Set(["polled", "promise", "nack", "behind", "accepted", "hea
 
 /** The longest election timeout with the default settings. */
 const TIMEOUT_MS = 1000;
-/** The longest time that a poll takes, which is one round trip. */
+/**
+ * Before a node starts phase 1, it polls the others for their support. This is the longest time that such a poll takes:
+ * one round trip.
+ */
 const POLL_MS = 50;
-/** How long the Duel button delays the leader's messages. This is longer than a poll and phase 1 take together. */
+/**
+ * How long the Duel button delays the leader's messages. It is long enough for a rival to poll the other nodes and
+ * complete phase 1.
+ */
 const DELAY_MS = 300;
 
 export const display: Display<PaxosView> = {
@@ -79,8 +85,8 @@ function duel({ running }: Frame<PaxosView>): ActionButton {
       : { type: "jump", node, ms: TIMEOUT_MS };
   });
   const hint = "Delays the leader's messages, and lets all other nodes time out at once";
-  // Wait until no message from the leader is about to arrive, because one that arrives during a node's poll would
-  // cancel the poll.
+  // Wait until no message from the leader is about to arrive. A node polls the others before it challenges the leader,
+  // and hearing from the leader would cancel that poll.
   const isDue = ({ travelling, atMs }: Frame): boolean => {
     return travelling.every(({ flight: { from, arrivesMs = Infinity } }) => {
       return !leaders.has(from) || arrivesMs > atMs + POLL_MS;
@@ -121,8 +127,8 @@ function headlineOf(frame: Frame<PaxosView>): Headline {
   const ballot = ballotText(first.view!.promised);
   const reached = frame.reachedBy(first.id).length;
   const isCutOff = reached < needed;
-  // The tone matters beyond its colour: the side-by-side view counts all time with a tone other than "good" as "unable
-  // to commit".
+  // The headline's tone sets more than its colour. The side-by-side view counts any time with a tone other than "good"
+  // as "unable to commit".
   const tone = phase === "accept" && !isCutOff ? "good" : "waiting";
   if (proposers.length > 1) {
     return {

@@ -15,7 +15,7 @@ export interface PaxosView extends LogView {
   readonly quorums: ReturnType<typeof sizesAmong>;
 }
 
-/** Extracts the view of a node. Returns `before` if nothing in it has changed. */
+/** Extracts what the page shows of a node. Returns the previous result, `before`, if nothing has changed. */
 export function paxosView(paxos: MultiPaxos, before: PaxosView | undefined): PaxosView {
   const { promised, log, isPreparing } = paxos;
   const ballotsOf = ({ items }: LogView) => items.map(({ index }) => log.ballotAt(index)!);

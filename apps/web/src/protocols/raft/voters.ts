@@ -46,8 +46,8 @@ export function majorityText(groups: readonly Group[]): string {
 }
 
 /**
- * Finds a group in which `nodes` are not a majority, and returns it with how many of its voters they include. Returns
- * undefined if they are a majority of every group.
+ * Checks whether `nodes` are a majority in each group of voters, and returns undefined if they are. Otherwise it
+ * returns a group where they fall short, and how many of that group's voters are among `nodes`.
  */
 export function lackingIn(
   groups: readonly Group[],

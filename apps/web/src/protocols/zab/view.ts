@@ -20,7 +20,7 @@ export interface ZabView extends LogView {
   readonly follows: NodeId | undefined;
 }
 
-/** Extracts the view of a server. Returns `before` if nothing in it has changed. */
+/** Extracts what the page shows of a server. Returns the previous result, `before`, if nothing has changed. */
 export function zabView(zab: Zab, before: ZabView | undefined): ZabView {
   const view = viewOf(zab as unknown as AnyLog, before);
   const { phase, session, leadership } = zab;

@@ -74,7 +74,8 @@ export function ZooKeeperPicture(props: StageProps): ComponentChildren {
               column={column}
               nowMs={frame.atMs}
               timeoutMs={sessions.find(({ id }) => id === session)?.timeoutMs}
-              // Address the command to the shown server, because a simulator action must name a node that is up.
+              // Send the command via the server whose tree is on screen, because a simulator action must name a node
+              // that is up.
               onCommand={onAsk && server && ((command) => onAsk(server.id, [client.name, command]))}
             />
           );

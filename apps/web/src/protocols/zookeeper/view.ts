@@ -35,7 +35,7 @@ export interface ServerView {
 /** The number of digits in the sequence number at the end of a sequential znode's name. */
 const DIGITS = 10;
 
-/** Extracts the view of a server. Returns `before` if nothing in it has changed. */
+/** Extracts what the page shows of a server. Returns the previous result, `before`, if nothing has changed. */
 export function serverView(server: Server, before: ServerView | undefined): ServerView {
   const { store } = server;
   const role = server.role === "leader" || server.role === "follower" ? server.role : "looking";
