@@ -30,13 +30,15 @@ export interface Subject<V extends Vocabulary = Vocabulary, P extends Process<V>
    * `-`.
    */
   readonly name: string;
-  /** Increase this version when a change to the protocol or the workload may give recorded runs another result. */
+  /**
+   * Increase this version whenever a change to the protocol or the workload could change the result of a recorded run.
+   */
   readonly version: number;
   /** A description of the protocol in one line, without a full stop. */
   readonly summary: string;
   /** Integer parameters of a run; `nodes` should be one of them. */
   readonly parameters: Parameters;
-  /** Creates the protocol's invariants, as its page lists them. It is called once for each run. */
+  /** Creates the invariants that the protocol's documentation lists. It is called once for each run. */
   invariants(): readonly Invariant<P>[];
   /** Coverage points: states and events that some run should reach. The lab reports those that no run has reached. */
   readonly marks: readonly Mark[];
@@ -45,8 +47,8 @@ export interface Subject<V extends Vocabulary = Vocabulary, P extends Process<V>
   readonly format: Format<V, P>;
 
   /**
-   * The codec of the protocol's messages, through which the messages of Byzantine members must pass. Without it, no
-   * member turns Byzantine.
+   * The codec of the protocol's messages. A Byzantine member's forged messages must pass through it. Without a codec,
+   * the lab makes no member Byzantine.
    */
   readonly messages?: Codec<V["Message"]>;
 
@@ -87,7 +89,10 @@ export interface Mark {
 
 /** A bug that can be planted in the production class. */
 export interface Bug {
-  /** A short and stable name, such as `campaigns-before-durable`. If a scenario corresponds to the bug, use its id. */
+  /**
+   * A short and stable name for the bug, such as `campaigns-before-durable`. If a scenario targets this bug, use the
+   * scenario's id.
+   */
   readonly name: string;
   /** The rule that the bug violates, in words and with its source. */
   readonly sentence: string;
@@ -102,7 +107,10 @@ export interface Bug {
   readonly scenarios: readonly string[];
 }
 
-/** The faults that the protocol tolerates. The lab injects no others, since they would not prove a bug. */
+/**
+ * The faults that the protocol tolerates. The lab injects only these, because a failure under other faults would not
+ * prove a bug.
+ */
 export interface Tolerance {
   /** Number of nodes that may fail permanently while the others still serve. */
   readonly lost: number;
@@ -110,7 +118,7 @@ export interface Tolerance {
   readonly driftPermille: number;
   /** Whether clocks may jump forward. */
   readonly clockSteps: boolean;
-  /** Whether a node may return with its name and an empty disk. */
+  /** Whether a node may restart under the same name with an empty disk. */
   readonly wipe: boolean;
 }
 
@@ -143,7 +151,7 @@ export interface RunView<V extends Vocabulary = Vocabulary, P extends Process<V>
   process(node: NodeId): P | undefined;
   /** Returns whether a node's disk was rolled back to an older copy. */
   isRestored(node: NodeId): boolean;
-  /** Sends a request to a node on behalf of the layer above its process. It does not count as a client's operation. */
+  /** Sends a request to a node, as the application on that node would. It is not counted as a client's operation. */
   request(node: NodeId, request: V["Request"]): void;
   /**
    * Calls `task` after `ms` virtual milliseconds, between the steps of nodes. Returns a function that cancels the task.

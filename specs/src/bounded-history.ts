@@ -13,7 +13,7 @@ export class BoundedHistory<T> {
     this.kept = kept;
   }
 
-  /** Returns an empty history of the same capacity, which therefore forgets items at the same numbers as this one. */
+  /** Returns an empty history with the same capacity. If both get items in step, they also forget them in step. */
   alike<U>(): BoundedHistory<U> {
     return new BoundedHistory(this.kept);
   }

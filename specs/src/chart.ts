@@ -8,8 +8,8 @@ export interface Series {
   readonly name: string;
   readonly points: readonly (readonly [nodes: number, value: number])[];
   /**
-   * Selects the series' colour and marker, so that series with the same number look alike. Default: the series'
-   * position in the panel.
+   * Selects the series' colour and marker. Series with the same `look` are drawn alike. Default: the series' position
+   * in its panel.
    */
   readonly look?: number;
   readonly isDashed?: boolean;
@@ -133,7 +133,9 @@ function powersOfTen(unit: string, values: readonly number[]): Axis {
   return logarithmic(unit, ticks);
 }
 
-/** Builds a linear axis from 0 with at most five intervals, whose size is 1, 2 or 5 times a power of ten. */
+/**
+ * Builds a linear axis that starts at 0 and has at most five intervals. The interval is 1, 2 or 5 times a power of ten.
+ */
 function fromZero(unit: string, values: readonly number[]): Axis {
   const high = Math.max(1, ...values);
   const power = 10 ** Math.floor(Math.log10(high / 5));

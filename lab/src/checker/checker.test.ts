@@ -344,7 +344,7 @@ test("every choice is explored, and a run contains its choices", () => {
   ]);
   assert.equal(Path.along(random, violation!.trace).broken, "twelve");
   const all = check({ ...random, always: () => undefined });
-  // There are two initial states with three choices each. One of the choices changes only the timer.
+  // There are two initial states, each with three choices. One choice changes only the timer.
   assert.equal(all.states, 8);
 });
 
@@ -435,7 +435,7 @@ test("symmetry reduction is exact with many nodes as with few", () => {
     assert.equal(coverage, "exhaustive");
     return states;
   });
-  // Symmetric states form one class for each pair of counts of sent and received messages, so there are (n + 1)(n + 2)
-  // / 2.
+  // Two states are symmetric if they have the same numbers of sent and of received messages. With n nodes, that gives
+  // (n + 1)(n + 2) / 2 classes of states.
   assert.deepEqual(sizes, [10, 15, 21, 28]);
 });

@@ -40,7 +40,7 @@ class OneRun implements Cluster {
   private readonly log: Map<NodeId, Seen[]>;
   private readonly users = new Map<RequestId, () => void>();
   private readonly held = new Set<NodeId>();
-  /** The process objects that the suite refers to. */
+  /** Each node's process, as the object that the conformance suite inspects. */
   private readonly known = new Map<NodeId, object>();
   private due: DueTimer[] = [];
   private asked: Asked[] = [];
@@ -105,7 +105,7 @@ class OneRun implements Cluster {
   }
 
   private begin(node: NodeId): void {
-    // A new object for each start, since the suite inspects the process.
+    // Each start gets a new process object, because the conformance suite inspects it.
     this.known.set(node, this.create(node));
     this.take(node, this.path.perform({ type: "start", node }));
   }

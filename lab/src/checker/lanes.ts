@@ -6,8 +6,8 @@
  */
 
 /**
- * The index under which all unordered messages are hashed, so that their order has no effect. It is higher than any
- * other index.
+ * Messages whose order does not matter are all hashed as if they were at this index of the state. It is higher than any
+ * real index.
  */
 export const IN_FLIGHT: number = 1 << 20;
 

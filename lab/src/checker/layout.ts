@@ -7,7 +7,7 @@ import type { Process, Vocabulary } from "@quorate/kernel";
 
 import type { Model } from "./model.ts";
 
-/** A timer with its own budget. */
+/** A timer that has its own limit on how often it may fire in a run. */
 interface TimerBudget {
   readonly timer: string;
   readonly place: number;
@@ -26,9 +26,12 @@ export interface Layout {
   /** Index of the number of clock ticks so far. This counter counts up, whereas the other budgets count down. */
   readonly ticks: number;
   readonly maxTicks: number;
-  /** For each node, the index of the number of requests that it has received, or -1 if the model has none for it. */
+  /**
+   * For each node, where the state stores how many requests the node has received. -1 if the model sends it no
+   * requests.
+   */
   readonly asked: readonly number[];
-  /** Length of the header, after which the messages follow. */
+  /** Number of integers in a state's header. The messages in flight follow the header. */
   readonly length: number;
   /** The header's initial values, starting at the index `history`. */
   readonly initial: readonly number[];

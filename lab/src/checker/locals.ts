@@ -1,7 +1,7 @@
 /**
- * Caches all distinct states of single nodes, and the outcome of every event in each of them. So the protocol's code
- * runs only once for each step, however many states of the cluster contain that node state. This makes the search fast,
- * because a node has few states and a cluster has many.
+ * A cache of the distinct states of single nodes, and of what each event does in each state. The protocol's code
+ * therefore runs only once for each pair of a node state and an event. This makes the search fast, because a node has
+ * few states and a cluster has many.
  */
 
 import { fingerprint, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
@@ -26,7 +26,7 @@ export interface Outcome {
   readonly next: number;
   /** Ids of the messages that the step sent. */
   readonly sent: readonly number[];
-  /** Ids of the step's events that history variables observe. */
+  /** Ids of the events in this step that the model's history variable gets to see. */
   readonly seen: readonly number[];
   readonly marks: readonly string[];
   /** The values that `ctx.choose` returned in the step. */
@@ -105,8 +105,8 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
     const { process, image, pending } = state;
     const timers = state.timers.toSorted(byText);
     const held = this.model.network === "ordered" ? state.held : inAnyOrder(state.held);
-    // A process without `onDurable` cannot act on log positions, so states that differ only in the position are merged
-    // (K11, K17).
+    // A process without `onDurable` cannot act on log positions. Its position is therefore stored as 0, which merges
+    // states that differ in nothing else (K11, K17).
     const position = image.onDurable === undefined ? 0 : state.position;
     return this.states.intern({ node, process, image, timers, pending, held, position });
   }
@@ -203,7 +203,7 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
     return { next, sent: packets, seen, marks, choices, idle, failure, bound };
   }
 
-  /** Whether an event could change a history variable in a state where it has occurred before. */
+  /** Whether repeating this event could change the history variable again. */
   private isNews(seen: number): boolean {
     return this.seenEvents.at(seen).event.type !== "step";
   }

@@ -46,21 +46,24 @@ export interface Budgets {
   /** Maximum number of times that the nodes' shared clock advances, each time by {@link Model.tickMs}. */
   readonly ticks?: number;
   /**
-   * Maximum number of messages in flight. Any message may then be lost at any time. Steps that would exceed it are
-   * not explored, so this is a bound, not a budget.
+   * Maximum number of messages in flight. If it is set, any message may be lost at any time. Steps that would exceed
+   * the maximum are not explored, so the search is no longer exhaustive.
    */
   readonly inFlight?: number;
 }
 
 export type Disk = "instant" | "asynchronous";
 
-/** A request that a node may receive once, at any time after the earlier ones in the list for the same node. */
+/**
+ * A request that a node may receive once, at any time. Each node receives its requests in the order in which the model
+ * lists them.
+ */
 export interface Ask<V extends Vocabulary, P> {
   readonly node: NodeId;
   readonly request: V["Request"];
   /**
-   * Limits the request to states in which this returns true. Use it to skip states in which the request would only be
-   * rejected.
+   * The request is only sent in states for which this returns true. Use it to skip states in which the process would
+   * just reject the request.
    */
   when?(process: P): boolean;
 }
@@ -70,7 +73,7 @@ export interface NodeView<P> {
   readonly id: NodeId;
   /** The running process, or `undefined` while the node is down. */
   readonly process: P | undefined;
-  /** The process as recovered from this node's disk. */
+  /** The process that a restart would recover from this node's disk. */
   readonly recovered: P;
 }
 
@@ -93,7 +96,7 @@ export type HistoryEvent<V extends Vocabulary, P> =
       readonly process: P;
       readonly recovered: P;
       readonly restarted: boolean;
-      /** The messages of this step that enter the network. Empty unless an invariant checks messages. */
+      /** The messages that this step put on the network. The list is empty unless some invariant checks messages. */
       readonly sent: readonly V["Message"][];
     };
 
@@ -155,7 +158,10 @@ export interface Model<V extends Vocabulary, P extends Process<V>, H = undefined
   readonly synchronous?: boolean;
   /** Duration of a tick in milliseconds. */
   readonly tickMs?: number;
-  /** Returns the name of the bound that a process exceeds. Steps into such a state are not explored. */
+  /**
+   * Limits the search. If the process has exceeded a bound, returns that bound's name, and the checker does not explore
+   * the state.
+   */
   beyond?(process: P, node: NodeId): string | undefined;
   /** The invariants to check after every step, and on the recovered state of each disk. */
   readonly invariants?: readonly Invariant<P>[];

@@ -9,8 +9,8 @@ import { Space } from "./space.ts";
 import { Steps } from "./steps.ts";
 
 /**
- * Returns the actions that the checker would try after `path`, except those that exceed a bound. The budgets start
- * afresh at the end of the path. Only the requests and clock ticks that the path has used still count.
+ * Returns the actions that the checker would try after `path`, except those that exceed a bound. Requests and clock
+ * ticks that `path` has used count against their budgets. All other budgets start afresh.
  */
 export function nextActions<V extends Vocabulary, P extends Process<V>, H>(
   model: Model<V, P, H>,

@@ -37,7 +37,7 @@ type Effect<V extends Vocabulary> =
 
 /** An effect that waits for the disk (K4). */
 export interface Held<V extends Vocabulary> {
-  /** Number of pending records that must become durable first. */
+  /** The effect is released once this many of the node's pending records have become durable. */
   readonly behind: number;
   readonly effect: Effect<V>;
 }
@@ -52,7 +52,7 @@ export interface NodeState<V extends Vocabulary, P> {
   /** Records that are not durable yet. */
   readonly pending: readonly V["Record"][];
   readonly held: readonly Held<V>[];
-  /** Position of the last record persisted since the start. */
+  /** Log position of the last record that the process has persisted since it started. */
   readonly position: Position;
 }
 
@@ -71,7 +71,7 @@ export interface StepResult<V extends Vocabulary, P> {
   readonly state: NodeState<V, P>;
   readonly sent: readonly Envelope<V>[];
   readonly visible: readonly VisibleEvent<V>[];
-  /** Timers set in this step, for drivers with a clock. */
+  /** The timers that this step has set. Only a driver that keeps a clock needs them. */
   readonly armed: readonly Armed<V>[];
   /** The value that each call of `ctx.choose` returned. `options` has the number of alternatives of each call. */
   readonly taken: readonly number[];

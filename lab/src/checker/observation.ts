@@ -1,6 +1,6 @@
 /**
- * Data about a run in addition to the state of its nodes: the model's history variable, and the fields of its
- * invariants. Both are a part of the state, so equal values must be recognised.
+ * What the checker remembers about a run besides its nodes' states: the model's history variable, and the fields of its
+ * invariants. Both are part of each searched state, so the checker must be able to compare them.
  */
 
 import { copy, type Invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";

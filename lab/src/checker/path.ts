@@ -56,8 +56,8 @@ export class Path<V extends Vocabulary, P extends Process<V>, H = undefined> {
   }
 
   /**
-   * Creates a run by performing `actions` in order. Any node that the leading `start` actions do not start is started
-   * automatically.
+   * Creates a run by performing `actions` in order. The list may begin with `start` actions. All other nodes are then
+   * started automatically.
    */
   static along<V extends Vocabulary, P extends Process<V>, H>(
     model: Model<V, P, H>,

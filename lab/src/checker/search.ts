@@ -44,7 +44,7 @@ export interface Verdict<V extends Vocabulary> {
    * bounds}. `stopped`: the search was ended early.
    */
   readonly coverage: "exhaustive" | "bounded" | "stopped";
-  /** For each bound, the number of steps that were not explored because of it. */
+  /** For each of the model's bounds, the number of steps that were skipped because they would exceed it. */
   readonly bounds: ReadonlyMap<string, number>;
   /** Probability that a state was missed because of a fingerprint collision. */
   readonly collisionProbability: number;
@@ -52,7 +52,7 @@ export interface Verdict<V extends Vocabulary> {
   /** The model's coverage points (`marks`) and required states (`sometimes`) that no run has reached. */
   readonly unreached: readonly string[];
   /**
-   * The number of states that a search without symmetry reduction would count. It is only available if there are few
+   * The number of states that a search without symmetry reduction would count. It is only computed for models with few
    * symmetric nodes.
    */
   readonly represented: number;
@@ -72,9 +72,7 @@ export interface Violation<V extends Vocabulary> {
   readonly lines: readonly string[];
 }
 
-/**
- * A violated invariant. `within` is true if it was violated during a step from `state`, and false if in `state` itself.
- */
+/** A violated invariant. If `within` is true, a step from `state` violated it. Otherwise `state` itself does. */
 interface Breach {
   readonly invariant: string;
   readonly state: number;
@@ -148,7 +146,10 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
     return this.verdict();
   }
 
-  /** The initial states, one for each combination of choices during the start of the nodes, with their actions. */
+  /**
+   * Returns the initial states with the actions that lead to them. There are several if nodes make random choices when
+   * they start.
+   */
   private beginnings(): readonly Beginning<V>[] {
     const { from } = this.options;
     if (from === undefined) return this.space.beginnings();
@@ -180,8 +181,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /**
-   * Handles the step that `steps` currently describes, and records the state after it. Returns whether the search is
-   * over.
+   * Records the state that the current step leads to. `steps` describes that step. Returns whether the search is over.
    */
   private visit(): boolean {
     const { steps, scratch } = this;
@@ -307,7 +307,7 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
 
   private violation(breach: Breach): Violation<V> {
     const trace = this.trace(breach);
-    // With symmetry reduction, the names of nodes in the violation differ from those in the run.
+    // Symmetry reduction renames nodes, so the violation is computed again to get the names that this trace uses.
     const broken = this.canon && Path.along(this.model, trace).broken;
     const lines = trace.map((action) => actionText(action, this.model.format));
     return { invariant: broken ?? breach.invariant, trace, lines };

@@ -62,7 +62,7 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
       model.always !== undefined || invariants.some((each) => each.checkDisks !== undefined);
   }
 
-  /** The initial states of the model, one for each combination of choices during the start of the nodes. */
+  /** Returns the model's initial states. There are several if nodes make random choices when they start. */
   beginnings(): readonly Beginning<V>[] {
     const blanks = this.model.nodes.map((_, node) => this.locals.blank(node));
     let states: readonly Draft<V>[] = [{ states: blanks, history: 0, packets: [], actions: [] }];
@@ -138,8 +138,8 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /**
-   * Returns the offset that makes a message's hash depend on its position in its own link, not on its position in the
-   * whole state.
+   * Returns an offset for hashing a message on an ordered link. With it, the hash depends on the message's position in
+   * its link's queue, rather than in the whole state.
    */
   private shift({ data, at }: Body, place: number): number {
     const header = this.layout.length;

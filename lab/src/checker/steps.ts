@@ -43,7 +43,7 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
   private packet = -1;
   private removes = false;
   private history = 0;
-  /** The header indexes that the current step changes. `values` has their new values. */
+  /** The indexes in the state's header that the current step changes. `values` has the new value for each. */
   private readonly changed: number[] = [0, 0];
   private readonly values: number[] = [0, 0];
   private changes = 0;
@@ -182,7 +182,7 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
         this.visitOutcomes(undefined, visit);
       }
     }
-    // An ordered message to a node that is down is lost, so that it does not block later ones.
+    // On an ordered link, a message to a crashed node may be dropped, so that it does not block later messages.
     const isCrashed = this.model.synchronous === true && !(isUp && this.isUp(from));
     const free = (this.space.ordered && !isUp) || this.losesFreely || isCrashed;
     if (free || (layout.drops >= 0 && this.value(layout.drops) > 0)) {
@@ -235,8 +235,8 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /**
-   * Visits the current step once for each of its possible outcomes. Pass `only` as the outcome of a step that no node
-   * handles, such as a tick or a dropped message.
+   * Calls `visit` once for each possible outcome of the current step. A tick or a dropped message runs no node's code,
+   * so its single outcome is passed as `only`.
    */
   private visitOutcomes(only: Outcome | undefined, visit: Visit): void {
     const { ticks, history } = this.space.layout;
@@ -256,8 +256,9 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /**
-   * Whether the current event must be taken even if it has no effect, because it blocks other events: the next request,
-   * the next message on an ordered link, or the timers of a synchronous model.
+   * Whether the current event must be taken even if it has no effect, because other events wait behind it. A request
+   * blocks later requests, and a message on an ordered link blocks later messages. In a synchronous model, a message
+   * also blocks the timers.
    */
   private get isAwaited(): boolean {
     if (this.kind === KIND.ask) return true;

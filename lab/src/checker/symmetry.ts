@@ -21,7 +21,9 @@ import type { Body, Space } from "./space.ts";
 /** `to[i]` is the new index of node `i`. Only symmetric nodes change their index. */
 type Permutation = readonly number[];
 
-/** One permutation, with caches that map the id of a node state, message or history to the id of its permuted form. */
+/**
+ * A permutation of the nodes. Its caches map the id of a node state, message or history to the id of the renamed value.
+ */
 interface Images {
   readonly renaming: Renaming;
   readonly to: Permutation;
@@ -49,15 +51,16 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   private readonly images = new Map<string, Images>();
   private readonly looks: Interner<unknown> = new Interner();
   /**
-   * Caches an anonymised id for each node state (and, in `packetLooks`, each message) from each node's point of view.
+   * Caches the id that a node state gets when its node names are anonymised from one node's point of view.
+   * `packetLooks` does the same for messages.
    */
   private readonly localLooks: number[][] = [];
   private readonly packetLooks: number[][] = [];
   /** All permutations of the symmetric nodes, or `undefined` if there are more than `FEW` of them. */
   private readonly all: readonly Images[] | undefined;
   /**
-   * Number of states that the most recently reduced state stands for, itself included. It is only computed if there are
-   * few symmetric nodes.
+   * Number of symmetric states, itself included, that the state from the last `reduce` call represents. It is only
+   * computed for models with few symmetric nodes.
    */
   orbit = 1;
   private best: number[] = [];
@@ -132,7 +135,7 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     return to;
   }
 
-  /** Divides nodes into sets with members that can be exchanged without changing the state. */
+  /** Groups the nodes so that swapping two nodes of one group leaves the state unchanged. */
   private twinsOf(body: Body, nodes: readonly number[]): readonly (readonly number[])[] {
     const sets: number[][] = [];
     for (const node of nodes) {

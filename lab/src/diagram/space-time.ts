@@ -111,7 +111,7 @@ function widthOf(text: string): number {
   return text.length * FONT * CHARACTER;
 }
 
-/** Rounds to tenths, so that the output is the same on every engine. */
+/** Rounds to tenths, so that the output is the same on every JavaScript engine. */
 function round(value: number): number {
   return Math.round(value * 10) / 10;
 }

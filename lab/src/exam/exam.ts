@@ -60,7 +60,10 @@ export function examine(subject: Subject, bug: Bug, options: ExamOptions = {}): 
   return { bug, events, found: undefined };
 }
 
-/** The `nth` run of the search for a bug. */
+/**
+ * Returns the `nth` run to try when searching for a planted bug. The runs cycle through the bug's scenarios, with
+ * increasing seeds.
+ */
 function runOf(subject: Subject, bug: Bug, firstSeed: number, nth: number): Run {
   const scenario = bug.scenarios[nth % bug.scenarios.length]!;
   const seed = firstSeed + Math.floor(nth / bug.scenarios.length);
@@ -68,15 +71,15 @@ function runOf(subject: Subject, bug: Bug, firstSeed: number, nth: number): Run 
 }
 
 /**
- * Tries `MORE_RUNS` more runs after the one that found the bug, and returns the shortest that violates the same
+ * After a bug has been found, tries `MORE_RUNS` further runs. Returns the shortest run that violates the same
  * invariant.
  */
 function shortestOf(subject: Subject, bug: Bug, found: Found, firstSeed: number): Run {
   let { run, finding } = found;
   for (let nth = found.runs; nth < found.runs + MORE_RUNS; nth++) {
     const other = runOf(subject, bug, firstSeed, nth);
-    // Stop the run once it is as long as the best so far. Running out of budget is not the same violation, so that run
-    // is skipped.
+    // Stop each run once it is as long as the shortest failing run so far. A stopped run reports a different violation,
+    // and is skipped.
     const sooner = play(subject, other, { budget: finding.step }).finding;
     if (sooner?.invariant !== finding.invariant) continue;
     run = other;

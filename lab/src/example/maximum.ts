@@ -14,7 +14,7 @@ import {
   struct,
 } from "@quorate/kernel";
 
-/** A client has requested a number that is at least this high. */
+/** Tells a peer that some client has raised the number to at least `value`. */
 export interface Message {
   readonly value: number;
 }
@@ -75,7 +75,7 @@ export class Maximum implements Process<MaximumVocabulary> {
     ctx.setTimer("gossip", GOSSIP_MS, GOSSIP_MS);
   }
 
-  /** Records that replace all earlier ones. */
+  /** Returns the records for a checkpoint, which replace all earlier records. */
   image(): readonly Record[] {
     return [{ value: this.value }];
   }

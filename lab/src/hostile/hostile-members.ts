@@ -34,7 +34,8 @@ export class HostileMembers {
   }
 
   /**
-   * Returns the message to deliver: for a hostile sender often a distorted one, made of values that any node has sent.
+   * Returns the message to deliver. A Byzantine sender's message is often replaced by a distorted one, built from
+   * values in earlier messages of any node.
    */
   replace(from: NodeId, message: unknown): unknown {
     this.distortion.observe(message);
@@ -54,9 +55,8 @@ export class HostileMembers {
   }
 
   /**
-   * Returns whether a node's error should be ignored. That is so if the node is hostile, or if it rejects an invalid
-   * message while there are hostile members. The message may even come from a correct node that a hostile one has
-   * misled.
+   * Returns whether a node's error should be ignored. All errors of Byzantine nodes are. While there are such nodes, a
+   * correct node may also reject a message as malformed, even from a correct sender that has been misled.
    */
   excuses(node: NodeId, error: unknown): boolean {
     return this.members.has(node) || (this.exist && error instanceof MalformedInput);

@@ -9,22 +9,28 @@ export interface Configuration<Op> {
   /** Position in the history. All events before it have been processed. */
   position: number;
   state: number;
-  /** The id of the name that the model gives to the state, or a negative number if it gives none. */
+  /**
+   * A model may give names to its states. This is the id of the current state's name, or a negative number if it has
+   * none.
+   */
   readonly name: number;
   /**
    * A bit set of the pending operations that have taken effect. The words for writes come first, then those for reads.
    */
   readonly done: number[];
-  /** Counts the operations with an unknown outcome that have taken effect, separately for each distinct effect. */
+  /**
+   * How many operations with an unknown outcome the search has assumed to take effect. Operations with the same effect
+   * share a counter.
+   */
   readonly used: Counts;
-  /** Whether the last operation to take effect has an unknown outcome, and no read has seen its effect yet. */
+  /** Whether the most recently linearized operation has an unknown outcome, and no read has seen its effect yet. */
   idle: boolean;
   /** Number of operations that have taken effect so far. */
   length: number;
   readonly parent: Configuration<Op> | undefined;
   /** The operations that have taken effect since the parent configuration, in order. */
   readonly happened: Item<Op>[];
-  /** The next configuration with the same hash. */
+  /** The next entry in the same bucket of the hash table of visited configurations. */
   next: Configuration<Op> | undefined;
 }
 
@@ -85,8 +91,8 @@ export class Visited<Op> {
 }
 
 /**
- * For each distinct effect, the number of operations with an unknown outcome that have been used. The counts are stored
- * in chunks, which configurations share.
+ * Counts how many operations with an unknown outcome the search has linearized, with one counter for each distinct
+ * effect. The counters are stored in chunks, so that copies can share the unchanged ones.
  */
 export type Counts = readonly (readonly number[])[];
 

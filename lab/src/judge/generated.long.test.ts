@@ -42,7 +42,10 @@ function explainable(
   );
 }
 
-/** Returns the index of the first operation on a key, in the order of returns, whose result no legal order explains. */
+/**
+ * Goes through a key's operations in the order of their returns. Returns the index of the first whose result no legal
+ * order explains.
+ */
 function firstInexplicable(history: readonly Operation[], key: string): number {
   const mine = history.filter((operation) => operation.key === key);
   const returned = mine

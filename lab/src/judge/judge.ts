@@ -31,11 +31,14 @@ export type Verdict =
 export interface Finding {
   readonly key: string;
   /**
-   * The first operation, in the order of returns, at which no order explains all results so far. If the verdict is
-   * `unknown`, this is the operation that the search had reached.
+   * The first operation to return a result that no order of the operations can explain. If the verdict is `unknown`,
+   * this is the operation that the search had reached.
    */
   readonly op: number;
-  /** The longest order found for the key. It explains all results before `op` returned. */
+  /**
+   * The longest valid order of the key's operations that the search found. It explains all results that were returned
+   * before `op`'s.
+   */
   readonly order: readonly number[];
   /** False if the budget ran out before the first illegal operation was found. `op` may then be a later one. */
   readonly exact: boolean;
@@ -51,7 +54,10 @@ export interface JudgeOptions {
 }
 
 const BUDGET = 30_000_000;
-/** Units of work that each key's search gets in the first round. The allowance doubles in each round. */
+/**
+ * The keys are searched in rounds. Each key gets this many units of work in the first round, and twice as many in each
+ * round after that.
+ */
 const TURN = 20_000;
 
 /**

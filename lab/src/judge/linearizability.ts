@@ -39,7 +39,8 @@ import { timelineOf } from "./timeline.ts";
 export type Outcome = "linearizable" | "illegal" | "spent";
 
 /**
- * One level of the search's stack. It holds the configurations at one return whose operation still has to take effect.
+ * One level of the search's stack. It belongs to one return in the history, and holds the attempts to linearize the
+ * returning operation.
  */
 interface Frame<Op> {
   readonly position: number;
@@ -65,11 +66,11 @@ export class LinearizationSearch<State, Op> {
   private readonly pruning: Pruning<State, Op>;
   private readonly visited: Visited<Op>;
   private readonly frames: Frame<Op>[] = [];
-  /** The configuration with the most progress. */
+  /** The search state (configuration) that has come furthest in the history. */
   private best: Configuration<Op>;
   /**
-   * For each effect, the pending operation with that effect that returns first. The entries are only set during one
-   * call of `expand`.
+   * Groups the pending operations by their effect, and holds the one in each group that returns first. The entries are
+   * only valid during one call of `expand`.
    */
   private readonly leaders: (Item<Op> | undefined)[];
 
@@ -106,7 +107,7 @@ export class LinearizationSearch<State, Op> {
     return orderOf(this.best);
   }
 
-  /** The index of the operation that the longest order could not include, if there is one. */
+  /** The index of the operation at which the search got stuck: the longest valid order could not include it. */
   get stuckAt(): number | undefined {
     return this.timeline.events[this.best.position]?.item.index;
   }
@@ -143,7 +144,8 @@ export class LinearizationSearch<State, Op> {
       if (!mayNeedChange && !present.isWatched(effect.leaves)) continue;
       const item = effect.unknown[countAt(from.used, effect.counter)];
       if (item === undefined || item.callAt > frame.position) continue;
-      // A completed operation has the same effect, so the one with an unknown outcome is not needed yet.
+      // An operation that is known to have succeeded has the same effect. Try that one, and keep the operation with an
+      // unknown outcome for later.
       if (this.leaders[effect.id] !== undefined) continue;
       this.attempt(frame, from, item, target);
     }
@@ -152,7 +154,10 @@ export class LinearizationSearch<State, Op> {
     frame.goals.reverse();
   }
 
-  /** Returns the pending writes that are worth trying. Of those with the same effect, only the first to return is. */
+  /**
+   * Returns the pending writes that are worth trying. If several have the same effect, only the one that returns first
+   * is included.
+   */
   private lead(from: Configuration<Op>): readonly Item<Op>[] {
     const effects: Effect<Op>[] = [];
     for (const item of this.present.writers) {
@@ -174,15 +179,16 @@ export class LinearizationSearch<State, Op> {
   ): void {
     this.work++;
     const { effect } = item;
-    // The last operation has an unknown outcome, and this write would overwrite it unseen. Leaving that operation out
-    // gives the same results.
+    // This write would overwrite the previous operation before any read has seen it. That operation has an unknown
+    // outcome, so the search can leave it out instead and get the same results.
     if (from.idle && effect.needs === BLIND) return;
     const state = this.states.after(from.state, effect);
     if (state === REFUSED || (item.unknown && state === from.state)) return;
     if (item.unknown && this.pruning.isOutgrown(from, state)) return;
     const to = this.follow(from, item, state);
     if (this.pruning.isBlank(to)) {
-      // No later result depends on this state, so an operation with an unknown outcome was not needed to reach it.
+      // No later result depends on this state, so it is pointless to linearize an operation with an unknown outcome to
+      // reach it.
       if (to.idle) return;
       to.state = BLANK;
     }
@@ -195,8 +201,8 @@ export class LinearizationSearch<State, Op> {
   }
 
   /**
-   * Returns the configuration after `item` takes effect. It also linearizes the operations that need no choice: reads
-   * that agree with the new state, and unseen writes that `item` overwrites.
+   * Returns the search state (configuration) after `item` takes effect. Two kinds of operations are linearized along
+   * with it: reads that agree with the new state, and writes that `item` overwrites before any read sees them.
    */
   private follow(from: Configuration<Op>, item: Item<Op>, state: number): Configuration<Op> {
     const { effect, unknown } = item;
@@ -229,7 +235,10 @@ export class LinearizationSearch<State, Op> {
     };
   }
 
-  /** Linearizes the pending writes that no result depends on, directly before the write that overwrites them. */
+  /**
+   * Linearizes pending writes whose values no result depends on. They are placed directly before `overwriter`, which
+   * hides them.
+   */
   private hide(
     from: Configuration<Op>,
     overwriter: Item<Op>,
@@ -245,7 +254,10 @@ export class LinearizationSearch<State, Op> {
     this.work += this.present.writers.size;
   }
 
-  /** Moves a configuration forward to the next return whose operation has not taken effect yet. */
+  /**
+   * Moves a search state (configuration) forward through the history. It stops at the first return of an operation that
+   * is not linearized yet.
+   */
   private advance(configuration: Configuration<Op>): void {
     const { events } = this.timeline;
     const { done, happened, state } = configuration;

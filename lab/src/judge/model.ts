@@ -21,12 +21,13 @@ export interface Model<State, Op> {
   equal(a: State, b: State): boolean;
   traits(op: Op): Traits;
   /**
-   * Returns whether operations that {@link Traits.grows grow} the state, such as appends, can still lead from `state`
-   * to a state in which `op` has its recorded result. A wrong `true` only costs time, but `false` must be certain.
+   * A hint for pruning the search. Returns whether operations that {@link Traits.grows grow} the state, such as
+   * appends, can turn `state` into one in which `op` gives its recorded result. A wrong `true` only costs time, but
+   * `false` must be certain.
    */
   reaches?(state: State, op: Op): boolean;
   /**
-   * Returns the state after an operation, if that does not depend on the previous state. The search passes it to {@link
+   * If `op` always leads to the same state, as a put does, returns that state. The search passes the result to {@link
    * reaches}.
    */
   leaves?(op: Op): State | undefined;
@@ -38,18 +39,21 @@ export interface Model<State, Op> {
  */
 export interface Traits {
   /**
-   * Names the operation's effect. Two operations may have the same name only if, in every state, they lead to the same
-   * next state or are both rejected.
+   * A name for what the operation does. Two operations may share a name only if they behave alike in every state: both
+   * lead to the same next state, or both are rejected.
    */
   readonly effect: string;
   /** Whether the operation never changes the state. */
   readonly readOnly: boolean;
   /**
-   * The name of the only state that accepts the operation. Null means a blind write: all states accept it, and the next
-   * state is always the same. Each state must have a unique name.
+   * If the operation is only possible in one state, the name of that state. Each state must have a unique name. Null
+   * means a blind write, which is possible in every state and always leads to the same one.
    */
   readonly needs?: string | null;
-  /** The name of the only state that rejects the operation. It may only be set together with `readOnly`. */
+  /**
+   * If the operation is possible in every state but one, the name of that state. Only a `readOnly` operation may set
+   * this.
+   */
   readonly avoids?: string;
   /** The name of the state that the operation leaves behind. */
   readonly leaves?: string;

@@ -1,6 +1,6 @@
 /**
- * Tracks the operations that have been called but have not returned at one position of a history. They are the same for
- * all configurations at that position, so the search keeps one instance and moves it back and forth.
+ * Tracks which operations are pending (called but not yet returned) at one position of a history. This depends only on
+ * the position, so the search keeps one instance and moves it back and forth.
  */
 
 import { ANYTHING, type Event, type Item, type Timeline } from "./timeline.ts";
@@ -11,11 +11,14 @@ export class OpenOperations<Op> {
   /** The pending operations that may write. `readers` has those that only read. */
   readonly writers: Set<Item<Op>> = new Set<Item<Op>>();
   readonly readers: Set<Item<Op>> = new Set<Item<Op>>();
-  /** For each named state, the number of pending operations that need it. */
+  /** For each state that the model has named, the number of pending operations that are only possible in that state. */
   private readonly watching: number[];
-  /** For each named state, the number of pending operations that every state accepts except this one. */
+  /**
+   * For each state that the model has named, the number of pending operations that are possible in all other states but
+   * not in that one.
+   */
   private readonly avoiding: number[];
-  /** Number of pending operations that may depend on the state in unknown ways. */
+  /** Number of pending operations for which the model does not say in which states they are possible. */
   private watchingAnything = 0;
   private readonly events: readonly Event<Op>[];
 
@@ -25,12 +28,12 @@ export class OpenOperations<Op> {
     this.avoiding = this.watching.slice();
   }
 
-  /** Returns whether some pending operation may require the state to change from the one with this name. */
+  /** Returns whether some pending operation may be impossible in the state with this name. */
   mayNeedChange(name: number): boolean {
     return name < 0 || this.watchingAnything > 0 || this.avoiding[name]! > 0;
   }
 
-  /** Whether a pending operation needs the named state. */
+  /** Returns whether some pending operation may be possible only in the state with this name. */
   isWatched(name: number): boolean {
     return name < 0 || this.watching[name]! > 0;
   }

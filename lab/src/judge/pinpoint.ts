@@ -17,8 +17,7 @@ export interface Culprit {
 }
 
 /**
- * The first return up to which no order explains the results.
- *
+ * Finds the first operation to return a result that no order of the operations can explain.
  * @param search - A search that has shown the calls to be illegal.
  * @param budget - Maximum work for each of about log2(n) searches.
  */

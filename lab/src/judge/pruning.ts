@@ -20,30 +20,41 @@ export class Pruning<State, Op> {
   private readonly timeline: Timeline<Op>;
   private readonly states: States<State, Op>;
   private readonly present: OpenOperations<Op>;
-  /** Whether every write has a named next state. */
+  /** Whether the model names the resulting state of every write in the history. */
   private readonly named: boolean;
   /** For each named state, the number of operations that produce it; the initial state counts as one. */
   private readonly sources: number[];
-  /** For each named state, the operations that need it, ordered by return. */
+  /**
+   * For each state that the model has named, the operations that are only possible in that state, in the order of their
+   * returns.
+   */
   private readonly watchers: Item<Op>[][];
-  /** For each named state, the position of the last return of an operation that needs it. */
+  /**
+   * For each state that the model has named, the position in the history of the last return that requires this state.
+   */
   private readonly lastWatched: number[];
-  /** The position of the last return of an operation that may depend on any state. */
+  /**
+   * For some operations, the model does not say which state they require. This is the position of the last return of
+   * such an operation.
+   */
   private lastWatchingAnything = -1;
   /** The "resets": operations that replace the state instead of growing it, ordered by call. */
   private readonly resets: Item<Op>[] = [];
-  /** For each position in the history, the number of `resets` that were called before it. */
+  /** For each position in the history, how many overwriting operations (`resets`) were called before it. */
   private readonly resetsBefore: number[];
   /** Whether the model implements `reaches` and the history has operations that grow the state, such as appends. */
   private readonly growing: boolean;
   /** Whether some write depends on the state in a way that the model's traits do not describe. */
   private readonly opaque: boolean;
   private readonly comparableUnknown: readonly Effect<Op>[];
-  /** Caches for each operation the overwrites with an unknown outcome from whose state its result can be reached. */
+  /**
+   * A cache. For each operation, it lists the overwrites with an unknown outcome that could explain the operation's
+   * result, if appends follow them.
+   */
   private readonly unknownResets = new Map<Item<Op>, readonly Effect<Op>[]>();
   /**
-   * For each position, the position of the next return whose result `Model.reaches` can test, or the end of the
-   * history.
+   * For each position in the history, where the next operation returns whose result `Model.reaches` can test. If there
+   * is none, the entry is the end of the history.
    */
   private readonly nextAnswer: number[];
 
@@ -78,7 +89,9 @@ export class Pruning<State, Op> {
     }
   }
 
-  /** Whether some result needs a state that no earlier operation produces. */
+  /**
+   * Whether the history is plainly illegal, because some result requires a state that no earlier operation produces.
+   */
   get isImpossible(): boolean {
     if (!this.named) return false;
     const { events, origin, names } = this.timeline;
@@ -91,7 +104,10 @@ export class Pruning<State, Op> {
     return false;
   }
 
-  /** Returns whether this is a blind write that no result from `position` on can reveal. */
+  /**
+   * Returns whether a write is invisible: it is a blind write, and no result from `position` on depends on the value
+   * that it writes.
+   */
   isHidden({ needs, leaves }: Effect<Op>, position: number): boolean {
     return (
       needs === BLIND &&
@@ -122,8 +138,8 @@ export class Pruning<State, Op> {
   }
 
   /**
-   * Returns whether the next result has become unreachable: appends lead to it neither from `state` nor from any state
-   * that a later operation sets.
+   * Returns whether appends can no longer produce the next recorded result, either from `state` or from a state that a
+   * later overwrite sets.
    */
   isOutgrown(configuration: Configuration<Op>, state: number = configuration.state): boolean {
     if (!this.growing) return false;
@@ -132,7 +148,10 @@ export class Pruning<State, Op> {
     return !this.mayReset(configuration, answer);
   }
 
-  /** Returns the next operation to return that has not taken effect yet and whose result `Model.reaches` can test. */
+  /**
+   * Looks ahead in the history for a result that `Model.reaches` can test. Returns the first such operation that is not
+   * linearized yet.
+   */
   private answerAfter(configuration: Configuration<Op>): Item<Op> | undefined {
     const { events } = this.timeline;
     let at = this.nextAnswer[configuration.position]!;
@@ -144,7 +163,10 @@ export class Pruning<State, Op> {
     return undefined;
   }
 
-  /** Returns whether a pending or later operation may set a state from which `answer`'s result can be reached. */
+  /**
+   * Returns whether a pending or later overwrite could explain the result of the operation `answer`, if appends follow
+   * it.
+   */
   private mayReset(configuration: Configuration<Op>, answer: Item<Op>): boolean {
     const { position, used } = configuration;
     for (const item of this.present.writers) {
@@ -174,8 +196,9 @@ export class Pruning<State, Op> {
   }
 
   /**
-   * Returns whether the state no longer matters, because no result can depend on it, or on appends to it, before it is
-   * overwritten. That is so if the next result, and those of all operations called before it, need an overwrite first.
+   * Returns whether the current state no longer matters, because it must be overwritten before any result can depend on
+   * it. This is the case if the next result needs an overwrite first, and so do the results of all operations that were
+   * called before that result.
    */
   isBlank(configuration: Configuration<Op>): boolean {
     const { state, position, used } = configuration;
@@ -215,7 +238,10 @@ export class Pruning<State, Op> {
   }
 }
 
-/** Whether {@link Model.reaches} may return false for an operation. */
+/**
+ * Whether {@link Model.reaches} can test an operation's result: the operation only reads, or it requires one particular
+ * state.
+ */
 function isComparable<Op>({ readOnly, needs }: Effect<Op>): boolean {
   return readOnly || needs >= 0;
 }

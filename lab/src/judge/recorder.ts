@@ -30,7 +30,7 @@ export interface Token {
 export class Recorder {
   private readonly operations: Operation[] = [];
   private readonly ended = new Set<number>();
-  /** Number of unknown outcomes of each client. */
+  /** For each client, how many of its writes have ended with an unknown outcome. */
   private readonly lost = new Map<string, number>();
 
   /** Records that a client is about to send a request. */

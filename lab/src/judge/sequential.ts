@@ -17,7 +17,10 @@ export type SequentialVerdict =
       readonly verdict: "illegal" | "unknown";
       /** The longest order found, as indices of the history. */
       readonly order: readonly number[];
-      /** Each client's next operation after that order. None of them can be added to it. */
+      /**
+       * For each client, the next operation that is not in `order`. None of these operations can be appended to
+       * `order`.
+       */
       readonly stuck: readonly number[];
     };
 

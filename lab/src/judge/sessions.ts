@@ -17,7 +17,10 @@ export type Guarantee =
 
 export interface SessionFinding {
   readonly key: string;
-  /** The guarantees along the cycle, of which at least one was violated. In most cases there is only one. */
+  /**
+   * The session guarantees that form the cycle in the order of versions. At least one of them was violated, and usually
+   * only one is listed.
+   */
   readonly guarantees: readonly Guarantee[];
   /** For each edge of the cycle, the indices of the earlier and the later operation. */
   readonly operations: readonly (readonly [number, number])[];

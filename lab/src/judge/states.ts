@@ -5,7 +5,7 @@ import { ANYTHING, BLIND, type Effect } from "./timeline.ts";
 
 /** Returned by {@link States.after} if the operation's result is impossible in the given state. */
 export const REFUSED = -1;
-/** Stands for any state that no result depends on before it is overwritten. */
+/** A placeholder for a state that does not matter, because it is overwritten before any result depends on it. */
 export const BLANK = -2;
 
 /** Gives an id to each distinct state, and caches the next state for each pair of a state and an effect. */
@@ -20,7 +20,7 @@ export class States<State, Op> {
   /** Caches the id of the next state for each pair of a state and an effect. */
   private readonly steps = new Map<number, number>();
 
-  /** @param effects - Number of effects. */
+  /** @param effects - Number of distinct effects among the history's operations. */
   constructor(model: Model<State, Op>, effects: number) {
     this.model = model;
     this.effects = effects;
@@ -48,14 +48,16 @@ export class States<State, Op> {
     return state !== BLANK && this.model.apply(this.states[state]!, effect.op) !== undefined;
   }
 
-  /** Whether {@link reaches} can return false. */
+  /**
+   * Whether the model implements `reaches`. If it does not, {@link reaches} cannot rule out any of the model's states.
+   */
   get comparesReach(): boolean {
     return this.model.reaches !== undefined;
   }
 
   /**
-   * Returns whether growing operations, such as appends, can lead from the state that `reset` sets to a state that
-   * accepts `effect`.
+   * Returns whether the overwrite `reset`, followed by operations such as appends, could explain the result of
+   * `effect`.
    */
   leadsTo(reset: Effect<Op>, effect: Effect<Op>): boolean {
     const left = this.model.leaves?.(reset.op);

@@ -10,15 +10,24 @@ import type { Call, Model } from "./model.ts";
 
 /** The value of {@link Effect.needs} for a blind write: all states accept it, and the next state is always the same. */
 export const BLIND = -1;
-/** The value of {@link Effect.needs} or {@link Effect.leaves} if the model does not say which state it is. */
+/**
+ * Used in {@link Effect.needs} or {@link Effect.leaves} if the model does not say which state an operation requires or
+ * produces.
+ */
 export const ANYTHING = -2;
-/** The value of {@link Effect.needs} for an operation that every state accepts except {@link Effect.avoids}. */
+/**
+ * Used in {@link Effect.needs} for an operation that is possible in every state but one. {@link Effect.avoids} names
+ * that state.
+ */
 export const OTHER = -3;
 
-/** Bits per word of a configuration's bit set. JavaScript engines store integers of this size without boxing. */
+/**
+ * The search stores its bit sets in words of this many bits, because JavaScript engines do not box integers of this
+ * size.
+ */
 const WORD_BITS = 30;
 
-/** The effect of operations on a state, shared by all operations with the same effect. */
+/** What an operation does to the state. Operations that do the same share one `Effect` object. */
 export interface Effect<Op> {
   readonly id: number;
   /** One of the operations with this effect. */
@@ -34,8 +43,8 @@ export interface Effect<Op> {
   /** The operations with this effect whose outcome is unknown, ordered by call. */
   readonly unknown: Item<Op>[];
   /**
-   * Index of this effect's counter in a configuration's `used`, or -1 if no operation with an unknown outcome has this
-   * effect.
+   * The search counts how many operations with an unknown outcome it has linearized, with one counter per effect. This
+   * is the index of this effect's counter, or -1 if the effect has no such operations.
    */
   counter: number;
 }
@@ -47,13 +56,16 @@ export interface Item<Op> {
   readonly effect: Effect<Op>;
   /** Position of the operation's call among the events. */
   callAt: number;
-  /** Position of the operation's return among the events, or `Infinity` if it need not take effect. */
+  /**
+   * Position of the operation's return among the history's events. It is `Infinity` if the search may leave the
+   * operation out.
+   */
   returnAt: number;
   /**
    * Whether the operation's outcome is unknown. The search only counts such operations, and does not tell them apart.
    */
   readonly unknown: boolean;
-  /** `word` and `bit` locate the operation's flag in a configuration's `done` bit set. */
+  /** The search marks linearized operations in a bit set. `word` and `bit` locate this operation's bit. */
   word: number;
   bit: number;
 }
@@ -67,7 +79,10 @@ export interface Timeline<Op> {
   readonly events: readonly Event<Op>[];
   readonly effects: readonly Effect<Op>[];
   readonly unknown: readonly Effect<Op>[];
-  /** Number of words that a configuration's bit set has for writes. `words` is the total, including reads. */
+  /**
+   * The search marks linearized operations in a bit set. Its first `writerWords` words are for writes, and the rest of
+   * its `words` are for reads.
+   */
   readonly writerWords: number;
   readonly words: number;
   /** Number of named states. `origin` is the id of the initial state's name. */
@@ -169,7 +184,10 @@ function intern(names: Map<string, number>, name: string): number {
   return id;
 }
 
-/** Numbers the events and assigns bits to operations. Bits are reused after a return. */
+/**
+ * Numbers the calls and returns, and gives each operation a bit in the search's bit set. A bit is reused once its
+ * operation has returned.
+ */
 function place<Op>(moments: readonly Moment<Op>[]): { writerWords: number; words: number } {
   const writers = new Places();
   const readers = new Places();

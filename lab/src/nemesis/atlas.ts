@@ -6,7 +6,10 @@
 
 import { type NodeId, Random } from "@quorate/kernel";
 
-/** Maximum number of regions in the cache. A region that is evicted is computed again with the same result. */
+/**
+ * Maximum number of disk regions whose choice of damageable nodes is cached. After an eviction, the same choice is
+ * computed again.
+ */
 const KNOWN = 10_000;
 
 export class Atlas {

@@ -117,9 +117,9 @@ export class LastCopies implements Nemesis {
 }
 
 /**
- * Rolls one node's disk back to an older copy, after all other nodes have learned of a later position of that disk. The
- * entries committed since the copy are on only a minimal quorum. The rest of that quorum is down while the rolled-back
- * node talks to the nodes that lack the entries.
+ * Rolls one node's disk back to an older copy, after all other nodes have seen that disk at a later position. The
+ * entries committed since the copy exist on only a minimal quorum, which includes this node. The quorum's other nodes
+ * are then kept down, so that the rolled-back node talks only to nodes that lack the entries.
  */
 export class SetBacks implements Nemesis {
   private phase: "begin" | "copied" | "ahead" | "back" | "over" = "begin";

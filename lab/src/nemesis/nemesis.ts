@@ -19,12 +19,13 @@ export interface NemesisView {
   isUp(node: NodeId): boolean;
   isDamaged(node: NodeId): boolean;
   /**
-   * Whether the saved copy of a node's disk is outdated: every other node has learned of a later position of that disk.
+   * Whether the saved copy of a node's disk is outdated, because every other node has since seen that disk at a later
+   * position.
    */
   isCopyOutdated(node: NodeId): boolean;
   /**
-   * Returns the regions of the replicated state that may be damaged on a node's disk. The fault atlas limits them to
-   * what the protocol tolerates.
+   * Returns the regions of the replicated state that may be damaged on a node's disk. They are chosen so that no region
+   * loses more copies than the protocol tolerates.
    */
   corruptible(node: NodeId): readonly number[];
   /** Returns the number of disks that hold data of a region of the replicated state. */

@@ -84,7 +84,8 @@ export class LeaderAndFollower implements Nemesis {
     this.down = random.chance(2, 3) ? leader : follower;
     cluster.act({ type: "crash", node: this.down });
     cluster.act({ type: "release", node: leader });
-    // Sometimes isolate the survivor, so that the only running node with the entries misses the next election.
+    // Sometimes isolate the node of the pair that is still running. It alone has the pair's log entries, and then
+    // misses the next election.
     if (random.chance(1, 2))
       cluster.act({ type: "partition", way: "both", side: [other(this.down, leader, follower)] });
     return 1 + random.below(100);
@@ -138,8 +139,8 @@ export class PartialPartitions implements Nemesis {
 }
 
 /**
- * Isolates every new leader at once, so that each has log entries that no other node has, and reconnects the previous
- * one: the scenario of figure 8 in the Raft paper.
+ * Reproduces figure 8 of the Raft paper. It isolates every new leader at once and reconnects the previous one, so that
+ * each leader has log entries that no other node has.
  */
 export class CutNewLeaders implements Nemesis {
   private last: NodeId | undefined;

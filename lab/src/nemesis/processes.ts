@@ -24,8 +24,8 @@ export class Crashes implements Nemesis {
 }
 
 /**
- * Crashes a node with unsynced records. Delays messages to it, so that answers sent before the restart
- * arrive after it.
+ * Crashes a node that has unsynced records. It also delays messages to the node, so that replies meant for the crashed
+ * process reach the restarted one.
  */
 export class CrashUnsynced implements Nemesis {
   private victim: NodeId | undefined;
@@ -89,9 +89,9 @@ export class DisturbElections implements Nemesis {
 }
 
 /**
- * Makes a node with a slow disk a candidate: stalls its disk, crashes its leader, and crashes the
- * node when it has persisted further records. Replies to its messages are delayed until it has sent
- * the same messages after its restart.
+ * Crashes a candidate before its records are durable. It stalls a node's disk, crashes the leader, and crashes the node
+ * once that has tried to persist more records. Replies to the node are delayed until it has restarted and sent the same
+ * messages again.
  */
 export class CrashStalledCandidate implements Nemesis {
   private phase: "idle" | "fresh" | "stalled" | "leaderless" | "clogged" | "down" = "idle";
@@ -144,7 +144,7 @@ export class CrashStalledCandidate implements Nemesis {
     const followers = nodes.filter((node) => cluster.isUp(node) && !leaders.includes(node));
     if (leaders.length === 0 || followers.length === 0) return 20;
     this.victim = pick(random, followers);
-    // Restart the node first, so that its in-memory counters repeat the same values after the next restart.
+    // Restart the node now. Its in-memory counters then start from the same values as they will after the later crash.
     cluster.act({ type: "crash", node: this.victim });
     cluster.act({ type: "start", node: this.victim });
     this.phase = "fresh";

@@ -9,8 +9,8 @@ import { invariant, type NodeId } from "@quorate/kernel";
 import type { Call, RegisterOp } from "../judge/index.ts";
 
 /**
- * For each other client, the number of its operations that had returned when an operation was invoked. Clients with
- * none are omitted.
+ * Places an operation in time: for each other client, how many of that client's operations had returned before this one
+ * was invoked. Counts of zero are omitted.
  */
 type Before = Readonly<Record<NodeId, number>>;
 

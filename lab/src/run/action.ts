@@ -6,8 +6,8 @@ import type { Way } from "../simulator/network.ts";
 import type { Simulation } from "../simulator/simulation.ts";
 
 /**
- * What happens to the nodes outside of the core, the nodes that must recover at the end of a run. They are stopped
- * (`down`), isolated (`cut`), or isolated in one direction (`deaf`, `mute`).
+ * At the end of a run, a subset of the nodes (the "core") must recover. This type says what happens to the other nodes:
+ * they are stopped (`down`), isolated (`cut`), or isolated in one direction (`deaf`, `mute`).
  */
 export type Outside = "down" | "cut" | "deaf" | "mute";
 
@@ -52,8 +52,8 @@ export type Action =
   | { readonly type: "calm"; readonly outside: Outside; readonly core: readonly NodeId[] };
 
 /**
- * Performs an action, or does nothing if it is impossible. That can happen in an edited run, where a node may be
- * running that was down in the original. The caller handles `ask` and `calm` itself.
+ * Performs an action, or does nothing if it is impossible. For example, an edited run may try to start a node that is
+ * already running. The caller handles `ask` and `calm` actions itself.
  */
 export function perform<V extends Vocabulary, P extends Process<V>>(
   simulation: Simulation<V, P>,

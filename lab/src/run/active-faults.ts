@@ -29,7 +29,7 @@ type Corruption = Extract<Action, { readonly type: "corrupt" }>;
 
 export class ActiveFaults {
   private readonly flags: Map<Flag, Set<NodeId>> = new Map();
-  /** The actions that cut links, mend links or partition the network since it was last healed. */
+  /** The actions that have cut or mended links, or partitioned the network, since the network was last healed. */
   private cuts: readonly Action[] = [];
   /** For each node with delayed messages, the time at which the delay ends. */
   private readonly clogs: Map<NodeId, number> = new Map();

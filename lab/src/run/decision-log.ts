@@ -51,7 +51,7 @@ export function isDecision(entry: Entry): boolean {
   return entry.type === "action" || !entry.isDefault;
 }
 
-/** The list of decisions that replays the run, without the entries in `gone`. */
+/** Returns the decisions (actions and non-default choices) that replay a run, leaving out the entries in `gone`. */
 export function decisionsOf(
   entries: readonly Entry[],
   gone: ReadonlySet<Entry> = NOTHING,

@@ -5,8 +5,8 @@ import type { Concern } from "./intervention.ts";
 import { DefaultChoices } from "./listed-choices.ts";
 
 /**
- * Replaces the `defaulted` kinds of random choices by their defaults. It still calls `seeded` for every choice, so that
- * the remaining random numbers stay the same.
+ * Gives default results for the kinds of choices listed in `defaulted`, and random results from `seeded` for the rest.
+ * It draws from `seeded` in both cases, so that the sequence of random numbers does not shift.
  */
 export class DefaultedChoices implements Choices {
   private readonly seeded: Choices;

@@ -13,7 +13,10 @@ import { COMMON, special } from "./scenario.ts";
 export interface FleetPlan {
   /** Parameters that all runs share. The others are random for each seed. */
   readonly given: Settings;
-  /** The scenario for all runs. If it is omitted, each seed selects its own, which is `swarm` in half of the cases. */
+  /**
+   * The scenario for all runs. If it is omitted, each seed selects its own. Half of the seeds select `swarm`, a random
+   * mix of faults.
+   */
   readonly scenario?: string;
   readonly bug?: string;
   /** Duration of the faults in virtual milliseconds. It overrides the scenario's duration. */
@@ -21,7 +24,7 @@ export interface FleetPlan {
 }
 
 /**
- * Derives a run from a seed, which selects the parameters and the scenario that `plan` leaves open.
+ * Creates the run for a seed. The seed selects any parameters, and the scenario, that `plan` does not fix.
  * @throws RunError for invalid settings.
  */
 export function runOfSeed(subject: Subject, seed: number, plan: FleetPlan): Run {
@@ -68,7 +71,7 @@ export class Tally {
     }
   }
 
-  /** Returns the names of the subject's coverage points (marks) that no run has reached. */
+  /** Returns the names of the protocol's coverage points (marks) that no run has reached. */
   unreached(subject: Subject): readonly string[] {
     return subject.marks.map(({ name }) => name).filter((name) => !this.marks.has(name));
   }

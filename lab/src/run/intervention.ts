@@ -12,8 +12,8 @@ import type { Way } from "../simulator/network.ts";
 import type { Action, Outside } from "./action.ts";
 
 /**
- * The kinds of choices that the simulator makes. The number says how many words in a token name what the choice is
- * about, such as two nodes for a link.
+ * The kinds of choices that the simulator makes. A choice is encoded as words joined by dots, and the number says how
+ * many of those words name its target. A message needs two: its sender and its receiver.
  */
 const CHOICES = {
   message: 2,

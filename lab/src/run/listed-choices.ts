@@ -116,8 +116,8 @@ export class ByQuestion<T> {
 }
 
 /**
- * The recorded results of one recurring choice, such as the delays on one link, and a count of how often it has been
- * made.
+ * A choice that the simulator makes repeatedly, such as the delay on one link. Holds its recorded results, and counts
+ * how often it has been made.
  */
 class Question {
   readonly values: Map<number, number> = new Map();
@@ -129,8 +129,8 @@ class Question {
 }
 
 /**
- * Matches recorded results to choices by counting: the nth choice about a node, link or timer gets the result recorded
- * for the nth. Choices that have no recorded results at all are not counted.
+ * Replays recorded results by counting. For example, the nth message on a link gets the delay that was recorded for the
+ * nth message on that link. Choices without any recorded result are not counted.
  */
 export class CountedAnswers implements Answers {
   private readonly questions: ByQuestion<Question>;
@@ -148,8 +148,8 @@ export class CountedAnswers implements Answers {
 }
 
 /**
- * Answers each choice with its recorded result, and falls back on `usual`, which gives default results unless you pass
- * another source. `usual` is called for every choice, so that its random numbers stay the same.
+ * Answers each choice with its recorded result. If there is none, the source `usual` answers, normally with the
+ * default. `usual` is called in both cases, so that its sequence of random numbers does not shift.
  */
 export class ListedChoices implements Choices {
   private readonly size: number;
@@ -309,7 +309,7 @@ export class RecordingChoices implements Choices {
     return `${this.nodes[from]}.${this.nodes[to]}`;
   }
 
-  /** Escapes a timer's name, so that it is one word in a token whatever characters it contains. */
+  /** Escapes a timer's name, so that it contains none of the characters that separate the parts of an encoded run. */
   private timer(node: number, timer: string): string {
     const word = encodeURIComponent(timer).replaceAll(".", "%2E").replaceAll("~", "%7E");
     return `${this.nodes[node]}.${word}`;

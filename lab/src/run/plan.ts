@@ -10,7 +10,9 @@ import { type Intervention, nodesOf, type Timed } from "./intervention.ts";
 import { LISTED, type Run, RunError } from "./run.ts";
 import { type Plan, scenarioNamed, SCENARIOS } from "./scenario.ts";
 
-/** The default budget of steps. It is more than any useful run needs if its faults last for {@link SAFETY_MS}. */
+/**
+ * The default limit on the number of steps in a run. It is ample for a run whose faults last up to {@link SAFETY_MS}.
+ */
 export const BUDGET = 3_000_000;
 /** An upper bound on how long the faults of any scenario last. */
 const SAFETY_MS = 20_000;

@@ -68,8 +68,8 @@ test("a run that is advanced by parts, and gets its actions on the way, is the s
   assert.equal(spectator.text, digest(run));
 });
 
-// The digests of the runs of some seeds, which must be the same on every JavaScript engine. If a change to the
-// simulator alters what a seed does, this test fails.
+// Known digests for a few seeds. They must be the same on every JavaScript engine. This test fails if a change to the
+// simulator alters the run that a seed produces.
 const GOLDEN: readonly (readonly [scenario: string, seed: number, digest: string])[] = [
   ["calm", 1, "7f37f5dc0715b0d2"],
   ["swarm", 2, "83fcd0cb8072d72e"],

@@ -58,11 +58,14 @@ export interface Outcome {
   readonly asked: number;
   readonly served: number;
   readonly marks: ReadonlyMap<string, number>;
-  /** Every decision that differs from the default, in order. It is empty unless the `record` option is set. */
+  /**
+   * The run's actions, and all choices whose result was not the default, in order. Empty unless the `record` option is
+   * set.
+   */
   readonly decisions: readonly Intervention[];
   /** The complete decision log. It is empty unless the `record` option is set. */
   readonly entries: readonly Entry[];
-  /** The clients' history, if the subject records it. */
+  /** The history of the clients' operations, if the protocol's workload records one. */
   readonly history: string | undefined;
 }
 
@@ -88,8 +91,8 @@ export interface PlayOptions {
   /** Whether to freeze all messages and records, which detects later changes of them but is slower. */
   readonly freeze?: boolean;
   /**
-   * A recording of another run. Each choice gets the result that the same choice had in that run at about the same
-   * time.
+   * A recording of an earlier run to imitate. Each random choice gets the result that it had at about the same time in
+   * the recording.
    */
   readonly past?: Past;
   /**
@@ -106,8 +109,8 @@ const DEADLINE_MS = 3_000;
 /** After the faults, the interval at which convergence is checked and an operation is requested. */
 const PROBE_MS = 100;
 /**
- * The lowest number of an operation that probes the cluster after the faults. It is above the clients' numbers, except
- * in a long run.
+ * After the faults end, the run sends its own operations to probe the cluster, and numbers them from here. The clients'
+ * operations have lower numbers, except in a long run.
  */
 const PROBES = 1_000_000;
 
@@ -160,12 +163,12 @@ export class Play {
   private asked = 0;
   private served = 0;
 
-  /** The nodes that must converge. Set when the second phase begins. */
+  /** The nodes that must converge after the faults have ended. It is `undefined` until then. */
   private core: readonly NodeId[] | undefined;
   private calmUntil = Infinity;
   private nextProbe = Infinity;
   private probes = 0;
-  /** The number of the first operation in the second phase. */
+  /** The number of the first operation that is sent after the faults have ended. */
   private firstProbe = PROBES;
   private servedInCalm = false;
   private converged = false;
@@ -348,8 +351,8 @@ export class Play {
   }
 
   /**
-   * Creates the action that ends the faults. It picks a random core of nodes that must converge, often of minimal size,
-   * and leaves out nodes that are lost for good.
+   * Creates the action that ends the faults. It picks the "core", a random subset of the nodes that must then converge.
+   * The core is often as small as possible, and has no node that is lost for good.
    */
   private calmAction(simulation: AnySimulation): Action {
     const random = new Random(this.run.seed).fork(21);
@@ -365,8 +368,8 @@ export class Play {
   }
 
   /**
-   * Checks whether the core has converged and served an operation since the faults ended. If not, sends it another
-   * operation.
+   * Checks whether the nodes that must recover (the "core") have converged and served an operation since the faults
+   * ended. If not, sends them another operation.
    */
   private probe(simulation: AnySimulation, now: number): void {
     const core = this.core!;

@@ -28,20 +28,26 @@ export function writtenDown(run: Run, { decisions, entries }: Outcome, finding: 
 }
 
 /**
- * How a candidate's choices are matched to the recorded results: by time, with this tolerance in milliseconds, or by
- * counting.
+ * How a shortened run finds the recorded result for each of its choices. A number matches choices by time, with that
+ * tolerance in milliseconds. `counted` gives the nth choice the nth result.
  */
 type Alignment = number | "counted";
 
 /** The ways of matching recorded results, in the order in which they are tried. */
 const ALIGNMENTS: readonly Alignment[] = [3, 30, "counted"];
-/** A candidate run may take this many times as many steps as the original, because shorter pauses allow more events. */
+/**
+ * While a failing run is shrunk, each attempt may take up to this multiple of the original's steps, because shorter
+ * pauses allow more events.
+ */
 const SLACK = 4;
-/** A candidate run whose timing was changed may fail this much later than the original. */
+/**
+ * While a failing run is shrunk, an attempt with changed timing may fail up to this many milliseconds later than the
+ * original.
+ */
 const SLACK_MS = 200;
-/** Minimum length of a removed time span. */
+/** The shortest time span that shrinking tries to cut out of a run. */
 const SHORTEST_MS = 8;
-/** The run is divided into at most this many time spans. */
+/** To find time spans to cut out, shrinking divides a run into at most this many. */
 const MAX_SPANS = 64;
 
 const NOTHING: ReadonlySet<Entry> = new Set();
@@ -160,7 +166,7 @@ export class Reduction {
     const until = this.best.finding.atMs - to + from + SLACK_MS;
     const played = this.played(entries, until);
     if (played === undefined || played.run.interventions.length > this.size) return;
-    // A shorter run is easier to read, even with as many decisions.
+    // Keep the attempt if it fails sooner, even if it has no fewer decisions, because a shorter run is easier to read.
     const { step, atMs } = this.best.finding;
     const { finding } = played;
     if (finding.step < step || (finding.step === step && finding.atMs < atMs)) this.keep(played);
@@ -205,8 +211,8 @@ export class Reduction {
     const options = { ...past, budget: this.maxSteps };
     const { invariant } = this.best.finding;
     if (this.stepBudget.play(run, options).finding?.invariant !== invariant) return undefined;
-    // Replay with recording only now that the candidate is known to fail, because recording takes longer than the run
-    // itself.
+    // Recording takes longer than the run itself, so an attempt is only recorded, in a second replay, once it is known
+    // to fail.
     const outcome = this.stepBudget.play(run, { ...options, record: true });
     return outcome.finding && writtenDown(run, outcome, outcome.finding);
   }
@@ -223,12 +229,18 @@ export class Reduction {
   }
 }
 
-/** The kind of a decision. Decisions of one kind are removed together. */
+/**
+ * Returns the kind of a decision, such as a crash or a lost message. Shrinking tries to remove all decisions of one
+ * kind at once.
+ */
 function kindOf(entry: Entry): string {
   return entry.type === "action" ? entry.action.type : concernOf(entry);
 }
 
-/** Returns a key for a decision's kind and its node or link. Decisions with the same key are removed together. */
+/**
+ * Returns a key made of a decision's kind and its node or link. Shrinking tries to remove all decisions with the same
+ * key at once.
+ */
 function placeOf(entry: Entry): string {
   if (entry.type === "answer") return `${kindOf(entry)} ${entry.on}`;
   return `${kindOf(entry)} ${"node" in entry.action ? entry.action.node : ""}`;

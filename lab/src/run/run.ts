@@ -22,10 +22,14 @@ export interface Run {
   /** The name of a scenario, or {@link LISTED}. */
   readonly scenario: string;
   /**
-   * Decisions that apply on top of the scenario. If the scenario is {@link LISTED}, these are the run's only decisions.
+   * Actions and fixed choices that apply in addition to the scenario's random faults. If the scenario is {@link
+   * LISTED}, there are no random faults, and these alone steer the run.
    */
   readonly interventions: readonly Intervention[];
-  /** The time in milliseconds at which a run of listed decisions ends. Other runs end as their scenario says. */
+  /**
+   * The time in milliseconds at which the run ends, if it only replays a list of decisions. Other runs end as their
+   * scenario says.
+   */
   readonly until: number | undefined;
   /** Duration of the faults in milliseconds. It overrides the scenario's duration. */
   readonly safetyMs: number | undefined;

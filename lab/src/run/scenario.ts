@@ -37,14 +37,20 @@ export interface Plan {
   readonly safetyMs: number;
   /** Mean interval between client operations; undefined without clients. */
   readonly thinkMs: number | undefined;
-  /** The time at which the run ends, unless it sets its own. Without either, the run ends after the liveness phase. */
+  /**
+   * The time at which a run of this scenario ends, unless the run sets its own end. If neither is set, the run ends
+   * once the cluster has recovered from the faults.
+   */
   readonly untilMs?: number;
 }
 
 export interface Scenario {
   readonly name: string;
   readonly summary: string;
-  /** Whether the scenario only suits replicated logs, which are the protocols with {@link Subject.placeholderOf}. */
+  /**
+   * Whether the scenario only suits replicated logs. A protocol counts as one if it defines {@link
+   * Subject.placeholderOf}.
+   */
   readonly isForLogs?: true;
   /** Whether the scenario runs only when it is requested by name. A seed never selects it. */
   readonly isManual?: true;
@@ -230,7 +236,8 @@ export const SCENARIOS: readonly Scenario[] = [
 ];
 
 /**
- * The scenarios from which a seed selects for any protocol. {@link special} adds those that suit only some protocols.
+ * The scenarios that suit every protocol, and that a seed may select. {@link special} returns those that suit only some
+ * protocols.
  */
 export const COMMON: readonly Scenario[] = SCENARIOS.filter(({ isForLogs, isManual }) => {
   return isForLogs !== true && isManual !== true;

@@ -1,8 +1,9 @@
 /**
- * Shrinks a failing run. The run is recorded, and unnecessary decisions are removed (`reduction.ts`). If many remain, a
- * simpler run with the same violation may exist. So the scenario is run again with other seeds and fewer random
- * decisions, and the short runs that fail are reduced, too. This helps because in those runs the fault injectors still
- * choose their targets, whereas recorded actions have fixed times.
+ * Shrinks a failing run. It records the run and removes unnecessary decisions (`reduction.ts`).
+ *
+ * If many decisions remain, it looks for a simpler run with the same violation. It repeats the scenario with other
+ * seeds and less randomness, and reduces the short runs that fail. This can succeed where removing decisions does not,
+ * because live fault injectors adapt to the run, whereas recorded actions have fixed times.
  */
 
 import { invariant } from "@quorate/kernel";
@@ -33,18 +34,25 @@ export interface ShrinkOptions {
 }
 
 const BUDGET = 10_000_000;
-/** The search with other seeds may use the total budget of steps divided by this number. */
+/** Shrinking also tries other seeds. It may spend at most 1/`CALMER_SHARE` of its step budget on them. */
 const CALMER_SHARE = 10;
-/** No other seeds are tried if at most this many decisions remain. */
+/** A failing run with at most this many decisions is small enough, so shrinking tries no other seeds. */
 const FEW = 10;
 /** Maximum number of other seeds to try. */
 const CALMER_SEEDS = 2_000;
-/** Maximum number of steps of a run with another seed, as a multiple of the steps of the best run so far. */
+/**
+ * When shrinking tries another seed, the run may take up to this multiple of the steps of the smallest failing run so
+ * far.
+ */
 const CALMER_STEPS = 2;
-/** A run with another seed may always take this many steps, but never more than the original run took. */
+/**
+ * When shrinking tries another seed, the run is allowed at least this many steps, unless the original failing run took
+ * fewer.
+ */
 const CALMER_LEAST_STEPS = 300;
 /**
- * Kinds of decisions that occur at most this often stay random with other seeds, because they are easy to remove later.
+ * When shrinking tries other seeds, it turns off frequent kinds of random decisions. A kind that occurred at most this
+ * often stays on, because so few are easy to remove later.
  */
 const SELDOM = 20;
 
@@ -75,8 +83,8 @@ class Shrinker {
   private readonly found: Written;
   private best: Written;
   /**
-   * The seed and number of steps of each run that has been reduced. This avoids repeated work, because disabling a kind
-   * of decision that never occurs gives the same run again.
+   * The runs that have already been reduced, identified by seed and number of steps. The same run can come up twice,
+   * because turning off a kind of decision that never occurs changes nothing.
    */
   private readonly reduced: Set<string> = new Set();
 
@@ -103,7 +111,10 @@ class Shrinker {
     return { run, finding, from, to: run.interventions.length, replays, spent };
   }
 
-  /** Checks that the best run's list of decisions, replayed on its own, gives the same violation at the same step. */
+  /**
+   * Replays the smallest failing run from its list of decisions alone, and checks that the same violation occurs at the
+   * same step.
+   */
   private replay(): void {
     const { invariant: broken, step } = this.best.finding;
     const { finding } = this.stepBudget.play(this.best.run, {});
@@ -144,7 +155,10 @@ class Shrinker {
   }
 }
 
-/** Returns the sets of decision kinds to try disabling: all frequent kinds, all but one, all but two, and none. */
+/**
+ * Returns the combinations of random decisions to try turning off. It takes the kinds that occur often in `entries`,
+ * and turns off all of them, all but one, all but two, or none.
+ */
 function defaultedSets(entries: readonly Entry[]): readonly ReadonlySet<Concern>[] {
   const counts = new Map<Concern, number>();
   for (const each of entries) {

@@ -35,7 +35,10 @@ export function lanesOf(nodes: readonly NodeId[], entries: readonly Entry[]): La
 export class TimedAnswers implements Answers {
   private readonly past: Past;
   private readonly clock: { readonly now: number };
-  /** For each list of recorded results, how many of them have been used or skipped as too old. */
+  /**
+   * For each list of recorded results, the position that the replay has reached. Earlier results were used, or skipped
+   * as too old.
+   */
   private readonly given: Map<readonly Answer[], number> = new Map();
 
   constructor(past: Past, clock: { readonly now: number }) {

@@ -4,7 +4,7 @@
  */
 
 interface Queue {
-  /** The time at which the last queued byte will have left, in units of the time that one byte takes. */
+  /** When the link will have sent everything that is queued. The unit is the time needed to send one byte. */
   freeAt: number;
   /** The time at which the last message in the queue arrives, in milliseconds. */
   arrivesAt: number;

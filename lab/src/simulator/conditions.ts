@@ -17,7 +17,9 @@ export interface Conditions {
   readonly lossPermille: number;
   /** Duplicated messages, per thousand. */
   readonly duplicatePermille: number;
-  /** How many messages in a thousand block their link, so that nothing on it arrives for up to {@link clogMs}. */
+  /**
+   * Out of a thousand messages, how many block their link. Nothing arrives on a blocked link for up to {@link clogMs}.
+   */
   readonly clogPermille: number;
   readonly clogMs: number;
   /** Maximum number of messages in flight on one directed link; further ones are lost. 0: no limit. */

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { Disk } from "./disk.ts";
 
 /**
- * A record that covers a range of log indices. The range 0 to 0 stands for a record that has no placeholder, and so
- * cannot be corrupted.
+ * A test record, which covers a range of log indices. The range 0 to 0 marks a record that the simulator cannot
+ * corrupt.
  */
 type TestRecord = readonly [from: number, to: number, lost?: true];
 

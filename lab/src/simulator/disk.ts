@@ -24,7 +24,10 @@ export interface DiskCopy<R> {
   readonly starts: number;
 }
 
-/** Number of indices of the replicated state in one region. A region is always damaged as a whole. */
+/**
+ * The disk is damaged in whole regions. Each region covers this many consecutive indices of the replicated state, such
+ * as log entries.
+ */
 const REGION_PLACES = 8;
 
 export class Disk<R> {
@@ -39,13 +42,13 @@ export class Disk<R> {
   /** Whether a write is in progress. */
   writing = false;
   stalled = false;
-  /** The position of a write that would be complete if the disk had not stalled. */
+  /** Set if a write became due while the disk was stalled. It holds the log position up to which that write reaches. */
   overdue: Position | undefined;
   /** Whether the next write fails, which stops the process. */
   full = false;
   /** Whether durable data was lost or changed, so that the node does not start. */
   damaged = false;
-  /** The identity and position of the disk at the latest start of a process. */
+  /** The disk's identity and log position at the time that the node last started. */
   state: DiskState = { directory: "", starts: 0, start: "", position: 0 };
   private readonly substitute: (record: R) => Substitute<R> | undefined;
 
@@ -104,7 +107,9 @@ export class Disk<R> {
     this.overdue = undefined;
   }
 
-  /** The regions of the replicated state for which this disk has durable records that can be corrupted. */
+  /**
+   * The regions of the replicated state that can be corrupted on this disk, because it holds durable records for them.
+   */
   get regions(): readonly number[] {
     const regions = new Set<number>();
     const durable = this.records.slice(0, this.durable - this.base);

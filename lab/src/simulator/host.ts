@@ -76,7 +76,7 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
   /** The software release that the node will run at its next start. */
   release = 0;
   paused = false;
-  /** The time until which the node is busy with the last step that took processor time. */
+  /** A step can use simulated processor time. The node is then busy until this time. */
   busyUntil = 0;
   readonly disk: Disk<V["Record"]>;
   readonly recovery: Recovery<V, P>;

@@ -6,7 +6,10 @@
 import { Bandwidth } from "./bandwidth.ts";
 import { LOST } from "./choices.ts";
 
-/** Which messages a partition blocks: those into the group of nodes that it separates, those out of it, or both. */
+/**
+ * A partition separates a group of nodes from the rest. It may block messages into the group, out of the group, or
+ * both.
+ */
 export type Way = "both" | "in" | "out";
 
 interface Partition {
@@ -19,7 +22,10 @@ export class Network {
   private readonly size: number;
   private readonly severed: Set<number> = new Set();
   private partitions: Partition[] = [];
-  /** For each node, the time before which no message from or to it arrives. */
+  /**
+   * For each node whose messages are being held back, the time at which they start to arrive again. This applies in
+   * both directions.
+   */
   private readonly clogs: Map<number, number> = new Map();
   /** Number of messages in flight on each link. Only maintained if links have a capacity. */
   private readonly inFlight: Map<number, number> = new Map();
@@ -69,7 +75,9 @@ export class Network {
     this.partitions.push({ side: marked, way });
   }
 
-  /** Removes all partitions and restores all cut links. Delays of nodes expire by themselves. */
+  /**
+   * Removes all partitions and restores all cut links. Messages that are being held back still wait until their time.
+   */
   heal(): void {
     this.severed.clear();
     this.partitions = [];

@@ -19,7 +19,10 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
   private readonly hosts: ReadonlyMap<NodeId, Host<V, P>>;
   private readonly isChecked: boolean;
   private readonly copies: Map<NodeId, DiskCopy<V["Record"]>> = new Map();
-  /** The last disk state that each node has seen of each other node, keyed first by the observer. */
+  /**
+   * What each node last saw of the other nodes' disks. The outer key is the observing node, and the inner key the
+   * disk's owner.
+   */
   private readonly seen: Map<NodeId, Map<NodeId, DiskState>> = new Map();
   /** For each rolled-back node, the process that its disk would have recovered just before the rollback. */
   private readonly replaced: Map<NodeId, P> = new Map();

@@ -26,8 +26,8 @@ export interface SimulationOptions<
    */
   readonly substitute?: (record: V["Record"]) => Substitute<V["Record"]> | undefined;
   /**
-   * Lets the caller write checkpoints on behalf of the layer above the process. It is called after a step if no more
-   * input is pending, and returns the checkpoint's records if one is due.
+   * Writes checkpoints for a process that does not write its own. It is called after a step if no more input is
+   * pending. If a checkpoint is due, it returns the checkpoint's records.
    */
   readonly checkpoint?: (id: NodeId, process: P) => Iterable<V["Record"]> | undefined;
   /**

@@ -17,8 +17,8 @@ type Operation =
   | { readonly type: "remove"; readonly pick: number };
 
 /**
- * Delays that are either short, so that many items are due together, or near the boundary between the queue's lists and
- * its heap.
+ * Generates delays of two kinds. Short ones make many items due at once. Long ones lie around 2048 ms, where the queue
+ * switches from lists to a heap.
  */
 const after = fc.oneof(
   { weight: 3, arbitrary: fc.nat(20) },

@@ -1,4 +1,7 @@
-/** The state that a node would recover from its disk at any time, for invariants about disks. */
+/**
+ * Computes the state that a node would recover from its disk if it restarted now. Invariants about disks check this
+ * state.
+ */
 
 import { invariant, type Position, type Process, type Vocabulary } from "@quorate/kernel";
 

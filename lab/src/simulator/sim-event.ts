@@ -18,11 +18,14 @@ export class SimEvent<Host> implements Queued<SimEvent<Host>> {
   /** The sender of the message, or the unreachable node. */
   readonly from: NodeId;
   readonly payload: unknown;
-  /** The id of a request, the position of a write, or the index of a message's sender. */
+  /**
+   * A number whose meaning depends on the event's kind: a request's id, a write's log position, or the index of a
+   * message's sender.
+   */
   readonly number: number;
   /**
-   * The start (incarnation) of the node for which the event is meant. It is 0 for messages, which may also arrive after
-   * a restart.
+   * Which start of the node this event belongs to, counted from 1. It is 0 for a message, because a message may also
+   * arrive after a restart.
    */
   readonly incarnation: number;
   /** The number of the step that caused this event. */

@@ -2,7 +2,7 @@
 
 import type { Substitute } from "./disk.ts";
 
-/** A record of any engine. Records with entries have the index of the first one. */
+/** A log record of any consensus engine. If the record holds log entries, `index` is the index of the first. */
 interface EntriesRecord {
   readonly type: string;
   readonly index?: unknown;

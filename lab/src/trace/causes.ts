@@ -7,8 +7,8 @@ import type { NodeId } from "@quorate/kernel";
 import type { TraceEvent } from "./trace.ts";
 
 /**
- * Returns the events that caused a trace's last event, in order. It follows messages, timers and writes back to the
- * steps that caused them, and each step back to the previous change of its node's state.
+ * Returns the events that caused a trace's last event, in order. A step has two causes: the step that sent its message,
+ * set its timer or started its write, and the last step that changed its node's state.
  * @param events - A trace. The last event is the one to explain.
  */
 export function causesOf(events: readonly TraceEvent[]): readonly TraceEvent[] {

@@ -26,7 +26,10 @@ export type Effect =
   | { readonly type: "persist" | "note" | "output" | "reply"; readonly text: string };
 
 export interface TraceEvent {
-  /** The step's number. An external action has the number of the previous step. */
+  /**
+   * The step's number. An injected fault or other external action is not a step, and gets the number of the step before
+   * it.
+   */
   readonly step: number;
   readonly atMs: number;
   /** The node that takes the step; undefined if the event concerns the network or several nodes. */

@@ -1,6 +1,6 @@
 /**
- * One node of a transcript (a scripted test). It is a driver in which nothing happens by itself: the script can hold
- * its disk, fires its timers and advances its clock.
+ * One node of a transcript (a scripted test). Nothing happens on it by itself: the script fires its timers, advances
+ * its clock, and can delay its disk writes.
  */
 
 import {
@@ -107,7 +107,10 @@ export class TranscriptNode<V extends Vocabulary, P extends Process<V>> implemen
     return [...this.timers.keys()];
   }
 
-  /** Finishes a step: calls `onIdle` unless the node is busy, and completes the writes unless the disk is held. */
+  /**
+   * Finishes a step. It calls `onIdle` and completes the pending writes, unless the script has postponed these with
+   * `busy` or `hold`.
+   */
   settle(): void {
     if (!this.busy) this.process?.onIdle?.(this);
     while (!this.holding && this.durable < this.persisted) this.sync(Infinity);
@@ -201,8 +204,8 @@ export class TranscriptNode<V extends Vocabulary, P extends Process<V>> implemen
   }
 
   /**
-   * Performs an effect once the records before it are durable, and prints `text` at that time. If the script is holding
-   * the disk, it also prints now that the effect waits.
+   * Performs an effect once the earlier records are durable, and prints `text` then. If the script is delaying disk
+   * writes, a line that says that the effect is waiting is printed now.
    */
   private perform(text: string, release: () => void): void {
     const printed = () => {

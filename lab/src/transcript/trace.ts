@@ -15,7 +15,7 @@ export class Trace {
   /** The violations and unexpectedly stopped nodes so far. They are collected even if a command's output is omitted. */
   readonly alarms: string[] = [];
   private lines: string[] = [];
-  /** The last sent message, to which further receivers may be added. */
+  /** The most recently sent message. If the same message goes to more receivers next, they are added to its line. */
   private sending: Sending | undefined;
 
   heading(text: string): void {

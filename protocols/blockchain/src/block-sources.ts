@@ -13,7 +13,10 @@ import type { BlockId } from "./block.ts";
 
 /** A block that another node has. */
 interface Offer extends BlockId {
-  /** The height to fetch from, if blocks received earlier from that node have shown where to continue. */
+  /**
+   * The height at which the next fetch should start. It is only set if an earlier answer from the same node has shown
+   * where to continue.
+   */
   readonly from?: number;
 }
 
@@ -39,8 +42,8 @@ export class BlockSources {
   }
 
   /**
-   * Records that a node has a block. The offer replaces the node's previous one, unless the previous one continues a
-   * search for a fork point or a series of batches.
+   * Records that a node has announced a block. This replaces the node's previous offer, unless a fetch from that node
+   * is under way and has more requests to make.
    */
   add(node: NodeId, offer: Offer): void {
     const source = this.sources.get(node) ?? { offer, askedAt: undefined, isSlow: false };

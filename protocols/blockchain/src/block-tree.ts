@@ -18,7 +18,7 @@ export interface Entry<S> {
   updates: readonly Validator[];
   /** Whether the execution layer has accepted this block, which implies that it accepted all ancestors too. */
   isValid: boolean;
-  /** Whether the block is in the log. */
+  /** Whether the block has been written to this node's log. */
   isStored: boolean;
 }
 
@@ -141,7 +141,9 @@ export class BlockTree<S> {
     if (!kept.has(this.headHash)) this.headHash = hash;
   }
 
-  /** The blocks of the chain with heights `from` to `to`, as far as the tree has them. */
+  /**
+   * Returns the canonical chain's blocks with heights `from` to `to`, leaving out those that the tree does not hold.
+   */
   chain(from: number, to: number = this.head.block.height): readonly Entry<S>[] {
     const blocks: Entry<S>[] = [];
     let entry: Entry<S> | undefined = this.head;

@@ -13,7 +13,10 @@ export interface Header {
   /** The address of the node that proposed the block. It receives the block's fees. */
   readonly proposer: Address;
   readonly payloadHash: Hash;
-  /** Hash of the engine's state before this block, so that a node or a light client can begin at any block. */
+  /**
+   * Hash of the consensus engine's state before this block. With it, a node or a light client can start verifying at
+   * any block.
+   */
   readonly stateHash: Hash;
   /** The engine-specific fields that the consensus rules check. The seal's `type` names the engine. */
   readonly seal: Seal;
@@ -28,7 +31,7 @@ export interface Block extends Header {
 export interface Proof {
   /** Proof of stake: the round in which the block was committed. */
   readonly round: number;
-  /** The proposer's signature, or under proof of stake the signatures of the validators that committed the block. */
+  /** The proposer's signature. Under proof of stake, the signatures of the validators that committed the block. */
   readonly signatures: readonly Signed[];
 }
 

@@ -64,7 +64,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   tree: BlockTree<S>;
   catchUp: Engine["catchUp"];
   private readonly invalid: BoundedMap<Hash, true> = new BoundedMap(INVALID_MAX);
-  /** Unix time when `ctx.now` was 0; undefined until execution has sent the time. */
+  /** Unix time in milliseconds when `ctx.now` was 0. Undefined until the execution layer has sent the time. */
   private epochMs: number | undefined;
 
   /** The node that sent each block, so that it can be blamed if the execution layer rejects the block. */
@@ -75,7 +75,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   /** The gossip neighbours that are not also peers, each with the last head that it announced. */
   private neighbours: Map<NodeId, Hash | undefined> = new Map();
   private readonly sources: BlockSources;
-  /** Nodes for which archived blocks are being read. */
+  /** The nodes that have asked for old blocks, which the execution layer is still reading from its archive. */
   private readonly reading: Set<NodeId> = new Set();
 
   /** Number of log records written since the last checkpoint. */
@@ -268,9 +268,9 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Milliseconds until the next block may be proposed. The wait is capped at one period, so that one proposer with a
-   * fast clock does not delay every later block. It is longer only if the new block would be more than `maxAheadMs` in
-   * the future, since other nodes would ignore it.
+   * Returns the milliseconds until the next block may be proposed. This is normally at most one block period, so that
+   * one proposer with a fast clock does not delay every later block. The wait is longer only if the new block's
+   * timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore it.
    */
   protected untilNext(ctx: Ctx, periodS: number): number {
     const periodMs = periodS * 1000;
@@ -432,9 +432,9 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Returns the height from which to fetch, given the height of a missing block. If this node is simply behind, it
-   * fetches from just after its head. Otherwise the block is on another branch, and the distance back doubles with each
-   * attempt until the first fetched block has a known parent.
+   * Returns the height from which to fetch, given the height of a missing block. A node that is simply behind fetches
+   * from just after its head. If the missing block is on another branch, the node searches for the fork by going back
+   * twice as far with each attempt.
    */
   private startFor(missing: number): number {
     const { head, finalized } = this;
@@ -512,7 +512,7 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   private rootEntry({ block, state, updates }: ChainCheckpoint): Entry<S> {
     const hash = hashOf(this.config.crypto, block);
-    // The cast is safe because a log or a checkpoint holds the state of the engine that wrote it.
+    // The cast is safe because a node only reads logs and checkpoints that the same kind of engine has written.
     return { hash, block, state: state as S, updates, isValid: true, isStored: true };
   }
 }

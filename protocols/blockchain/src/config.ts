@@ -42,8 +42,8 @@ export interface ChainConfig {
   /** How long a node may take to answer a request for blocks, before it is asked again. */
   readonly fetchMs: number;
   /**
-   * If a request for blocks is unanswered for this long, a second node is asked as well, provided that at most one
-   * batch is missing. If the value is too low, blocks arrive twice.
+   * If a request for blocks goes unanswered for this long, a second node is asked as well. This applies only if one
+   * message can carry all missing blocks. If the value is too low, blocks arrive twice.
    */
   readonly hedgeMs: number;
   /**
@@ -53,7 +53,7 @@ export interface ChainConfig {
   readonly batchBlocks: number;
   readonly batchBytes: number;
 
-  /** A checkpoint is offered after this many records. */
+  /** The engine checkpoints its log each time that it has written this many records. */
   readonly checkpointRecords: number;
 }
 

@@ -1,9 +1,9 @@
 /** Hashes and signatures, which the host provides. */
 
-/** The hash of a header, as {@link Crypto.hash} writes it. */
+/** The hash of a block header, in the format that {@link Crypto.hash} returns. */
 export type Hash = string;
 
-/** The public identity of a signer, as {@link Crypto.verify} reads it. */
+/** The public identity of a signer, in the format that {@link Crypto.verify} expects. */
 export type Address = string;
 
 export type Signature = string;

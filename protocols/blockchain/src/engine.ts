@@ -48,7 +48,10 @@ export type EngineOutput =
       /** Validators that have misbehaved, as the block proves; execution may burn their stake. */
       readonly offenders: readonly Address[];
     }
-  /** Asks whether the payload is valid. The parent is valid, or is the block at which this run began. */
+  /**
+   * Asks the execution layer whether a block's payload is valid. The parent is either known to be valid, or is the
+   * block from which the engine started.
+   */
   | {
       readonly type: "validate";
       readonly hash: Hash;
@@ -68,8 +71,8 @@ export type EngineOutput =
       readonly added: readonly Hash[];
     }
   /**
-   * Proof of work: asks for a nonce for which the work function of header and nonce is at most `target`. It cancels the
-   * search for any earlier header.
+   * Proof of work: asks the execution layer to find a nonce that makes the header's work hash at most `target`. This
+   * cancels the search for any earlier header.
    */
   | { readonly type: "mine"; readonly header: Hash; readonly target: bigint }
   /**
@@ -151,8 +154,8 @@ export interface Engine extends Process<EngineVocabulary> {
   readonly head: BlockId;
   readonly finalized: BlockId;
   /**
-   * Describes the last time that this node was more than one batch of blocks behind: `from` is the height of its own
-   * head then, and `to` that of the peer's head.
+   * Set when this node falls more than one batch of blocks behind a peer, and describes the last such time. `from` was
+   * the height of this node's head, and `to` the height of the peer's.
    */
   readonly catchUp: { readonly from: number; readonly to: number } | undefined;
   /** The validators that may propose and vote on the next block. Empty for proof of work. */

@@ -172,8 +172,8 @@ class LocksAreKept implements Invariant<ObservedVotes> {
   }
 
   /**
-   * Whether the vote's block may have had a prevote quorum in round `since` or later. Faulty validators are not
-   * observed, so the prevotes of a quorum's correct members are enough.
+   * Whether the block in `vote` may have received a quorum of prevotes in round `since` or later. The check cannot see
+   * faulty validators' votes, so it assumes that they all voted for the block.
    */
   private hadQuorum(
     { height, round, hash }: Vote,

@@ -84,7 +84,7 @@ export function isIncluded(
   return found !== undefined && isSame(found, root);
 }
 
-/** The root of the tree that has this leaf, according to a proof. */
+/** Computes the root hash that an inclusion proof implies for this leaf. */
 function rootWith(
   hash: BytesHash,
   size: number,
@@ -148,8 +148,8 @@ export function isConsistent(
 }
 
 /**
- * Computes the roots of the old and the new tree from a consistency proof. `whole` is the old root, as long as the old
- * tree may still be a complete subtree of the new one.
+ * Computes the roots of the old and the new tree from a consistency proof. `whole` holds the known old root. The
+ * recursion passes it down only while the old tree may be a complete subtree of the new one.
  */
 function bothRoots(
   hash: BytesHash,

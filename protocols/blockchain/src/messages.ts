@@ -62,7 +62,10 @@ interface Executed {
 }
 
 export type Timer =
-  /** Time to send the head to all peers, and to the neighbours that last announced a different head. */
+  /**
+   * A periodic timer. The node sends its head to all peers, and to those gossip neighbours whose last announced head
+   * was different.
+   */
   | "status"
   /** The answer to `fetch` is late. */
   | "fetch"

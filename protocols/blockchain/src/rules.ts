@@ -19,7 +19,7 @@ export interface Rules<S> {
    */
   next(before: S, header: Header): S | string;
 
-  /** Whether the proof of `header` is complete and correct. */
+  /** Whether the header's proof (its signatures or its proof of work) is complete and correct. */
   isProven(before: S, header: Header, hash: Hash): boolean;
 
   /** Total weight of the chain: the heaviest one wins. */

@@ -29,7 +29,7 @@ export interface StakeSeal {
   readonly updates: readonly Validator[];
   /** Proofs that validators have voted twice. */
   readonly evidence: readonly Equivocation[];
-  /** The validators whose precommit for the parent block the proposer has not received. */
+  /** The validators that did not sign the parent block, as far as this block's proposer knows. */
   readonly absent: readonly Address[];
 }
 

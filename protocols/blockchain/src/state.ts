@@ -16,7 +16,7 @@ export interface AuthorityState {
   readonly signers: readonly Address[];
   /** Proposers of the last ⌊N/2⌋ blocks, the oldest first: they may not sign the next one. */
   readonly recent: readonly Address[];
-  /** Votes of this epoch that have not led to a change. */
+  /** This epoch's votes to add or remove a signer that have not yet reached a majority. */
   readonly ballots: readonly Ballot[];
 }
 

@@ -19,7 +19,7 @@ interface Instances {
   readonly participants: readonly NodeId[];
   promised: Ballot;
   accepted: Accepted;
-  /** The participants that have reported that the transaction has ended for them. */
+  /** The participants that have reported finishing the transaction. */
   readonly ended: Set<NodeId>;
 }
 
@@ -74,8 +74,9 @@ export class Acceptor {
   }
 
   /**
-   * Forgets the transactions from the same coordinator and epoch as `tx` whose sequence numbers are below `floor`.
-   * Returns whether the epoch is new, in which case the coordinator's earlier transactions have become {@link orphans}.
+   * Forgets old transactions of the coordinator that began `tx`: those of the same epoch with a sequence number below
+   * `floor`. Returns true if `tx` shows that the coordinator has restarted. Its earlier transactions are then {@link
+   * orphans}.
    */
   raiseFloor(tx: TxId, floor: number): boolean {
     const { coordinator, epoch } = parseTxId(tx)!;
@@ -90,8 +91,8 @@ export class Acceptor {
   }
 
   /**
-   * Transactions whose coordinator has restarted since it began them. Floors apply only within an epoch, so no floor
-   * will ever remove them.
+   * Transactions whose coordinator has restarted since it began them. A coordinator reports only on transactions since
+   * its latest start, so it will never tell the acceptor to forget these.
    */
   get orphans(): readonly TxId[] {
     return [...this.transactions.keys()].filter((tx) => this.latestEpochOf(tx) !== undefined);
@@ -105,9 +106,9 @@ export class Acceptor {
   }
 
   /**
-   * Records that an orphaned transaction has ended at a participant. Once it has ended at all of them it is removed,
-   * because none will lead a ballot again. Other transactions must stay: their coordinator is still running, may not
-   * know the outcome, and may lead a ballot.
+   * Records that a participant has finished a transaction whose coordinator has since restarted. When all participants
+   * have, the transaction is removed, because nobody will start another ballot for it. A transaction whose coordinator
+   * has not restarted must stay, since that coordinator may still start a ballot to learn the outcome.
    */
   endedAt(tx: TxId, participant: NodeId): void {
     const instances = this.transactions.get(tx);

@@ -31,7 +31,7 @@ export type CommitResponse =
   | { readonly type: "begun"; readonly tx: TxId }
   | { readonly type: "outcome"; readonly tx: TxId; readonly outcome: Outcome }
   | { readonly type: "noted" }
-  /** The request definitely had no effect. `overloaded`: too many transactions of this node have not ended. */
+  /** The request definitely had no effect. `overloaded` means that this node has too many unfinished transactions. */
   | {
       readonly type: "rejected";
       readonly reason: "unknown" | "notPrepared" | "noParticipants" | "overloaded";

@@ -133,8 +133,8 @@ export abstract class CommitNode implements AtomicCommit {
         if (this.unfinished >= this.config.maxUnfinished) {
           return ctx.reply(id, { type: "rejected", reason: "overloaded" });
         }
-        // The reply waits until the epoch is durable. Otherwise the same transaction name could be issued again after a
-        // restart (commit-C1).
+        // The reply waits until this node's restart count (`epoch`) is durable. The transaction's name contains it, and
+        // could otherwise be issued again after a restart (commit-C1).
         return ctx.reply(id, { type: "begun", tx: this.names.begin(ctx.self, ctx.now) });
       case "commit":
         return this.onCommitRequest(ctx, id, request.tx, request.participants);
@@ -209,8 +209,8 @@ export abstract class CommitNode implements AtomicCommit {
 
   protected onVote(ctx: Ctx, from: NodeId, tx: TxId, vote: Vote): void {
     const poll = this.polls.get(tx);
-    // Ignore a duplicate vote, or one for a transaction that is decided or was begun before a restart. A participant
-    // that voted yes will ask for the outcome itself.
+    // Ignore the vote if it is a duplicate, or if the transaction is already decided or was begun before a restart. A
+    // participant that voted yes will ask for the outcome itself.
     if (poll === undefined || !poll.waiting.has(from)) return;
     poll.count(from, vote);
     if (vote === "no") return this.decide(ctx, tx, "aborted", poll);
@@ -267,7 +267,10 @@ export abstract class CommitNode implements AtomicCommit {
     return true;
   }
 
-  /** Whether an outcome that needs no acknowledgements (the presumed one) is still written to the log. */
+  /**
+   * Whether the presumed outcome, such as an abort under presumed abort, is written to the log even though nobody
+   * acknowledges it.
+   */
   protected get persistsPresumed(): boolean {
     return false;
   }

@@ -11,8 +11,8 @@ export interface CommitConfig {
   readonly retryMs: number;
 
   /**
-   * The maximum number of transactions of a coordinator that have not ended. A lower value limits the retries on slow
-   * links. If it is too low, transactions are rejected that the participants could process.
+   * The maximum number of unfinished transactions per coordinator. A lower value limits the retries on slow links. If
+   * it is too low, the coordinator rejects transactions that the participants could have handled.
    */
   readonly maxUnfinished: number;
 

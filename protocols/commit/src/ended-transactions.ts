@@ -15,7 +15,10 @@ import { parseTxId, type TxName } from "./tx-id.ts";
 
 /** The transactions of one coordinator. */
 interface Memory {
-  /** The latest epoch of the coordinator that this node has seen. Records of earlier ones are removed. */
+  /**
+   * The highest restart count (epoch) that this node has seen from the coordinator. Records from earlier epochs are
+   * removed.
+   */
   readonly epoch: number;
   /** All transactions of this epoch with a lower sequence number have ended, and their records are removed. */
   floor: number;
@@ -38,7 +41,10 @@ export class EndedTransactions {
     this.memoryOf(parseTxId(tx)!)?.fates.set(tx, fate);
   }
 
-  /** Removes the records of the same epoch as `tx` with lower sequence numbers, and those of earlier epochs. */
+  /**
+   * Forgets old transactions of the coordinator that began `tx`: those with a sequence number below `floor`, and all
+   * from before its last restart.
+   */
   raiseFloor(tx: TxId, floor: number): void {
     const memory = this.memoryOf(parseTxId(tx)!);
     if (memory === undefined || floor <= memory.floor) return;
@@ -48,7 +54,10 @@ export class EndedTransactions {
     }
   }
 
-  /** Returns the floor known for the coordinator and epoch of `tx`, or 0. */
+  /**
+   * Returns the sequence number below which all transactions are known to have ended, for the coordinator and epoch of
+   * `tx`. Returns 0 if none is known.
+   */
   floorOf(tx: TxId): number {
     const { coordinator, epoch } = parseTxId(tx)!;
     const memory = this.memories.get(coordinator);
@@ -72,8 +81,8 @@ export class EndedTransactions {
   }
 
   /**
-   * Returns the memory for a transaction's coordinator, and starts a new one if the epoch is new. Returns undefined for
-   * a transaction from an outdated epoch.
+   * Returns what this node remembers about a coordinator's transactions. If the coordinator has restarted (a higher
+   * `epoch`), the record starts empty. Returns undefined if `epoch` is outdated.
    */
   private memoryOf({ coordinator, epoch }: TxName): Memory | undefined {
     const known = this.memories.get(coordinator);

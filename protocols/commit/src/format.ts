@@ -14,8 +14,8 @@ function words(value: { readonly type: string }): string {
 }
 
 /**
- * Strings and lists are written without a name. Other fields are named, except a field with the name of the value's
- * type.
+ * Formats a value's fields. Strings and lists appear without the field's name, and so does a field that is named like
+ * `type`. All other fields appear with their names.
  */
 function fieldsText(fields: object, type: string): string {
   const texts = Object.entries(fields).map(([name, field]: readonly [string, unknown]) => {

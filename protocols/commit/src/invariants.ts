@@ -13,8 +13,8 @@ type Observed = Pick<CommitNode, "branches" | "ended">;
 const TRANSACTIONS_MAX = 4096;
 
 /**
- * Compares the outcomes of each transaction that clients and resources have received. The state of nodes is not
- * compared, since a crash may revert it.
+ * Checks that all clients and resources receive the same outcome for a transaction. It does not compare the nodes'
+ * internal state, because a crash may revert that.
  */
 export class Agreement {
   static readonly invariant: Invariant<unknown> = {

@@ -7,8 +7,8 @@ import type { Ballot } from "./ballot.ts";
 
 export type Message =
   /**
-   * Phase 1, to each participant. `floor`: all transactions of this epoch with lower sequence numbers have ended and
-   * will not be prepared again.
+   * Phase 1: asks a participant to prepare. `floor` lets it forget old transactions: those of this coordinator's epoch
+   * with a lower sequence number have ended, and will not be prepared again.
    */
   | {
       readonly type: "prepare";
@@ -51,12 +51,16 @@ export type Message =
     } & Accepted)
   | ({ readonly type: "phase2b"; readonly tx: TxId } & Accepted)
   /**
-   * Paxos Commit: an acceptor asks a participant to acknowledge if the transaction has ended there. `epoch` shows that
-   * the coordinator has restarted since, so no further `prepare` will be sent.
+   * Paxos Commit: an acceptor asks a participant whether the transaction has ended there. The participant acknowledges
+   * if so. `epoch` shows that the coordinator has restarted since it began the transaction, so no further `prepare`
+   * will be sent.
    */
   | { readonly type: "probe"; readonly tx: TxId; readonly epoch: number };
 
-/** A ballot, and the participants whose instances have the value `prepared` in it. */
+/**
+ * What an acceptor of Paxos Commit has accepted: a ballot, and the participants for which the accepted value is
+ * `prepared`.
+ */
 export interface Accepted {
   readonly ballot: Ballot;
   readonly prepared: readonly NodeId[];
@@ -89,7 +93,10 @@ export type Record =
   | { readonly type: "refused"; readonly tx: TxId }
   /** This participant has applied an outcome, or has left the transaction with a read-only vote. */
   | { readonly type: "ended"; readonly tx: TxId; readonly fate: Fate }
-  /** Only in checkpoints: the latest epoch and floor that a participant knows for a coordinator. */
+  /**
+   * Only in checkpoints: what a participant knows about one coordinator. `epoch` is the coordinator's restart count,
+   * and its transactions with a sequence number below `floor` have ended.
+   */
   | {
       readonly type: "memory";
       readonly coordinator: NodeId;

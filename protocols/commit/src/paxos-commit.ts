@@ -44,7 +44,9 @@ const ROUNDS_MAX = 10;
  */
 const PROBE_RETRIES = 10;
 
-/** Responses in the latest ballot in which this node is the leader or a learner. */
+/**
+ * The acceptors' responses in a transaction's latest ballot that this node is leading, or is following as a learner.
+ */
 interface Lead {
   readonly participants: readonly NodeId[];
   readonly ballot: Ballot;
@@ -152,7 +154,8 @@ export class PaxosCommit extends CommitNode {
   /** Starts a higher ballot with this node as its leader: sends phase 1a for all instances at once. */
   private takeOver(ctx: Ctx, tx: TxId, participants: readonly NodeId[]): void {
     const round = (this.leads.get(tx)?.highestRound ?? 0) + 1;
-    // The epoch is durable before the first message of the ballot is sent (K4), so no ballot is used twice.
+    // The ballot includes this node's restart count (`epoch`), which is durable before the first message leaves (K4).
+    // So no ballot is used twice.
     const ballot = Object.freeze({ round, epoch: this.epoch, leader: ctx.self });
     this.lead(tx, participants, ballot);
     for (const node of this.acceptors) {
@@ -175,8 +178,8 @@ export class PaxosCommit extends CommitNode {
   }
 
   /**
-   * Returns the participants whose instances may have decided `prepared`, namely those accepted in the highest reported
-   * ballot. The leader is free to abort all others.
+   * Returns the participants whose Paxos instances may already have decided `prepared`. They are the ones with that
+   * value in the highest ballot that the acceptors reported. The leader is free to propose `aborted` for all others.
    */
   protected preparedIn(promises: readonly Accepted[]): readonly NodeId[] {
     let highest = promises[0]!.ballot;
@@ -235,7 +238,8 @@ export class PaxosCommit extends CommitNode {
     bound: readonly NodeId[],
   ): void {
     if (poll !== undefined) ctx.replyEagerly(poll.request, { type: "outcome", tx, outcome });
-    // On the fast path, participants receive a commit from the acceptors.
+    // With the `fast` option, the acceptors tell the participants of a commit directly, so nothing needs to be sent
+    // here.
     if (this.fast && poll !== undefined && outcome === "committed") return;
     for (const node of bound) ctx.sendEagerly(node, { type: "decide", tx, outcome });
   }
@@ -283,8 +287,8 @@ export class PaxosCommit extends CommitNode {
   }
 
   /**
-   * Asks the participants whether a transaction has ended, because its coordinator has restarted and no longer knows of
-   * it. The acceptor must keep the votes while any participant is in doubt (commit-X5).
+   * Asks the participants whether a transaction has ended. The acceptor must keep the votes while any participant is in
+   * doubt (commit-X5), and the coordinator cannot say, because it has restarted and forgotten the transaction.
    */
   private probe(ctx: Ctx, tx: TxId): void {
     const [instances, epoch] = [this.acceptor.get(tx), this.acceptor.latestEpochOf(tx)];

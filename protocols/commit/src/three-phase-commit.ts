@@ -29,12 +29,12 @@ export interface ThreePhaseConfig extends CommitConfig {
 
 export const THREE_PHASE_DEFAULTS: ThreePhaseConfig = { ...COMMIT_DEFAULTS, quorum: true };
 
-/** A transaction that this node leads to an outcome. */
+/** A transaction for which this node is the leader, either as its coordinator or in the coordinator's place. */
 interface Lead {
   readonly participants: readonly NodeId[];
   /** The states that participants have reported. */
   readonly states: Map<NodeId, PendingState>;
-  /** Participants at which the transaction has ended and that have removed its record. */
+  /** The participants that have already finished the transaction and forgotten it. */
   readonly ended: Set<NodeId>;
 }
 
@@ -82,8 +82,8 @@ export class ThreePhaseCommit extends CommitNode {
   }
 
   /**
-   * Starts phase 2 by asking all participants to pre-commit. The `phaseTwo` record is written first, so a coordinator
-   * that restarts without it knows that it asked nobody (commit-T6).
+   * Starts phase 2 by asking all participants to pre-commit. It logs a `phaseTwo` record first. So if a restarted
+   * coordinator finds no such record, it knows that it never sent these requests (commit-T6).
    */
   protected onAllPrepared(ctx: Ctx, tx: TxId, { participants }: Poll): void {
     this.phaseTwo.set(tx, participants);
@@ -240,8 +240,8 @@ export class ThreePhaseCommit extends CommitNode {
 
   protected override image(): readonly Record[] {
     const pending = [...this.branches].flatMap(([tx, branch]): readonly Record[] => {
-      // Save a commit that is not applied yet as a pre-commit. If it recovered as `prepared`, it could be pre-aborted
-      // (commit-T2).
+      // If the transaction is committed but the resource has not applied that yet, checkpoint it as pre-committed. If
+      // it recovered as merely `prepared`, it could be pre-aborted (commit-T2).
       const state = branch.state === "committed" ? "preCommitted" : branch.state;
       return isPending(state) && state !== "prepared" ? [{ type: "pending", tx, state }] : [];
     });

@@ -84,8 +84,8 @@ export class TwoPhaseCommit extends CommitNode {
   }
 
   /**
-   * Under presumed commit even a commit is logged. It cancels the `collecting` record, which would abort the
-   * transaction after a restart.
+   * Under presumed commit, a commit must still be logged. Otherwise a restarted coordinator would find only the
+   * `collecting` record from before the vote, and abort the transaction.
    */
   protected override get persistsPresumed(): boolean {
     return this.presumption === "commit";

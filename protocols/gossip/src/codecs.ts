@@ -87,7 +87,9 @@ const RELAYED = {
   queryResponse: [5, { ltime: uint, id: uint, from: text, ack: bool, payload: bytes }],
 } as const;
 
-/** A relay never contains another one, so a sender cannot make the decoder recurse. */
+/**
+ * Encodes Serf's messages. A relay message cannot contain another relay, so a sender cannot make the decoder recurse.
+ */
 const serfMessage = union<SerfMessage>({
   ...RELAYED,
   relay: [

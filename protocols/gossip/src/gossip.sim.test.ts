@@ -48,7 +48,7 @@ function run(simulation: SerfSimulation, durationMs: number): void {
   }
 }
 
-/** The members that are alive at each node. */
+/** Returns, for each node, the members that it considers alive. */
 function views(simulation: SerfSimulation): readonly string[] {
   return NODES.map((id) =>
     NODES.map((other) => {
@@ -105,7 +105,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     for (const id of NODES) {
       simulation.request(id, { type: "join", addresses: NODES, replay: false }, () => {});
     }
-    // Packet losses continue and cause suspicions: wait until there is none.
+    // Packet loss continues and causes false suspicions, so wait for a moment at which no node is suspected.
     const all = NODES.join("");
     for (let i = 0; i < 60; i++) {
       run(simulation, 5000);

@@ -32,10 +32,15 @@ class SelfIsAlive implements Invariant<Serf> {
   }
 }
 
-/** Every member's first incarnation. Nodes know it for the initial members even before those have started. */
+/**
+ * The incarnation number with which every member starts. Nodes assume it for the initial members, even before those
+ * have started.
+ */
 const FIRST = 1;
 
-/** No table may have a higher incarnation of a member than that member has announced itself (SWIM §4.2). */
+/**
+ * Checks that no node knows a higher incarnation number for a member than that member has announced itself (SWIM §4.2).
+ */
 class OwnIncarnations implements Invariant<Serf> {
   readonly name = "gossip-I2";
   readonly sentence = "only the member itself increments its incarnation";
@@ -66,7 +71,10 @@ function keyOf({ name, address }: MemberRecord): string {
 class IncarnationsIncrease implements Invariant<Serf> {
   readonly name = "gossip-I3";
   readonly sentence = "the incarnation of a present member never decreases in a table";
-  /** The incarnations in each node's table after its last step; 0 for a member that was neither alive nor suspect. */
+  /**
+   * For each node, the members' incarnation numbers in its table after its last step. A member that was dead or had
+   * left has 0.
+   */
   private readonly known: Map<NodeId, ReadonlyMap<Name, Incarnation>> = new Map();
 
   check(node: NodeId, { swim }: Serf, restarted: boolean): string | undefined {

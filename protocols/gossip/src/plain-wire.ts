@@ -40,7 +40,7 @@ const FIXED = {
   queryResponse: 38,
   relay: 40,
 } as const;
-/** A coordinate in an ack: eleven floats of nine bytes and their names. */
+/** Encoded size of the network coordinate in an ack: eleven floats of nine bytes each, plus their field names. */
 const COORDINATE_BYTES = 132;
 
 function serfBytes(body: SerfMessage): number {

@@ -37,7 +37,10 @@ function parseRequest(words: readonly string[]): SerfRequest {
   }
 }
 
-/** `name.d=c` sets the name of node d; `cluster.d=blue` tags it and admits only members with the same tag. */
+/**
+ * Creates a node from a script's settings. For example, `name.d=c` gives node d the name c. `cluster.d=blue` tags node
+ * d as blue, and makes it admit only members with that tag.
+ */
 function create(id: NodeId, settings: ReadonlyMap<string, string>): Serf {
   const name = settings.get(`name.${id}`) ?? id;
   const cluster = settings.get(`cluster.${id}`);
@@ -48,7 +51,7 @@ function create(id: NodeId, settings: ReadonlyMap<string, string>): Serf {
   }
   const admission: SerfConfig["admission"] =
     cluster === undefined ? { type: "any" } : { type: "tagged", tags };
-  // The loop above keeps the type of every field.
+  // The cast is safe because the loop above does not change the type of any field.
   const base = swim as unknown as ReturnType<typeof lan>;
   return new Serf(serfDefaults(base, { coordinates: false, tags, admission }));
 }

@@ -109,8 +109,8 @@ async function create(send: Send, path: string, more: object): Promise<object> {
 let files = 0;
 
 /**
- * Makes one call in the given role on a new protected file, and returns whether it was admitted. A client that may not
- * open the file tries the call with a handle that has no rights.
+ * Creates a file with an ACL, makes one call on it in the given role, and returns whether the call was allowed. If the
+ * role may not even open the file, the call uses a handle that has no rights.
  */
 async function admits(send: Send, name: string, role: Role): Promise<boolean> {
   const path = `/${SECRET}${files++}`;

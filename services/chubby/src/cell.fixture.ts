@@ -74,7 +74,7 @@ export async function startCell(t: TestContext, options: ServiceOptions = {}): P
 
 const clients = new WeakMap<TestContext, readonly Chubby[]>();
 
-/** Has a client closed before the test's cells stop. If it were closed afterwards, it would wait for a master. */
+/** Arranges for a client to be closed before the test's servers stop. Closed later, it would wait for a master. */
 export function closeFirst(t: TestContext, client: Chubby): void {
   clients.set(t, [...(clients.get(t) ?? []), client]);
 }

@@ -3,7 +3,10 @@
 import { reasonOf } from "@quorate/service/settings";
 
 const RETRY_MS = 1000;
-/** Retry interval once some node has answered. It is longer because the nodes still missing may have been removed. */
+/**
+ * Interval between attempts to join the remaining nodes, once one node has answered. It is longer than the first
+ * interval, because the nodes that are still missing may have been removed.
+ */
 const SLOW_RETRY_MS = 10_000;
 /** Number of attempts to join before a warning. */
 const PATIENCE = 10;
@@ -22,8 +25,8 @@ interface JoinOptions {
 }
 
 /**
- * Retries until at least one node has answered and the agent lists every other node. Otherwise nodes that start during
- * a partition would remain separate clusters.
+ * Joins this node's Serf agent to the other nodes' agents. It retries until one has answered and all of them are in the
+ * member list. Otherwise nodes that start during a partition would remain separate clusters.
  */
 export async function joinAll(agent: JoiningAgent, options: JoinOptions): Promise<void> {
   const missing = new Map(options.addresses);

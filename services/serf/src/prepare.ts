@@ -21,11 +21,15 @@ const PROTOCOL = {
   gossipIntervalMs: 100,
   leaveBroadcastMs: 200,
   leavePropagationMs: 30,
-  // Names are unique by configuration, so a node at a new address must not stop its agent.
+  // Node names are unique by configuration. An apparent name conflict only means that a node has moved to a new
+  // address, so it must not stop the agent.
   resolveConflicts: false,
   deadNodeReclaimMs: 1000,
 };
-/** An agent that has not left after this time is stopped; the others detect its failure. */
+/**
+ * How long a stopping node waits for its Serf agent to leave the cluster. After that it stops the agent anyway, and the
+ * other members see a failure.
+ */
 const LEAVE_MS = 1000;
 
 export function prepare(host: ServiceHost, settings: SerfSettings): PreparedService {
@@ -73,8 +77,8 @@ class NodeAgent {
         keyringFile,
         protocol: PROTOCOL,
       }),
-      // Serf's RPC protocol has no TLS, so the port listens only on loopback. It is not opened at all if it would
-      // bypass a gossip key or required client certificates.
+      // Serf's RPC protocol has no TLS, so the port listens only on loopback. It stays closed if the node uses a gossip
+      // key or requires client certificates, because it would bypass them.
       rpc:
         keyringFile !== undefined || host.clientCertificates === "required"
           ? undefined

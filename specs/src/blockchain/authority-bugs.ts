@@ -15,7 +15,10 @@ class PublishesBeforeDurable extends ProofOfAuthority {
   }
 }
 
-/** Planted bug: proposes a block while earlier blocks, such as its own after a restart, have not been executed yet. */
+/**
+ * Planted bug: proposes a block without waiting for earlier blocks to be executed. After a restart, those may include
+ * the node's own.
+ */
 class ProposesBeforeExecution extends ProofOfAuthority {
   protected override get isSettled(): boolean {
     return true;

@@ -45,6 +45,6 @@ export const proofOfAuthority: Subject<
     const planted = authorityBugs.find((each) => each.bug.name === bug);
     return { genesis, engine: planted?.make(config) ?? new ProofOfAuthority(config) };
   },
-  // A signer may sign only one of any ⌊N/2⌋+1 consecutive blocks, so that many signers must stay up.
+  // A signer may sign only one of any ⌊N/2⌋+1 consecutive blocks. The chain therefore needs ⌊N/2⌋+1 running signers.
   lost: ({ nodes = 1 }) => nodes - Math.floor(nodes / 2) - 1,
 });

@@ -43,7 +43,7 @@ export interface Change {
 }
 
 export class Execution {
-  /** All valid blocks from the last archived one on. */
+  /** The last archived block and all valid blocks after it, by hash. */
   private readonly executed: Map<Hash, Executed> = new Map();
   /** Final blocks by height. */
   readonly archive: Map<number, Executed> = new Map();
@@ -59,8 +59,8 @@ export class Execution {
   }
 
   /**
-   * Returns those of `transactions` that spend a coin twice, because the chain up to `parent` or an earlier transaction
-   * in the list has already spent it.
+   * Returns the double spends among `transactions`. A transaction is one if its coin was already spent, either in the
+   * chain up to `parent` or earlier in the list.
    */
   doubleSpends(parent: Hash, transactions: readonly string[]): readonly string[] {
     let spent: Set<string | undefined> | undefined;
@@ -95,7 +95,7 @@ export class Execution {
     return true;
   }
 
-  /** Sets the archived block from which the engine starts as the head. */
+  /** Sets the head to the archived block from which the engine has started. */
   begin({ hash, height }: BlockId): void {
     const archived = this.archive.get(height);
     invariant(archived !== undefined, "blockchain-H1: a run begins at an archived block");

@@ -14,7 +14,7 @@ type Proposal = Extract<Message, { readonly type: "proposal" }>["proposal"];
  * faulty validators cooperate.
  */
 class DividingValidator extends ProofOfStake {
-  /** The number of faulty nodes, which are the first ones. */
+  /** The number of faulty nodes. They are the nodes with the lowest numbers. */
   private readonly faulty: number;
 
   constructor(config: StakeSettings, faulty: number) {
@@ -46,7 +46,10 @@ class DividingValidator extends ProofOfStake {
     this.sendTo(ctx, block, { type: "votes", height, votes });
   }
 
-  /** Sends a message about a block to the correct nodes that get this block, and to all faulty ones. */
+  /**
+   * Sends a message about one of the two conflicting blocks. It goes to the half of the correct validators that should
+   * see this block, and to all faulty ones.
+   */
   private sendTo(ctx: Ctx, { timestamp }: Block, message: Message): void {
     for (const peer of this.peers) {
       const place = Number(peer.slice(1));

@@ -22,7 +22,9 @@ import {
 
 type Timer = GossipVocabulary["Timer"];
 
-/** The gossip process's messages and timers, wrapped so that the node can tell them from its others. */
+/**
+ * The gossip process's messages and timers, tagged so that the node can tell them from those of its consensus engine.
+ */
 export type Wrapped = VocabularyOf<{
   Message: { readonly type: "gossip"; readonly message: GossipVocabulary["Message"] };
   Timer: `gossip:${Timer}`;

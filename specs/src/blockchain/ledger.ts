@@ -37,7 +37,8 @@ type Note = EngineVocabulary["Note"];
 export type LedgerMessage =
   | EngineMessage
   /**
-   * Forwards a client's transaction to a peer. It is only used in networks without followers, which do not use gossip.
+   * Forwards a client's transaction to a peer. This is only used if all nodes produce blocks, because such a network
+   * runs no gossip layer.
    */
   | { readonly type: "transaction"; readonly transaction: string }
   | Wrapped["Message"];
@@ -74,8 +75,8 @@ const ARCHIVED_AT_ONCE = 4;
 export interface LedgerNodeSettings {
   readonly peers: readonly NodeId[];
   /**
-   * The nodes through which this node finds its gossip neighbours. It is only set in a network with followers (nodes
-   * that do not produce blocks).
+   * The seed nodes through which this node finds its gossip neighbours. They are only set if the network has followers
+   * (nodes that do not produce blocks).
    */
   readonly contacts?: readonly NodeId[];
   /** Whether the node announces blocks and transactions, but answers no request for them. */
@@ -264,8 +265,8 @@ export class Ledger<E extends Engine = Engine>
     for (const executed of this.execution.archiveUpTo(output.finalized)) {
       ctx.persist({ type: "archive", executed });
     }
-    // The engine persists its record after the archive records above. So if its record survives a crash, they do too
-    // (K14).
+    // The engine persists its `archived` record after the blocks that were written above. So if that record survives a
+    // crash, the blocks do too (K14).
     this.next.push({ type: "archived", height });
   }
 

@@ -28,7 +28,8 @@ export class SelfishMiner extends ProofOfWork {
     const { height } = message.block;
     const lead = this.head.height - height;
     if (lead === 0) this.raceHeight = height;
-    // With a lead of more than one block, it is enough to publish the oldest, which certainly stays in the chain.
+    // If this miner leads by more than one block, it only needs to publish its oldest withheld block, which is certain
+    // to stay in the chain.
     this.release(ctx, lead <= 1 ? this.head.height : height);
   }
 

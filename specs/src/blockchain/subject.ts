@@ -29,7 +29,7 @@ interface Made<E> extends Omit<LedgerNodeSettings, "peers"> {
   readonly genesis: ChainConfig["genesis"];
 }
 
-/** The parts of a blockchain's description for the simulator that differ between consensus engines. */
+/** What the simulator needs to know about one consensus engine, beyond what all blockchains share. */
 export interface ChainProtocol<E extends Engine> {
   readonly name: string;
   readonly summary: string;
@@ -138,7 +138,7 @@ function open<E extends Engine>(
   };
 }
 
-/** Returns whether `index` is selected when `count` of `total` indices are picked at even intervals. */
+/** Picks `count` of `total` indices at even intervals, and returns whether `index` is one of them. */
 function isAmong(index: number, count: number, total: number): boolean {
   return index >= 0 && (index * count) % total < count;
 }

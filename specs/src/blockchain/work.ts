@@ -63,6 +63,6 @@ export const proofOfWork: Subject<
     const engine = planted?.make(config) ?? new Miner(config);
     return { genesis, engine, speed: Math.ceil(SPEED / nodes.length) };
   },
-  // Only one miner may fail, because fewer miners find blocks less often until the target is adjusted.
+  // Tolerate at most one failed miner. With fewer miners, blocks come too slowly until the difficulty is adjusted.
   lost: ({ nodes = 1 }) => (nodes > 2 ? 1 : 0),
 });

@@ -15,7 +15,7 @@ export const MARKS: readonly Mark[] = [{ name: "proposed", text: "a node propose
 
 export const FINAL: Mark = { name: "final", text: "a block becomes final" };
 
-/** The coverage point for a reorganisation. It only applies to engines whose chains can compete. */
+/** A situation that some run should reach: a chain reorganisation. It only applies to engines whose chains can fork. */
 export const REORGANISED: Mark = { name: "reorganised", text: "the head moves to another branch" };
 
 /** Unix time at the start of each run, in seconds: the timestamp of the first block. */

@@ -35,8 +35,8 @@ export type ServerRequest =
 type Step = ServerRequest | { readonly type: "receive"; readonly sent: EventId };
 
 /**
- * An event, with the server's vector timestamp and data after it. The same value serves as the record, the note and the
- * message.
+ * An event, with the server's vector timestamp and data after it. The server persists, reports and sends this same
+ * value.
  */
 export type Event = EventId &
   Step & { readonly wallMs: number; readonly stamp: VersionVector; readonly copy: Copy };

@@ -37,8 +37,8 @@ export const MARKS: readonly Mark[] = [
 export const VALUES: readonly string[] = ["pizza", "sushi", "curry", "tacos", "salad", "ramen"];
 
 /**
- * Each event is compared with this many of the latest events. Older ones are not needed, because a causal chain from a
- * recent event passes only through later events.
+ * Each new event's timestamp is checked against this many of the latest events. Older events can be forgotten, because
+ * they cannot lie on a causal path between two newer ones.
  */
 const RECENT = 32;
 

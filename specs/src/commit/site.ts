@@ -66,7 +66,10 @@ export class Site implements Process<SiteVocabulary>, Embedding<SiteVocabulary, 
   private readonly votes: Votes;
   /** The resource manager's no and read-only votes. It must store these itself, because the protocol does not. */
   private readonly voted: Map<TxId, Vote> = new Map();
-  /** The participants of each requested transaction that is still waiting for its id, by request. */
+  /**
+   * The clients' requests for which the protocol has not issued a transaction id yet. Each maps to the transaction's
+   * participants.
+   */
   private readonly asked: Map<RequestId, readonly NodeId[]> = new Map();
   /**
    * Requests for the embedded protocol. They wait until its current step has ended, because steps must not overlap

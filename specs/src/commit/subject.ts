@@ -11,7 +11,7 @@ import type { Planted } from "../log/planted.ts";
 import { Site, siteFormat, type SiteVocabulary, type Votes } from "./site.ts";
 import { CommitWorkload, MARKS } from "./workload.ts";
 
-/** The parts of a commit protocol's description for the simulator that differ between protocols. */
+/** What the simulator needs to know about one commit protocol, beyond what all of them share. */
 export interface CommitProtocol<C> {
   readonly name: string;
   readonly summary: string;

@@ -31,7 +31,10 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
   private step = 0;
   private current: Delays | undefined;
   private isAwaited = false;
-  /** The note with which the protocol reported the operation's beginning, if it uses one. */
+  /**
+   * The diagnostic event (note) that marked the operation's beginning. It is only set for operations that do not begin
+   * with a request.
+   */
   private first: V["Note"] | undefined;
 
   constructor(contender: Contender<V, P>) {

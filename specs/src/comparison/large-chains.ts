@@ -22,11 +22,11 @@ interface Spread {
   /** Messages that spread transactions, per node and transaction. */
   readonly transactionMessages: number;
   /**
-   * For each block and node, the time from the block's first appearance anywhere until that node had it, in ascending
-   * order. It is `Infinity` if the node never got the block.
+   * How long each block took to reach each node, counted from its first appearance anywhere, in ascending order. The
+   * time is `Infinity` if the node never got the block.
    */
   readonly delaysMs: readonly number[];
-  /** The fraction of the followers' transactions that came back to them in a block. */
+  /** The fraction of the transactions sent by followers that their senders later saw in a block. */
   readonly included: number;
 }
 

@@ -40,8 +40,8 @@ for (const [geography, nodes] of [
   const trips = all.map((node) => 2 * way(0, node));
   const majority = awaiting((nodes >> 1) + 1, trips);
   const [far, write] = [way(0, AWAY), geography.writeMs];
-  // If the writes of several roles queue on one disk, the formula counts only messages, so those tests use instant
-  // writes.
+  // The formulas do not model writes that queue behind each other on one disk. So protocols in which a node writes for
+  // several roles are tested with instant writes.
   const withoutWrites = { ...geography, writeMs: 0 };
   const where = `${nodes} nodes, up to ${2 * far} ms from the leader`;
   const of = (name: string, read?: string) => measure(name, nodes, geography, read);
@@ -49,8 +49,8 @@ for (const [geography, nodes] of [
   test(`a log writes in a round trip to a majority and one write: ${where}`, () => {
     const commit = majority + write;
     assert.deepEqual(of("Zab"), [commit, far + commit + far, commit + far]);
-    // Raft and Multi-Paxos send a follower the commit index after that follower's own acknowledgement, unless a
-    // heartbeat is due earlier.
+    // Raft and Multi-Paxos tell a follower the commit index only once that follower has acknowledged the entry, or with
+    // an earlier heartbeat.
     const acknowledged = Math.max(commit, 2 * far + write);
     const isInTime = (sentMs: number) => sentMs >= commit && sentMs <= acknowledged;
     for (const name of ["Raft", "Multi-Paxos"]) {
@@ -98,7 +98,8 @@ for (const [geography, nodes] of [
 
   test(`gossip and CRDTs answer without the network: ${where}`, () => {
     assert.deepEqual(of("CRDT"), [write, write, write + far + write]);
-    // Plumtree's path may lead through every node. The rounds of SWIM are those of push gossip with a fan-out of 3.
+    // Upper bounds on the time to reach all nodes. In Plumtree, the path may lead through every node. SWIM needs as
+    // many rounds as push gossip with a fan-out of 3.
     const longest = Math.max(...geography.roundTripMs.flat()) / 2;
     const rounds = Math.ceil(Math.log(nodes) / Math.log(4) + Math.log(nodes) / 3);
     const bounds = { Plumtree: others.length * longest, SWIM: rounds * (GOSSIP_MS + longest) };

@@ -13,24 +13,25 @@ export interface Latency {
   /** Time until the response, for a client in the region that is farthest from the leader. */
   readonly awayMs: number;
   /**
-   * Time until the nearby client's operation has reached all members, or `undefined` if the members do not report that.
+   * Time until an operation from the leader's region has reached all members. It is `undefined` if the protocol does
+   * not report arrivals.
    */
   readonly everywhereMs: number | undefined;
 }
 
 /**
- * Number of timed operations per client. It is even, so that a client has released its lock before the other client
- * begins.
+ * Number of timed operations per client. For a lock, they alternate between acquire and release, so the number is even
+ * and leaves the lock free for the other client.
  */
 const SAMPLES = 6;
 /**
- * The pause between two operations. It is not a multiple of any protocol's interval, so that operations begin at
- * different points of the interval.
+ * The pause between two timed operations. It is not a multiple of any protocol's timer period, so that operations begin
+ * at different phases of those timers.
  */
 const PAUSE_MS = 430;
 /**
- * How long to wait for an operation to reach a node. A block that has not arrived by then has lost against another
- * block.
+ * How long to wait for an operation to reach a node. In a blockchain, a block that has not arrived by then has lost to
+ * a competing block.
  */
 const ARRIVAL_MS = 3_000;
 
@@ -70,7 +71,10 @@ class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<
   private readonly contender: Contender<V, P>;
   private readonly regions: Regions;
   private readonly trial: Trial<V, P>;
-  /** The operation that is being timed, with the note that began it and the time that it took to reach each node. */
+  /**
+   * The operation that is being timed. `note` is the diagnostic event that began it, and `arrivalMs` has the time that
+   * it took to reach each node.
+   */
   private current:
     | { origin: NodeId; at: number; note?: V["Note"]; arrivalMs: Map<NodeId, number> }
     | undefined;
@@ -81,7 +85,7 @@ class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<
     this.regions = new Regions(geography, nodes);
     this.trial = new Trial(contender, nodes, this.regions, this);
     const { members, leader } = this.trial;
-    // Any node may have won the election, so the regions are assigned again around it.
+    // Any node may have won the election, so reassign the regions to put the leader in the first.
     this.regions.leader = members.indexOf(leader!);
     const away = members.find((_, i) => this.regions.regionOf(i) === AWAY)!;
     this.places = contender.clients ?? [leader!, away];
@@ -103,7 +107,10 @@ class Stopwatch<V extends Vocabulary, P extends Process<V>> implements Observer<
     return { responseMs, everywhereMs: this.arrivalMs(others) };
   }
 
-  /** Times the next block that is proposed in the first region, until it is in the chain of a client's node. */
+  /**
+   * Waits for the next block that is proposed in the first region, and measures how long it takes to enter the chains
+   * of the clients' nodes.
+   */
   nextProposal(): Run {
     this.trial.simulation.runFor(PAUSE_MS);
     this.awaitsProposal = true;

@@ -18,7 +18,10 @@ import { encode, type NodeId } from "@quorate/kernel";
 
 import { type Measured, measured } from "./measured.ts";
 
-/** In large clusters election timeouts are spread over more time, so that one node becomes a candidate first. */
+/**
+ * Election timeouts are spread over this much time per node, so that even in a large cluster one node becomes a
+ * candidate first.
+ */
 const ELECTION_MS_PER_NODE = 50;
 
 export const LOGS: readonly Measured[] = [

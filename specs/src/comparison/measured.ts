@@ -45,7 +45,7 @@ interface Timed {
 export interface Measured extends About, Timed {
   readonly cost: (nodes: number) => Cost;
   readonly reads: readonly Timed[];
-  /** Number of members that may crash for good, the leader first, while the others still serve. */
+  /** Returns how many members may crash permanently while the others still serve. The leader is crashed first. */
   readonly toleratedCrashes: (nodes: number) => number;
   /**
    * The failover time: the median time from a leader's crash during an operation until the other nodes serve again. It
@@ -54,7 +54,7 @@ export interface Measured extends About, Timed {
   readonly interruptionMs: (nodes: number) => number;
 }
 
-/** The cluster size for all metrics that do not state another. */
+/** The number of nodes at which a metric is measured, unless it specifies its own. */
 export const NODES = 5;
 /** Number of runs over which the failover time is measured, because it depends on random timeouts. */
 export const SEEDS = 21;
@@ -129,8 +129,8 @@ function toleratedCrashes<V extends Vocabulary, P extends Process<V>>(
     const { leader, members } = trial;
     const others = members.filter((member) => member !== leader);
     for (const member of [leader!, ...others].slice(0, crashes)) trial.simulation.crash(member);
-    // Require as many successful operations as there are members, because a blockchain's signer can add one block
-    // without the others, but not that many.
+    // The cluster counts as available only if as many operations succeed as it has members. One would not be enough,
+    // because a blockchain's signer can add a single block without the others.
     if (!members.every(() => trial.serve())) return crashes - 1;
   }
   return nodes - 1;
@@ -143,8 +143,8 @@ function interruptionMs<V extends Vocabulary, P extends Process<V>>(
 ): number {
   const { cost, trial } = costOf(contender, nodes, seed);
   const { simulation, members, leader } = trial;
-  // Crash the leader just before it receives the last message that it needs. If the clients are on other nodes, the
-  // operation has one more message, the response.
+  // Crash the leader just before it receives the last message that it needs. If the clients are on separate nodes, the
+  // response to them is one more message delay, which is subtracted too.
   const left = contender.clients === undefined ? 1 : 2;
   trial.request({});
   simulation.runFor(Math.max(0, cost.delays.messages + cost.delays.writes - left));

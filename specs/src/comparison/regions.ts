@@ -7,8 +7,8 @@ import { LocalNetwork } from "./trial.ts";
 
 export interface Geography {
   /**
-   * The round-trip time between each pair of regions, and within each. The values are even, because a message takes
-   * half of one.
+   * The round-trip times between regions, and within each region. They are even numbers, so that one-way latencies are
+   * whole milliseconds.
    */
   readonly roundTripMs: readonly (readonly number[])[];
   readonly writeMs: number;

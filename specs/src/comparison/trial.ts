@@ -25,13 +25,13 @@ export interface Contender<V extends Vocabulary, P extends Process<V>> {
   request(number: number, to: NodeId, members: readonly NodeId[]): V["Request"];
   succeeded(response: V["Response"]): boolean;
   /**
-   * Returns whether a note marks the beginning of the operation. Define it if the operation does not begin with a
-   * request.
+   * Returns whether a diagnostic event (note) marks the beginning of the operation. Define this if the operation does
+   * not begin with a request.
    */
   begins?(note: V["Note"]): boolean;
   /**
-   * Returns whether an output shows that the operation has reached the node that produced it. `first` is the note with
-   * which the operation began.
+   * Returns whether a node's output shows that the operation has reached that node. `first` is the diagnostic event
+   * (note) with which the operation began.
    */
   arrives?(this: void, output: V["Output"], first: V["Note"] | undefined): boolean;
   /** Whether the operation ends when it has reached the last node, instead of with its response. */
@@ -53,8 +53,8 @@ const RETRY_MS = 20;
 const GIVE_UP_MS = 60_000;
 
 /**
- * A network in which every message takes a millisecond. As in production, a node handles all input of one moment before
- * it sends.
+ * A network in which every message takes a millisecond. As in production, a node handles all input that is due at the
+ * same time before it sends anything.
  */
 export class LocalNetwork extends SeededChoices {
   constructor(seed: number, writeMs: number = 1) {

@@ -21,8 +21,8 @@ const BUGS: readonly Planted<readonly [NodeId, readonly NodeId[]], TextReplica>[
   planted(
     "sends-before-durable",
     "no replica uses its client id after a crash that lost changes which it had sent (document-D1)",
-    // The bug may also show as `stops`, because a document throws if it receives ids of its own that it has not used
-    // yet.
+    // The bug may also show as a crash (`stops`). A restarted document throws if a peer sends it characters under its
+    // own ids that it does not remember creating.
     ["document-I1", "stops"],
     ["crash-unsynced"],
     (place) => new SendsBeforeDurable(...place),

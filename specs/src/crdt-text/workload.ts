@@ -22,7 +22,9 @@ export const MARKS: readonly Mark[] = [
 ];
 
 const WORDS = ["red ", "fox ", "sky ", "old ", "tea ", "map "];
-/** A random edit begins after one of an author's first few characters, this many, so that edits often conflict. */
+/**
+ * Random edits are placed among the first `PLACES` characters that an author has typed, so that they often conflict.
+ */
 const PLACES = 12;
 
 export class TextWorkload implements Workload<TextVocabulary, TextReplica> {

@@ -35,7 +35,9 @@ export const MARKS: readonly Mark[] = [
 ];
 
 const ITEMS = ["bread", "milk", "tea"];
-/** Number of versions whose values are remembered. It is more than the replicas have at any one time. */
+/**
+ * The checker remembers the values of this many version vectors. That is more than the replicas have at any one time.
+ */
 const VERSIONS = 1_000;
 
 /** A record that is not durable yet, with the version that its replica had after it. */
@@ -70,8 +72,8 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
   }
 
   /**
-   * Forgets the known values if a crash has lost changes. Those changes were never sent, so the node may use their
-   * versions again.
+   * If a crash has lost changes, forgets which value belongs to each version. The lost changes were never sent, so the
+   * node may reuse their versions for other values.
    */
   stopped(node: NodeId, _kept: number, lost: number): void {
     this.unsynced.delete(node);

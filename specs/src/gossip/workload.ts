@@ -33,8 +33,8 @@ export const MARKS: readonly Mark[] = [
 ];
 
 /**
- * Number of delivered events that are remembered per node to detect duplicates. It is more than a node keeps itself,
- * and a node rejects older events.
+ * To detect duplicates, the checker remembers this many delivered events per node. That is enough, because a node
+ * remembers fewer and rejects all older events.
  */
 const EVENTS_MAX = 4096;
 

@@ -1,6 +1,6 @@
 /**
- * Checks that what clients with valid leases rely on matches the true state of the cell (the lock service's cluster).
- * The most advanced replica supplies that state.
+ * Checks the clients of the lock service. While a client's lease is valid, its view of its session, lock and cache must
+ * match the true state. The replica that has executed the most commands supplies that state.
  */
 
 import type { Broken, NodeId } from "@quorate/kernel";
@@ -11,7 +11,7 @@ import type { ClientNode } from "./client-node.ts";
 export const LOCK = "/lock";
 export const FILES: readonly string[] = ["/a", "/b", "/ephemeral"];
 
-/** The part of the newest state on which clients rely. */
+/** The part of the lock service's latest state that clients rely on. */
 interface CellState {
   readonly revision: number;
   readonly sessions: ReadonlySet<string>;

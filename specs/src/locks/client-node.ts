@@ -27,7 +27,10 @@ interface Sent {
 interface Task {
   readonly id: RequestId;
   readonly operation: Operation;
-  /** For a read, the number that the cache gave it. The client passes it back when it caches the answer. */
+  /**
+   * For a read, the number under which the client's cache has registered it. The cache needs that number when it stores
+   * the answer.
+   */
   readonly read: number;
   readonly begunAt: number;
 }
@@ -144,7 +147,7 @@ export class ClientNode implements Process<CellVocabulary> {
   /** Detects a change of the session's state and reports it as a note. On expiry, it drops the lock and the handles. */
   private observe(ctx: Ctx): void {
     const state = this.session?.state(ctx.now) ?? "expired";
-    // A session may have expired before the client learned of it.
+    // The client may learn of a new session so late that it has already expired.
     if (state === "expired") this.session = undefined;
     if (state === this.state) return;
     const wasJeopardy = this.state === "jeopardy";
@@ -271,8 +274,8 @@ export class ClientNode implements Process<CellVocabulary> {
   }
 
   /**
-   * Switches to the next server, because the one that got `sent` does not answer or is not the master. It does nothing
-   * if another call has already switched.
+   * Switches to the next server, because the server that received the call `sent` does not answer or is not the master.
+   * Does nothing if the client has already moved on from that server.
    */
   private useNextServer(sent: Sent | undefined): void {
     if (sent?.server === this.server) this.server++;

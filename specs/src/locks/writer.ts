@@ -16,7 +16,7 @@ type Ctx = Context<CellVocabulary>;
 const WORK_MS = 700;
 
 export class Writer extends ClientNode {
-  /** The sequencer (fencing token) that the write at the end of the current work will carry. */
+  /** The fencing token (sequencer) for the write that this client will send when its current work is done. */
   private sequencer: string | undefined;
 
   override onRequest(ctx: Ctx, id: RequestId, operation: Operation): void {

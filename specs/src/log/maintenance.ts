@@ -75,8 +75,8 @@ export class LogMaintenance<W extends LogVocabulary, P extends OrderedLog<W>> {
   }
 
   /**
-   * Reports timed-out transfers as failed. Their snapshot was lost in a crash or is outdated, and the node requests
-   * another if it still needs one.
+   * Reports snapshot transfers that have timed out as failed. Such a snapshot was lost in a crash or is outdated. The
+   * node that asked for it asks again if necessary.
    */
   private expireTransfers(): void {
     for (const [to, { by, until }] of this.transfers) {

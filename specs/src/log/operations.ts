@@ -13,11 +13,14 @@ import { Recorder, type Token } from "@quorate/lab/judge";
 
 import type { BoundedHistory } from "../bounded-history.ts";
 
-/** The part of a run's view that this file needs. It does not depend on the protocol's types. */
+/** The parts of `RunView` that this file needs. They do not depend on the protocol's types. */
 type OperationsView = Pick<RunView, "now" | "mark" | "wantsHistory">;
 
 const KEYS = 4;
-/** Number of rejected proposals that are remembered. It is more than a log can hold at once. */
+/**
+ * The checker remembers this many rejected proposals, to verify that none is committed later. That is more than a log
+ * can hold at once.
+ */
 const REFUSED = 1 << 15;
 
 type Kind = "write" | "read" | "leaseRead" | "transfer" | "replace";

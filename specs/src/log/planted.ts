@@ -39,8 +39,8 @@ export function acceptsOldCopies(...breaks: readonly string[]): Bug {
 }
 
 /**
- * Creates one planted bug for each rule that the messages of correct nodes obey (kernel K20). With the bug, a node
- * stops when it receives a message that violates the rule, instead of rejecting the message.
+ * Correct nodes' messages obey certain rules, and a receiver must reject a message that breaks one (kernel K20). This
+ * creates one planted bug per rule, with which the receiver crashes instead.
  */
 export function stopping<C, V extends Vocabulary, P extends Process<V>>(
   rules: readonly string[],

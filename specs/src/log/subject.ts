@@ -42,7 +42,10 @@ export interface LogSpec<W extends LogVocabulary, P, C extends LeaderSettings> {
   readonly bugs: readonly Planted<C, P>[];
   /** The ids of the rules that correct nodes' messages obey. A node must reject a message that violates one. */
   readonly messageRules: readonly string[];
-  /** The invariants of which one breaks if nodes accept a peer whose disk was rolled back to an older copy. */
+  /**
+   * The invariants that the planted bug `accepts-old-copies` may break. With that bug, nodes accept a peer whose disk
+   * was rolled back to an older copy.
+   */
   readonly oldCopyBreaks: readonly string[];
   readonly format: Format<W, P & OrderedLog<W>>;
   readonly engine: Pick<Engine<W>, "messages" | "placeholderOf">;
@@ -65,7 +68,7 @@ export interface LogSpec<W extends LogVocabulary, P, C extends LeaderSettings> {
   /** Size of the largest quorum; default: a majority. */
   largestQuorum?(this: void, config: C): number | undefined;
   create(this: void, config: C): P;
-  /** Returns the name of the coverage point (mark) that a note reaches, if any. */
+  /** Maps a diagnostic event (note) to the name of a coverage point, if it reaches one. */
   markOf(this: void, note: W["Note"]): string | undefined;
 }
 

@@ -25,7 +25,8 @@ export interface Trials {
   /** For each rare planted bug, a seed that finds it early; see {@link testPlantedBugs}. */
   readonly examSeeds?: { readonly [bug: string]: number };
   /**
-   * The planted bugs whose long failing runs must shrink, each with a seed that finds it; see {@link testShrinking}.
+   * The planted bugs on which to test that long failing runs can be shrunk. Each has a seed that finds it. See {@link
+   * testShrinking}.
    */
   readonly longSeeds?: { readonly [bug: string]: number };
 }
@@ -79,7 +80,7 @@ function testRepair(name: string, subject: Subject): void {
   });
 }
 
-/** Tests a scenario that is built around one kind of action, which most of its runs must reach. */
+/** Tests a scenario that exists to inject one kind of action. Most of its runs must actually perform that action. */
 function testAction(
   title: string,
   subject: Subject,

@@ -24,8 +24,8 @@ import { Operations } from "./operations.ts";
 import { LogMaintenance } from "./maintenance.ts";
 
 /**
- * Extra committed entries that are remembered to check responses. It is more than can be committed while a client waits
- * for a response.
+ * The checker keeps this many extra committed entries, so that it can verify late responses. Fewer entries than this
+ * can be committed while a client waits.
  */
 const ANSWERED_ENTRIES = 4_096;
 
@@ -35,7 +35,7 @@ export interface LogWorkloadOptions<W extends LogVocabulary> {
   readonly keepEntries: number;
   /** The voters to which clients try to reconfigure the cluster; see {@link Operations}. */
   readonly successors?: readonly NodeId[] | undefined;
-  /** Returns the name of the coverage point (mark) that one of the engine's notes reaches, if any. */
+  /** Maps one of the engine's diagnostic events (notes) to the name of a coverage point, if it reaches one. */
   markOf(note: W["Note"]): string | undefined;
 }
 
@@ -49,7 +49,7 @@ export class LogWorkload<
   private readonly committed: BoundedHistory<Entry>;
   private readonly maintenance: LogMaintenance<W, P>;
   private readonly operations: Operations;
-  /** Current leaders, the one of the latest term first. */
+  /** The nodes that currently act as leaders, sorted by descending term. */
   private leading: NodeId[] = [];
   private wasElected = false;
 
@@ -98,7 +98,7 @@ export class LogWorkload<
     return log.commitIndex > this.committed.last ? this.advanced(log) : undefined;
   }
 
-  /** Records the entries that this node is the first to report as committed. */
+  /** Records the entries that this node has committed and that no other node had committed before. */
   private advanced({ term, commitIndex, log }: P): Broken | undefined {
     while (this.committed.last < commitIndex) {
       const entry = log.at(this.committed.last + 1);

@@ -38,7 +38,7 @@ test("1,000 members count exactly through crashes, a partition and pruning", () 
   assert.equal(simulation.process(nodes[0]!)!.replica.store.count(VISITS), 55);
   simulation.heal();
 
-  // There have been 45 actors, and the 10 that crashed must be pruned.
+  // There have been 45 actors (one for each start of a member). The 10 that crashed must be pruned, which leaves 35.
   crowd.runUntil("all have pruned", ({ replica }) => replica.actors.length === 35);
   crowd.runUntil("all know each other", ({ members }) => members.size === SIZE - 5);
   for (const { replica } of crowd.members) {

@@ -6,7 +6,10 @@
 import type { Actor, Dot } from "@quorate/clocks";
 import { type Generation, isPruned, type MeshRequest, type Replica, typeOf } from "@quorate/mesh";
 
-/** For each actor, how many of its changes a replica has applied. Pruned actors are included. */
+/**
+ * How many changes a replica has applied from each actor (one start of a member). Actors that have been pruned are
+ * included.
+ */
 export type History = ReadonlyMap<Actor, number>;
 
 interface Written {
@@ -30,7 +33,10 @@ const PLACES = 40;
 export class MeshModel {
   private readonly places: Map<string, KeyHistory> = new Map();
   private readonly unchecked: Set<string> = new Set();
-  /** For each generation (a round of pruning), by id, how many changes of each pruned actor it keeps. */
+  /**
+   * The mesh prunes ended actors in rounds, called generations. For each generation's id, this holds how many changes
+   * of each pruned actor were kept.
+   */
   private readonly generations: Map<number, History> = new Map([[0, new Map()]]);
 
   onPrune({ id, parent, pruned }: Generation): void {

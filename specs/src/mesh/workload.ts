@@ -43,11 +43,14 @@ export const MARKS: readonly Mark[] = [
 ];
 
 const KEYS = ["a", "b", "c", "d"];
-/** The collections get new names every 2^12 = 4,096 operations, because the model keeps all writes to a name. */
+/**
+ * The workload switches to new collection names every 2^12 = 4,096 operations. The reference model keeps all writes to
+ * a name, and would otherwise grow without bound.
+ */
 const NAME_BITS = 12;
 /** A replica's values are checked after this many changes, and whenever it merges another replica's state or prunes. */
 const CHECK_EVERY = 16;
-/** Number of times that the replicas' lag is sampled within the maximum allowed lag. */
+/** How often the workload checks for lagging replicas: this many times within the longest lag that is allowed. */
 const SAMPLES = 8;
 
 /** What the workload has observed of one node. */
@@ -55,7 +58,10 @@ interface Observed {
   history: History;
   digest: number;
   changes: number;
-  /** Whether the current step has merged a state or changed the generation, so that the values must be checked. */
+  /**
+   * Whether the replica's values must be checked after this step, because it has merged another replica's state or has
+   * pruned.
+   */
   isCheckDue: boolean;
   hasReportedPruning: boolean;
   /** Position of the last record that the current step has persisted. */
@@ -71,21 +77,21 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
   private readonly model: MeshModel = new MeshModel();
   private readonly nodes: Map<NodeId, Observed> = new Map();
   private readonly lagMs: number;
-  /** The changes that existed anywhere in the mesh at each of the latest samples, the oldest first. */
+  /** Recent samples, the oldest first. Each holds all changes that existed anywhere in the mesh at that time. */
   private readonly samples: History[] = [];
   private hasLagged = false;
   private broken: Broken | undefined;
   /**
-   * For each pending request to replicate, the node's last write before the request, and how many replicas must confirm
-   * it.
+   * The pending requests that wait for replication. Each has the node's last write before the request, and the number
+   * of replicas that must confirm that write.
    */
   private readonly waits: Map<
     number,
     { node: NodeId; actor: Actor; counter: number; replicas: number }
   > = new Map();
   /**
-   * The goal for convergence, set when the faults have stopped: all changes until then, and the actors that were no
-   * longer running.
+   * What the replicas must converge to, set when the faults stop. They must have all changes in `history`, and must
+   * have pruned the `ended` actors, which were no longer running.
    */
   private target: { readonly history: History; readonly ended: readonly Actor[] } | undefined;
 
@@ -99,7 +105,8 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     const before = this.nodes.get(node);
     const history = this.model.historyOf(replica);
     const actor = before && lacks(history, before.durable);
-    // A missing change is no violation once a replica has lagged, because a later record may then have discarded it.
+    // Do not report a lost change if any replica has lagged too far in this run. The mesh may then have discarded the
+    // change legitimately.
     if (actor !== undefined && !this.hasLagged)
       this.report("mesh-I5", `${node} lost changes of ${actor}`);
     this.nodes.set(node, {

@@ -37,7 +37,7 @@ for (const row of LOCK_MODELS) {
   });
 }
 
-/** Planted bug: treats each `open` as if its client did not count its retries. */
+/** Planted bug: ignores the retry number in `open` calls, so that it cannot recognise a delayed duplicate. */
 class WithoutRetries extends Cell {
   override apply(command: Uint8Array): CellResult {
     const { epoch, op } = decode(commandCodec, command);

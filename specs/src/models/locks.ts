@@ -122,8 +122,8 @@ class IdealServers implements Process<CellVocabulary> {
   private eventsOf(ctx: Ctx, member: Member): readonly (() => void)[] {
     const events: (() => void)[] = [];
     const isFormer = member.isLeader && member !== this.newest;
-    // Skip ticks for a former leader that is no longer the master, because all it could do is ask to be the master
-    // again.
+    // Skip the clock ticks of a deposed leader that has already stopped acting as master. It would only ask to be the
+    // master again.
     if (!isFormer || member.server.master !== undefined) {
       events.push(() => this.run(ctx, member, (step) => member.server.onTick(step)));
     }
@@ -252,8 +252,8 @@ export function lockModel(
 }
 
 /**
- * Returns the steps that precede the search: a server becomes the master, and each client gets a session and performs
- * its `before` operations.
+ * Returns the steps to perform before the search begins. In them a server becomes the master, and each client gets a
+ * session and performs its `before` operations.
  */
 export function preparedBy(
   model: LockModel,

@@ -45,8 +45,8 @@ class NeedsNoQuorum extends Zab {
 }
 
 /**
- * Planted bug: commits entries that a quorum of the new members holds while the old quorum is still needed (breaks
- * zab-B22).
+ * Planted bug: during a membership change, commits an entry once a quorum of the new members has it, without waiting
+ * for the old members (breaks zab-B22).
  */
 class CommitsWithNewVotersOnly extends Zab {
   protected override advanceCommitIndex(ctx: Context<ZabVocabulary>): void {

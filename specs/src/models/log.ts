@@ -16,9 +16,9 @@ import { type Action, type Ask, type Model, Path, type View } from "@quorate/lab
 
 export interface LogParameters {
   readonly nodes: number;
-  /** How many nodes are voters at the start, counted from the first. The others are learners. Default: all. */
+  /** The first `voters` nodes start as voters, and the others as learners. Default: all are voters. */
   readonly voters?: number;
-  /** How many nodes may lead, counted from the first. The others have priority 0. Default: all. */
+  /** Only the first `candidates` nodes may lead. The others have priority 0. Default: all may lead. */
   readonly candidates?: number;
   /** Maximum number of election timeouts on all nodes together. */
   readonly elections: number;
@@ -29,9 +29,12 @@ export interface LogParameters {
   /** Maximum number of timeouts of the engine's own timers, by name. */
   readonly timers?: Readonly<Record<string, number>>;
   readonly proposals: number;
-  /** Number of learners that a membership change promotes. Each leader is asked for that change before any command. */
+  /**
+   * Number of learners that a membership change promotes to voters. Each leader receives the request for this change
+   * before any other proposal.
+   */
   readonly joins?: number;
-  /** Number of initial voters that this membership change also removes, starting with the last. */
+  /** Number of initial voters that the model's membership change removes, starting with the last. */
   readonly leaves?: number;
   /** The nodes that receive proposals while they lead. Default: all. */
   readonly proposers?: readonly NodeId[];
@@ -58,8 +61,8 @@ export interface LogEngine<L extends LogVocabulary, P extends OrderedLog<L>, C> 
   settings(initial: InitialMembers, appendBytes: number | undefined): C;
   make(settings: C): P;
   /**
-   * Reads the highest term that a process has heard of, and names it (`term`, `ballot`, `epoch`). Define it if that
-   * term can exceed the process's own.
+   * Define this if a process can know of a higher term than its own. `of` returns the highest term that it knows, and
+   * `name` is the engine's word for a term (`term`, `ballot` or `epoch`).
    */
   readonly reached?: { readonly name: string; of(log: P): number };
   /** Types of the messages that only an elected leader sends. */
@@ -174,7 +177,7 @@ function asksOf<L extends LogVocabulary, P extends OrderedLog<L>>(
 
 type LogView = Pick<View<never, OrderedLog<LogVocabulary>, unknown>, "nodes">;
 
-/** States that the search must reach: otherwise the model checks less than intended. */
+/** Returns conditions that some state of the search must satisfy. If none does, the model checks less than intended. */
 function sometimesOf(
   changes: readonly MembershipChange[],
 ): Record<string, (view: LogView) => boolean> {

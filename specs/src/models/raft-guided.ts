@@ -80,7 +80,10 @@ export function searchGuided(
   return check(made, { ...options, from: from(made) });
 }
 
-/** Each message carries one entry, so a server can receive only a part of the leader's log. */
+/**
+ * Builds a model in which each message carries only one entry, so that a server can receive just a part of the leader's
+ * log.
+ */
 function oneEntryAtATime(parameters: LogParameters, create: CreateRaft | undefined): RaftModel {
   return raftModel({ ...parameters, appendBytes: 1 }, create);
 }

@@ -19,8 +19,8 @@ const RAFT: LogEngine<RaftVocabulary, Raft, RaftConfig> = {
   format: raftFormat(),
   settings(initial, appendBytes) {
     const config = raftDefaults(initial);
-    // Tie-breaking is turned off, which loses no runs: a pre-vote that it would abandon is like one whose answers are
-    // lost.
+    // Turn off the breaking of ties between candidates. The model loses no runs by that, because abandoning a pre-vote
+    // has the same effect as losing its answers.
     return { ...config, appendBytes: appendBytes ?? config.appendBytes, breaksTies: false };
   },
   make: (config) => new Raft(config),

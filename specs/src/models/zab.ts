@@ -28,7 +28,8 @@ const ZAB: LogEngine<ZabVocabulary, Zab, ZabConfig> = {
   },
   make: (config) => new Zab(config),
   reached: { name: "accepted epoch", of: ({ log }) => log.acceptedEpoch },
-  // The messages of synchronisation are not listed, because a leader needs them to become established.
+  // This list leaves out the messages of Zab's synchronisation phase, because a leader needs them to become
+  // established.
   leaders: ["propose", "inform", "commit", "upToDate", "ping"],
   markOf: ({ type }) => type,
   marks: ["looking", "elected"],
@@ -51,8 +52,8 @@ export function establishedLeader(model: ZabModel): readonly Action<ZabVocabular
 }
 
 /**
- * Returns the steps of {@link establishedLeader}, after which another node is elected but has not begun discovery. Of
- * the followers, only that node has persisted an entry of the first leader.
+ * Returns the steps to a state with two rival leaders. First a leader is established, and only one of its followers
+ * persists its entry. That follower is then elected, but has not begun discovery yet.
  * @throws RangeError for fewer than three nodes, or if no command can be proposed.
  */
 export function electedRival(model: ZabModel): readonly Action<ZabVocabulary>[] {

@@ -254,7 +254,7 @@ class PromisesBesideLeader extends MultiPaxos {
   }
 }
 
-/** The invariants of which any may be the first to break when nodes disagree. */
+/** When nodes disagree about the log, any of these invariants may be the first to break. */
 const DISAGREEMENT = [
   "paxos-J1",
   "paxos-J5",

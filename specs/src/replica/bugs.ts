@@ -18,7 +18,10 @@ export interface ReplicaMutant {
   readonly release?: number;
 }
 
-/** Planted bug: uses the same epoch after every start, so that batches of different starts have the same numbers. */
+/**
+ * Planted bug: does not count its restarts (epochs). Batches from before and after a restart therefore get the same
+ * numbers.
+ */
 class RepeatsItsEpoch extends Replica<RaftVocabulary, number> {
   override recover(record: JournalVocabulary["Record"]): void {
     if (record.type !== "boot") super.recover(record);
@@ -32,9 +35,7 @@ class ReadsAtOnce extends Replica<RaftVocabulary, number> {
   }
 }
 
-/**
- * Planted bug: accepts responses to reads from before its last restart, which belong to an earlier epoch (etcd #20418).
- */
+/** Planted bug: accepts responses to reads that it sent before its last restart (etcd #20418). */
 class AcceptsOldResponses extends Replica<RaftVocabulary, number> {
   override onMessage(ctx: Ctx, from: NodeId, message: JournalVocabulary["Message"]): void {
     const { epoch } = this;

@@ -12,9 +12,9 @@ const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 40);
 testInvariants(subject, 40);
 
 /**
- * Regression runs, in which a lagging replica used to never catch up. Either a checkpoint that a client requested
- * replaced the stored chunks of a snapshot, or lost chunks were resent too slowly for a link that drops most of a
- * burst.
+ * Regression runs in which a lagging replica never caught up. There were two causes:
+ * - A checkpoint that a client requested replaced the stored chunks of a snapshot.
+ * - Lost chunks were resent too slowly for a link that drops most of a burst.
  */
 const ONCE_STUCK = [
   "replica@1,nodes=5,checkpointBytes=200,batchBytes=40,sessions=2,leaseReads=1,seed=186,scenario=swarm",

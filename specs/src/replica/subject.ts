@@ -94,7 +94,7 @@ const COMMANDS_PER_PIECE = 20;
 /** The replica's retry interval. It is short, so that some snapshot transfers time out while a node is down. */
 const RETRY_MS = 100;
 
-/** Maximum bytes in one batch of the earlier release. */
+/** Maximum bytes in one batch for the older software release, which nodes run before a simulated upgrade. */
 const OLD_BATCH_BYTES = 40;
 
 export const replica: Subject<JournalVocabulary, JournalReplica> = {
@@ -121,7 +121,7 @@ function open(
   const nodes = Array.from({ length: settings["nodes"]! }, (_, i) => `n${i + 1}`);
   const leases = settings["leaseReads"] === 1;
   const initial = { voters: nodes, outgoing: [], learners: [] };
-  // `breaksTies` stays off, because the tests' regression runs were found without it.
+  // Leave Raft's `breaksTies` option off, because the recorded regression runs were found without it.
   const raft: RaftConfig = { ...raftDefaults(initial), leaseReads: leases, breaksTies: false };
   const config: ReplicaConfig = {
     ...REPLICA_DEFAULTS,

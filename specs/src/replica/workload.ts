@@ -180,8 +180,8 @@ export class ReplicaWorkload implements Workload<JournalVocabulary, JournalRepli
         this.session = { name: response.session, sequence: 0, command: "" };
         return { type: "served" };
       case "rejected":
-        // Only commands outside of sessions ("x…") count as never executed, because an earlier submission of a
-        // session's command may have been executed.
+        // Only a command without a session (named "x…") is certain never to execute after a rejection. A session's
+        // command may have been executed when it was submitted earlier.
         if (request.type === "execute" && response.definite && request.command.startsWith("x")) {
           this.rejected.set(request.command, true);
         }

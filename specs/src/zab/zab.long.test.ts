@@ -21,8 +21,8 @@ const longSeeds = { "never-leaves-leader": 3 };
 
 testLog("Zab", subject, "zab", { examSeeds, longSeeds });
 
-// Regression runs: links with a capacity of two messages always dropped NEWLEADER, the third message of a session after
-// the sync and a proposal.
+// Regression runs with links that hold only two messages. A leader sends a follower the sync, a proposal and then
+// NEWLEADER, so NEWLEADER was always dropped.
 for (const text of [
   "zab@1,nodes=5,seed=1356,scenario=swarm",
   "zab@1,inflightMessages=1,uncommittedBytes=200,leaseReads=0,seed=4251,scenario=swarm",

@@ -60,7 +60,7 @@ function listEdges(list: List, committed: ReadonlySet<number>, add: Add): void {
     const because = `${text(key)}: ${text(order[i - 1])}, then ${text(order[i])}`;
     add(writerOf(order[i - 1]), writerOf(order[i]), "ww", because);
   }
-  // Elements that were never read come after all others.
+  // Elements that no read has seen are placed at the end of the list's order.
   const read = new Set(order.map(nameOf));
   const unread = [...appends.values()].filter(
     ({ element, transaction }) => !read.has(nameOf(element)) && committed.has(transaction),
@@ -79,7 +79,7 @@ function listEdges(list: List, committed: ReadonlySet<number>, add: Add): void {
   }
 }
 
-/** Returns the appends that directly follow a read that saw `length` elements. */
+/** Given a read that saw `length` elements of a list, returns the appends that could have come next. */
 function nextAppends(
   { order, appends }: List,
   length: number,

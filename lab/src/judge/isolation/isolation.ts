@@ -33,7 +33,7 @@ export interface IsolationVerdict {
   /** Whether the history is consistent with strict serializability. */
   readonly verdict: "strict-serializable" | "illegal";
   readonly anomalies: readonly Anomaly[];
-  /** The weakest level that the anomalies violate. All stronger levels are violated, too. */
+  /** The weakest isolation level that the anomalies violate. All stronger levels are violated, too. */
   readonly rulesOut: Level | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Infers from the reads of each list the order of its elements and the transaction that appended each. It also finds
- * the anomalies that show in single reads (Adya 1999; Kingsbury & Alvaro, *Elle*, 2020, §4).
+ * Uses the reads of each list to infer the order of its elements, and which transaction appended each element. It also
+ * finds the anomalies that are visible in a single read (Adya 1999; Kingsbury & Alvaro, *Elle*, 2020, §4).
  */
 
 import {
@@ -38,7 +38,7 @@ interface ReadFinding {
 export interface Append {
   readonly transaction: number;
   readonly element: Element;
-  /** Whether it is the transaction's last append to that list. */
+  /** Whether this is the transaction's last append to the list. */
   readonly final: boolean;
 }
 

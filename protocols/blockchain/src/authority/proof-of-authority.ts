@@ -56,7 +56,10 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
    * This node's votes to add or remove signers. It repeats each vote in its blocks until the signer set has changed.
    */
   private votes: readonly SignerVote[] = [];
-  /** The parent on which the execution layer is building a payload, and when it was first asked to. */
+  /**
+   * Set while the execution layer is building a payload for this node: the parent block, and the time of the first
+   * request.
+   */
   private building: { readonly parent: Hash; readonly sinceMs: number } | undefined;
   /**
    * A payload that was slow to build. It is held back until `untilMs`, to give the in-turn signer's block time to
@@ -138,13 +141,14 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
   }
 
   /**
-   * Signs the payload that the execution layer has built. An out-of-turn signer holds a slow payload back first: the
-   * in-turn signer may be even slower, and every node would then have to execute both blocks (authority-L1).
+   * Signs the payload that the execution layer has built. If it is not this signer's turn and the payload was slow to
+   * build, the signer waits first. The in-turn signer may just be slower still, and every node would then have to
+   * execute both blocks (authority-L1).
    */
   private onBuilt(ctx: Ctx, built: Built): EngineResponse {
     const { signer, wiggleMs } = this.config;
     const { hash, block, state } = this.tree.head;
-    // Refuse the payload if the head has moved, or if an earlier payload for this head is already held.
+    // Refuse the payload if the head has moved, or if an earlier payload for this head is already waiting to be signed.
     const isWanted = built.parent === hash && this.held?.built.parent !== hash;
     if (!isWanted || signer === undefined) return "refused";
     const tookMs = this.building?.parent === hash ? ctx.now - this.building.sinceMs : 0;

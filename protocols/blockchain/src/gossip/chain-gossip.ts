@@ -21,7 +21,7 @@ type Ctx = Context<GossipVocabulary>;
 /** A transaction that has arrived. */
 interface Known {
   readonly at: number;
-  /** The transaction's bytes; undefined until the pool has accepted it. */
+  /** The transaction's bytes. Undefined until this node's transaction pool has accepted it. */
   readonly transaction: Uint8Array | undefined;
 }
 
@@ -39,14 +39,17 @@ interface Batch {
   readonly transactions: Uint8Array[];
 }
 
-/** Time after which the next node is asked for a transaction. */
+/** If a node does not deliver a transaction within this time, the next node that announced it is asked. */
 const WANT_MS = 500;
 /**
- * How long a received transaction is served to others and not requested again. The time is limited because the pool may
- * drop the transaction.
+ * How long this node remembers a received transaction. During that time it serves the transaction to others and does
+ * not request it again. The time is limited because the transaction pool may drop it.
  */
 const KNOWN_MS = 10_000;
-/** Maximum number of known transactions, and separately of missing ones. */
+/**
+ * Maximum number of received transactions that this node remembers. The same limit applies to those that were announced
+ * but have not arrived.
+ */
 const TRANSACTIONS_MAX = 65_536;
 const KNOWN_BYTES = 32 << 20;
 const HOLDERS_MAX = 8;

@@ -33,8 +33,8 @@ export type GossipRequest =
    */
   | { readonly type: "contacts"; readonly self: NodeId; readonly contacts: readonly NodeId[] }
   /**
-   * Spreads a transaction that the pool has accepted. `from` is the node that sent it, and is absent if it came from a
-   * client.
+   * Spreads a transaction that this node's transaction pool has accepted. `from` is the node that sent it, and is
+   * absent if it came from a client.
    */
   | { readonly type: "spread"; readonly transaction: Uint8Array; readonly from?: NodeId };
 
@@ -42,7 +42,8 @@ type GossipOutput =
   /** The neighbours have changed. Pass this output on to the engine, which accepts it as a request. */
   | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[] }
   /**
-   * Transactions that another node sent, to be offered to the pool. They spread further only after a `spread` request.
+   * Transactions from another node, to be offered to the local transaction pool. They are only passed on after a
+   * `spread` request.
    */
   | {
       readonly type: "transactions";

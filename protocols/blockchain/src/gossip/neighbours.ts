@@ -25,7 +25,10 @@ const VIEW = Object.freeze({
   keepAliveMs: 4_000,
   shuffleMs: 20_000,
 });
-/** A node with fewer neighbours than this sends urgent requests, which even a node with a full view accepts. */
+/**
+ * A node with fewer neighbours than this marks its requests for new neighbours as urgent. The receiver accepts an
+ * urgent request even if it must drop another neighbour.
+ */
 const NEIGHBOURS_LEAST = 5;
 /** A neighbour is replaced at random intervals between this time and twice this time. */
 const RENEW_MS = 15_000;
@@ -69,8 +72,8 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
   }
 
   /**
-   * Picks a random seed contact. A node without neighbours joins through it; any other node adds it to its passive view
-   * if there is room.
+   * Picks a random seed node. If this node has no neighbours, it joins the network through the seed. Otherwise it adds
+   * the seed to its spare candidates (HyParView's passive view), if there is room.
    */
   private recallContact(ctx: Ctx): void {
     const { active, passive } = this.view;
@@ -88,7 +91,7 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
     const { active, passive } = this.view;
     const node = anyOf(ctx, [...passive, anyOf(ctx, this.contacts)]);
     if (node === undefined || active.has(node)) return;
-    // Send eagerly, without waiting for the disk, because views are not stored.
+    // Send at once, without waiting for the disk, because the list of neighbours is not persisted.
     ctx.sendEagerly(node, { type: "neighbour", urgent: true });
   }
 

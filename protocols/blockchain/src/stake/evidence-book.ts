@@ -25,8 +25,8 @@ export class EvidenceBook {
   }
 
   /**
-   * Builds the seal for the block after `parent`, including the evidence from the last `evidenceBlocks` heights. Also
-   * drops evidence that no future block may include.
+   * Builds the proof-of-stake header fields (the seal) for the block after `parent`. They include the evidence from the
+   * last `evidenceBlocks` heights. Evidence that no future block may include is dropped.
    */
   seal(parent: Entry<StakeState>, evidenceBlocks: number): StakeSeal {
     const { state, updates } = parent;

@@ -47,9 +47,9 @@ interface Backed {
 
 type Given = Pick<StakeConfig, "crypto" | "genesis" | "peers"> & Partial<StakeConfig>;
 
-/** How many rounds ahead of the current one a proposal may be and still be kept. */
+/** A proposal for a future round is kept only if it is at most this many rounds ahead. */
 const PROPOSALS_AHEAD = 3;
-/** Maximum number of votes per validator in one message. It is more than a correct node ever keeps. */
+/** A message may carry at most this many votes per validator. A correct node never holds that many. */
 const VOTES_EACH = 200;
 
 /**
@@ -85,7 +85,10 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   private timing: Set<VoteKind> = new Set();
   /** Whether the timeout for a proposal has expired in this round. */
   private isOverdue = false;
-  /** The seal of the block that the execution layer is building; undefined if it is building none. */
+  /**
+   * The proof-of-stake header fields of the block that the execution layer is building. Undefined if it is not building
+   * one.
+   */
   private draft: StakeSeal | undefined;
 
   constructor(config: Given) {
@@ -173,8 +176,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.timing.clear();
     this.isOverdue = false;
     this.draft = undefined;
-    // Drop the blocks of earlier rounds, except the locked and the valid one. That is safe because any block that can
-    // still be decided is locked by a correct validator.
+    // Drop the blocks of earlier rounds, except Tendermint's lockedValue and validValue. This is safe because any block
+    // that can still be decided is locked by a correct validator.
     this.proposals.forget(round, [this.valid?.hash, this.locked?.hash]);
     for (const timer of ["propose", "prevoteTimeout", "precommitTimeout"] as const) {
       ctx.cancelTimer(timer);
@@ -201,9 +204,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /**
-   * Prevotes for the round's proposal if it is valid and the lock allows it, and otherwise for nil (lines 22 to 33).
-   * Also prevotes nil if no proposal came in time (OnTimeoutPropose, lines 57 to 60). That timeout has no effect while
-   * this node's execution layer is still building or validating a block (stake-L1).
+   * Prevotes for the round's proposal if it is valid and this node's lock allows it, and otherwise for nil (lines 22 to
+   * 33 of the Tendermint paper). It also prevotes nil if no proposal came in time (OnTimeoutPropose, lines 57 to 60).
+   * That timeout has no effect while this node's execution layer is still building or validating a block (stake-L1).
    */
   private prevote(ctx: Ctx): void {
     if (this.step !== "propose") return;
@@ -220,7 +223,9 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.cast(ctx, "prevote", isValid && isBacked && this.isFree(hash, validRound) ? hash : "");
   }
 
-  /** Whether the lock allows a prevote for a block that had a quorum in `validRound`. */
+  /**
+   * Whether Tendermint's locking rule lets this node prevote for a block that had a quorum of prevotes in `validRound`.
+   */
   protected isFree(hash: Hash, validRound: number): boolean {
     const { locked } = this;
     return locked === undefined || locked.hash === hash || locked.round <= validRound;
@@ -306,8 +311,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
       case "proposeTimeout":
         if (this.step !== "propose") return;
         this.isOverdue = true;
-        // The proposer may still be building a slow block. This node builds one too before it prevotes nil, which gives
-        // the proposer that much extra time.
+        // No proposal has come, but the proposer may just be slow to build its block. So this node builds a block too
+        // before it prevotes nil, which gives the proposer about the time that it needs.
         if (this.proposals.of(this.round) === undefined) this.build(ctx);
         return this.progress(ctx);
       case "prevoteTimeout":
@@ -466,8 +471,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     const known = this.votes.of(round, kind, voter);
     if (known.some((each) => each.hash === hash)) return true;
     const [first] = known;
-    // Keep a validator's second vote only if it is for a known block. That bounds memory: a faulty validator can sign
-    // any number of votes, but cannot get that many blocks proposed.
+    // If a validator votes twice, keep the second vote only if it is for a known block. This bounds memory: a faulty
+    // validator can sign any number of votes, but few blocks get proposed.
     const isKept = first === undefined || this.proposals.block(hash) !== undefined;
     if (!isKept && this.evidence.has(voter)) return true;
     if (!isSigned(this.config.crypto, this.chain, vote)) return false;

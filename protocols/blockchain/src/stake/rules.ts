@@ -133,8 +133,8 @@ export function offendersOf({ evidence }: StakeSeal): readonly Address[] {
 }
 
 /**
- * Returns the validators that the next block lists as absent: those whose signature the given block lacks. The list
- * stays short enough that the others still form a quorum.
+ * Returns the validators whose signatures this block lacks. The next block lists them as absent. The list is cut short
+ * if the remaining validators would not form a quorum.
  */
 export function absentFrom({
   block,
@@ -148,8 +148,8 @@ export function absentFrom({
   for (const { address } of validators) {
     if (present.has(address)) continue;
     absent.add(address);
-    // Validators that have just joined could not sign this block, and may hold too much power to all be listed as
-    // absent.
+    // A validator that has just joined had no chance to sign this block. Leave a validator off the list if the rest
+    // would otherwise not be a quorum.
     if (!isQuorum(validators, (each) => !absent.has(each.address))) absent.delete(address);
   }
   return [...absent];

@@ -7,13 +7,13 @@ import type { Address } from "../crypto.ts";
 export interface Seat extends Validator {
   /** The validator with the highest priority proposes next. */
   readonly priority: number;
-  /** How many blocks in a row were committed without its vote. */
+  /** How many blocks in a row were committed without this validator's vote. */
   readonly missed: number;
 }
 
 /**
- * A new validator starts with a priority of minus this many eighths of the total power, so that nobody gets to propose
- * sooner by leaving and rejoining.
+ * A new validator's proposer priority starts at -9/8 of the total power, and this is the numerator. Starting low means
+ * that nobody gets to propose sooner by leaving and rejoining.
  */
 const NEWCOMER_EIGHTHS = 9;
 

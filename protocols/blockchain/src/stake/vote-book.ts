@@ -7,7 +7,9 @@ import type { Validator, Vote, VoteKind } from "../seals.ts";
 import type { Address, Hash } from "../crypto.ts";
 import { hasCorrect } from "./validators.ts";
 
-/** Maximum number of votes kept per validator for rounds after the current one, however far ahead those rounds are. */
+/**
+ * Limits how many votes for future rounds are kept per validator. It does not matter how far ahead those rounds are.
+ */
 const VOTES_AHEAD = 100;
 
 export class VoteBook {

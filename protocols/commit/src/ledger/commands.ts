@@ -7,7 +7,7 @@ import { type Codec, list, oneOf, struct, text, union } from "@quorate/kernel";
 import type { Outcome, TxId } from "../outcome.ts";
 import { type BranchState, type Registration, registrationCodec } from "./records.ts";
 
-/** A change of a branch's state. */
+/** Reports a new state for a branch, the part of a transaction at one participant. */
 export interface BranchReport {
   readonly tx: TxId;
   readonly participant: string;
@@ -15,7 +15,7 @@ export interface BranchReport {
 }
 
 export type LedgerCommand =
-  /** Names a new ledger. Has no effect if the ledger has a name. */
+  /** Gives a new cluster's transaction log (the ledger) its name. Has no effect if it already has one. */
   | { readonly type: "nameLedger"; readonly ledger: string }
   | { readonly type: "register"; readonly registration: Registration }
   | { readonly type: "unregister"; readonly name: string }
@@ -68,7 +68,7 @@ const ABORT_REASONS = [
   "expired",
   /** A transaction with the same idempotency key has committed; `by` names it. */
   "repeated",
-  /** The transaction's name belongs to another ledger. */
+  /** The transaction was begun under another ledger (transaction log), as its name shows. */
   "foreign",
   /** A participant is not registered (any more); `by` names it. */
   "unknownParticipant",
@@ -79,8 +79,8 @@ export type LedgerResult =
   | { readonly type: "done" }
   | { readonly type: "refused"; readonly reason: string }
   /**
-   * The transaction has committed. `attempt` identifies the request that committed it, which may be an earlier one than
-   * this.
+   * The transaction has committed. `attempt` identifies the request that committed it. If the client has retried, this
+   * may be an earlier request.
    */
   | { readonly type: "committed"; readonly attempt: string }
   | { readonly type: "aborted"; readonly reason: AbortReason; readonly by: string }

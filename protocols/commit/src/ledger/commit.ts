@@ -26,13 +26,13 @@ export interface Attempt {
   /** The idempotency key; "" without one. */
   readonly key: string;
   /**
-   * The database chosen to decide the transaction; undefined if the ledger decides. A transaction with a single branch
-   * may be decided by that branch's database instead.
+   * The database whose own commit decides the transaction. Undefined if the cluster's transaction log (the ledger)
+   * decides. If the transaction turns out to use only one database, that database may decide instead.
    */
   readonly decidedBy: string | undefined;
   /** The transaction's time limit, as a deadline on the driver's monotonic clock. */
   readonly deadlineMs: number;
-  /** The branches by participant, each begun under the name from {@link nameAt}. */
+  /** The transaction's branch at each participant. Each was begun under the name that {@link nameAt} returns. */
   readonly branches: ReadonlyMap<string, Reply<ResourceBranch>>;
   /** Whether the transaction has used a key space (a key-value store) of this cluster or another. */
   readonly hasKeys: boolean;
@@ -46,24 +46,35 @@ export interface DecidedAnswer {
 }
 
 /**
- * What a commit needs from its host, apart from the branches. A request to the ledger fails unless some node returns
- * the outcome.
+ * What the commit protocol needs from the client that runs it, apart from the branches. Requests to the ledger (the
+ * cluster's transaction log) fail if no node returns the outcome.
  */
 export interface CommitDriver {
   readonly timers: Timers;
   readonly participants: Pick<Resources, "get">;
-  /** Begins an empty branch at the deciding database, only to record the decision there. */
+  /**
+   * Begins an empty branch at the database that decides the transaction. The branch serves only to record the decision.
+   */
   begin(decider: string): Reply<ResourceBranch>;
-  /** Only without a cluster: returns the ledger name of a database at which the transaction has a branch. */
+  /**
+   * Without a cluster, each database acts as its own transaction log (ledger). This returns the ledger name of a
+   * database that the transaction uses. It is only defined in that mode.
+   */
   ledgerOf?(name: string): string | undefined;
-  /** Sends the attempt to a coordinator, with its work in key spaces. The request may be repeated at several nodes. */
+  /**
+   * Asks a cluster node to commit this attempt, and sends along its reads and writes in key-value stores. The request
+   * may be repeated at several nodes.
+   */
   commit(): Reply<DecidedAnswer>;
-  /** Aborts the attempt at the ledger unless it is decided. */
+  /** Asks the cluster's transaction log (the ledger) to abort this attempt, unless it is already decided. */
   abort(deadlineMs: number): Reply<DecidedAnswer>;
 }
 
 export type Ending =
-  /** The transaction has committed. `pending` lists the participants whose branch recovery still has to commit. */
+  /**
+   * The transaction has committed. `pending` lists the participants that have not applied the commit yet. Recovery will
+   * finish them.
+   */
   | { readonly type: "committed"; readonly tx: TxId; readonly pending: readonly string[] }
   /** This attempt was aborted, because the earlier transaction `tx` has committed with the same idempotency key. */
   | { readonly type: "repeated"; readonly tx: TxId }
@@ -85,7 +96,7 @@ export type Ending =
 const STEPS = {
   /** The commit at the database that decides. */
   commit: { timeoutMs: 5000, beyondMs: 2000 },
-  /** The queries for the outcome of an unanswered commit. */
+  /** Asking for the outcome after a commit request got no answer. */
   resolve: { timeoutMs: 10_000, beyondMs: 4000 },
   /** The commit or rollback of the other branches. */
   settle: { timeoutMs: 5000, beyondMs: 5000 },
@@ -100,11 +111,16 @@ export class Commit {
   failedAt: string | undefined;
   private readonly attempt: Attempt;
   private readonly driver: CommitDriver;
-  /** The attempt's branches, plus the empty branch of a deciding database that had no work. */
+  /**
+   * The transaction's branch at each participant. If the database that decides the transaction had no work, an empty
+   * branch is added for it.
+   */
   private readonly branches: Map<string, Reply<ResourceBranch>>;
   /** Prepares that have begun, by participant. */
   private readonly prepares = new Map<string, Reply<void>>();
-  /** The database that decides; undefined for the ledger. */
+  /**
+   * The database whose commit decides the transaction. Undefined if the cluster's transaction log (the ledger) decides.
+   */
   private decider: string | undefined;
 
   constructor(attempt: Attempt, driver: CommitDriver) {
@@ -147,8 +163,8 @@ export class Commit {
   private *chooseDecider(): Task<string | undefined> {
     const { key, decidedBy, hasKeys, deadlineMs } = this.attempt;
     const { branches, driver } = this;
-    // A sole branch can decide by itself, unless there is an idempotency key. The key is stored with the transaction's
-    // name, which already fixes the decider.
+    // A transaction with a single branch can let that branch's commit be the decision. This is ruled out if there is an
+    // idempotency key: the key is stored with the transaction's name, and the name already says who decides.
     const [only] = branches.size === 1 && key === "" && !hasKeys ? branches.keys() : [];
     if (only !== undefined && (yield* this.canDecide(only))) return only;
     if (decidedBy === undefined || (branches.size === 0 && !hasKeys)) return undefined;
@@ -185,7 +201,8 @@ export class Commit {
     try {
       answer = yield* withDeadline(driver.timers, deadlineMs, wait(driver.commit()));
     } catch (error) {
-      // The commit request may still reach the ledger, so the client may not abort on its own. It asks the ledger to.
+      // The commit request may still reach the ledger (the cluster's transaction log), so the client must not abort on
+      // its own. It asks the ledger to abort instead.
       answer = yield* orElse(wait(driver.abort(this.deadlineOf("resolve"))), undefined);
       answer &&= { ...answer, reason: "unavailable" };
       cause = error;
@@ -203,7 +220,8 @@ export class Commit {
     const id = this.idAt(decider);
     const tx = branchId(id, decider);
     const branch = yield* wait(this.branches.get(decider)!);
-    // The decider also commits one marker row for each other participant, so that `quorate tx show` can find them.
+    // Along with its decision, the deciding database commits one row for each other participant, so that `quorate tx
+    // show` can list them.
     const markers = Array.from(this.prepares.keys(), (name) =>
       branchId(branchId(id, name), decider),
     );
@@ -227,7 +245,10 @@ export class Commit {
     return { type: "aborted", tx, reason: "lost", by: decider };
   }
 
-  /** The name of the transaction in the ledger of `decider`. */
+  /**
+   * Returns the transaction's name for the case that the database `decider` decides it. The name includes the ledger
+   * (transaction log) that holds the decision.
+   */
   private idAt(decider: string): TxId {
     const { id, decidedBy } = this.attempt;
     const ledger = decider === decidedBy ? undefined : this.driver.ledgerOf?.(decider);
@@ -262,7 +283,8 @@ export class Commit {
     if (open.size === 0) return [];
     const tasks = Array.from(open.keys(), (name) => this.settleBranch(name, outcome, open));
     yield* orElse(withDeadline(this.driver.timers, this.deadlineOf("settle"), together(tasks)), []);
-    // Give up on the remaining branches. They may still be waiting for a connection, or their database for a standby.
+    // Stop waiting for the remaining branches. A branch may still be waiting for a connection, or its database may be
+    // waiting for a standby.
     for (const branch of open.values()) abandon(branch);
     return [...open.keys()];
   }

@@ -17,7 +17,7 @@ function commit({ coordinator }: TestNode, tx: string): unknown {
   );
 }
 
-/** Applies the commit of another coordinator. */
+/** Commits the transaction `FIRST` directly in the ledger, as if another coordinator had sent it. */
 function commitFirst(node: TestNode): void {
   node.apply(
     { type: "commit", tx: FIRST, attempt: "1", key: "invoice", participants: [] },

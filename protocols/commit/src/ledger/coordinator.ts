@@ -21,7 +21,9 @@ export interface CommitRequest<Work> {
   readonly key: string;
   /** Participants that have prepared. */
   readonly participants: readonly string[];
-  /** The reads and writes that the coordinator still has to prepare, by key space. */
+  /**
+   * The transaction's reads and writes in each key-value store (key space). The coordinator has yet to prepare them.
+   */
   readonly keyspaces: ReadonlyMap<string, Work>;
 }
 
@@ -106,7 +108,8 @@ export class Coordinator<Work = unknown> {
     const result = yield* this.execute({ type: "abort", tx });
     const reason = result.type === "unanswered" ? "" : this.whyForeign(tx);
     if (reason !== "") return { outcome: "unknown", reason };
-    // Settle all key spaces, because the transaction's coordinator may have failed after preparing some of them.
+    // Apply the outcome in every key-value store (key space), because the node that coordinated the transaction may
+    // have failed after preparing some of them.
     this.settle(tx, this.keyspaces.keys(), result);
     return answerOf(result);
   }
@@ -132,7 +135,8 @@ export class Coordinator<Work = unknown> {
   private *decide({ tx, key, participants, keyspaces }: CommitRequest<Work>): Task<CommitAnswer> {
     const { ledger } = this;
     if (ledger.name === "") return { outcome: "unknown", reason: "the ledger has no name yet" };
-    // Recovery ignores transactions of other ledgers, so a branch prepared under such a name would never be finished.
+    // Refuse a transaction that is named for another ledger (transaction log). Recovery ignores such names, so a branch
+    // prepared under one would never be finished.
     const reason = this.whyForeign(tx);
     if (reason !== "") return { outcome: "unknown", reason };
     const names = [...keyspaces.keys()];
@@ -142,14 +146,15 @@ export class Coordinator<Work = unknown> {
       this.checkKey(tx, key) ??
       (isDecided ? undefined : yield* this.prepare(tx, attempt, keyspaces));
     const all = [...participants, ...names.map((name) => KEYSPACE + name)];
-    // Even after a refusal, ask the ledger before rolling back any branch, because another coordinator may have
-    // committed the transaction.
+    // Even if this node wants to abort, it asks the replicated ledger before it rolls anything back. Another
+    // coordinator may already have committed the transaction.
     const command: LedgerCommand =
       refusal === undefined
         ? { type: "commit", tx, attempt, key, participants: all }
         : { type: "abort", tx };
     const result = yield* this.execute(command);
-    // The client need not wait for the key spaces to settle, because reads of prepared keys wait for the outcome.
+    // Answer the client without waiting for the key-value stores to apply the outcome. That is safe because a read of a
+    // prepared key waits for it.
     this.settle(tx, names, result);
     const answer = answerOf(result);
     return answer.outcome === "aborted" ? (refusal ?? answer) : answer;

@@ -12,7 +12,7 @@ import { Future, start } from "./task.ts";
 
 const HOUR_MS = 3_600_000;
 
-/** A transaction that `orders` decides. */
+/** Sets up a transaction whose outcome the database `orders` decides. */
 function decidedAt(orders: Partial<Resource>, timeoutMs: number) {
   const node = new TestNode();
   return {

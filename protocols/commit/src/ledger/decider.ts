@@ -1,6 +1,6 @@
 /**
- * Finds the outcome of a transaction that a database (the _decider_) decides instead of the ledger. The transaction has
- * committed exactly if the marker row of the decider's own branch has.
+ * Finds the outcome of a transaction that a database (the _decider_) decides, rather than the cluster's transaction
+ * log. The decider's branch inserts a _marker row_, so the transaction has committed exactly if that row has.
  */
 
 import type { Outcome, TxId } from "../outcome.ts";
@@ -33,7 +33,8 @@ export function* outcomeAt(
     (yield* wait(decider.committed([branch.tx]))).has(branch.tx) ||
     // The client or an administrator may have aborted the transaction before its deadline.
     (!mayBeForgotten(tx, clock.nowMs) && (yield* wait(decider.isRefused?.(branch.tx))) === true);
-  // After a restart a database shows rows that its synchronous replica lacks. `decide` waits for the replica.
+  // After a restart, a database may show committed rows that its synchronous replica does not have yet. So ask through
+  // `decide`, which waits for the replica.
   const outcome = isDue ? yield* wait(decider.decide?.(branch.tx)) : undefined;
   return outcome === "aborted" && mayBeForgotten(tx, clock.nowMs) ? undefined : outcome;
 }

@@ -47,7 +47,7 @@ class TestLedger {
     this.do({ type: "report", branches: [] });
   }
 
-  /** Commits a transaction with a key at both participants. */
+  /** Commits a transaction with an idempotency key, and reports it as done at both participants. */
   finish(tx: string, key: string): void {
     this.commit(tx, key);
     this.report(tx, "done", "a", "b");

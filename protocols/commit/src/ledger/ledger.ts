@@ -55,16 +55,21 @@ import {
 import { REMEMBERED_MS, RetainedKeys } from "./retained-keys.ts";
 import { LedgerReader, LedgerRows, type LedgerSnapshot } from "./snapshot.ts";
 
-/** Maximum number of finished decisions and retained keys together. */
+/**
+ * Limits the ledger's memory. It applies to the sum of finished decisions and of idempotency keys that outlive their
+ * decisions.
+ */
 const REMEMBERED = 1_000_000;
 /** Number of decisions that {@link sweep} examines after each command. */
 const SWEPT = 4;
 /**
- * How many of a participant's latest confirmed commits are checked once it turns out to have lost one. The ledger keeps
- * each lost commit until an administrator acknowledges it.
+ * If a participant turns out to have lost a commit, recovery checks this many of its most recent commits. The ledger
+ * keeps each lost commit until an administrator acknowledges it.
  */
 const CHECKED = 10_000;
-/** Size of the cache of branch lists that decisions share to save memory. */
+/**
+ * Decisions with equal lists of branches share one list, to save memory. This is the size of the cache of such lists.
+ */
 const SHARED_LISTS = 1000;
 
 const DONE: LedgerResult = { type: "done" };
@@ -91,16 +96,16 @@ export class Ledger implements StateMachine<LedgerResult> {
   private readonly keys: Map<string, TxId> = new Map();
   private retained = new RetainedKeys();
   /**
-   * For each participant, the candidates from which {@link confirmedAt} selects, at most twice `CHECKED` of them. Not
-   * stored in snapshots.
+   * For each participant, its recent commits, from which {@link confirmedAt} selects. Each set holds at most 2 ×
+   * `CHECKED`. Not stored in snapshots.
    */
   private readonly confirmed: Map<string, Set<TxId>> = new Map();
-  /** For each participant, the latest decision that it has ever confirmed. Not a part of snapshots. */
+  /** For each participant, the latest decision whose commit was ever confirmed there. Not stored in snapshots. */
   private readonly latest: Map<string, Pick<Decision, "tx" | "timeMs">> = new Map();
   private readonly branchLists = new BoundedMap<string, Decision["branches"]>(SHARED_LISTS);
   /**
-   * The latest deadline among the decisions that were dropped. An unknown transaction with a deadline up to this time
-   * is reported as forgotten, not as aborted.
+   * Old decisions are dropped, and this is the latest deadline among them. If an unknown transaction's deadline is no
+   * later, it may have committed, so it is reported as forgotten rather than aborted.
    */
   private forgottenMs = 0;
   /** The sum of the checksums of all decisions, modulo 2^32. */
@@ -139,7 +144,10 @@ export class Ledger implements StateMachine<LedgerResult> {
     return this.keys.get(key) ?? this.retained.get(key);
   }
 
-  /** The latest transactions with a confirmed commit at a database or service, in the order of their decisions. */
+  /**
+   * Returns the most recent transactions whose commit recovery has confirmed at this participant, in the order of their
+   * decisions.
+   */
   confirmedAt(name: string): readonly TxId[] {
     return Array.from(this.confirmed.get(name) ?? [], (tx) => this.decision(tx))
       .filter((decision) => decision !== undefined)
@@ -292,7 +300,7 @@ export class Ledger implements StateMachine<LedgerResult> {
     if (ledger !== this.name || decider !== undefined) return aborted("foreign");
     const state = this.state(tx);
     if (state === "forgotten") return { type: "forgotten" };
-    // After the deadline no record is needed for an abort.
+    // A transaction past its deadline can never commit, so only an abort before the deadline needs a record.
     return state === "undecided" ? this.refuse(tx, "aborted") : aborted("aborted");
   }
 
@@ -305,8 +313,8 @@ export class Ledger implements StateMachine<LedgerResult> {
   private report({ tx, participant, state }: BranchReport): void {
     const decision = this.decision(tx);
     if (decision === undefined) {
-      // Without a decision the transaction counts as aborted. Record only a contrary report, which means that an
-      // administrator committed one of its branches.
+      // The ledger has no decision, so the transaction counts as aborted. The report only matters if it contradicts
+      // that (`contrary`), which means that an administrator committed one of the branches.
       if (state !== "contrary") return;
       return this.recordAbort(tx, [{ participant, state }]);
     }
@@ -351,8 +359,8 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   /**
-   * Returns an equal list that other decisions already use, if there is one. A separate list would make up half of each
-   * decision's memory.
+   * Interns a list of branches: if other decisions already use an equal list, returns that one. A list of its own would
+   * take half of a decision's memory.
    */
   private shared(branches: Decision["branches"]): Decision["branches"] {
     let name = "";
@@ -364,8 +372,8 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   /**
-   * Drops a few finished decisions that are over a day old or exceed the size limit. A decision is dropped only after
-   * its deadline, so the transaction cannot be decided again.
+   * Drops a few finished decisions, if they are over a day old or the ledger holds too many. A decision is dropped only
+   * after its transaction's deadline, so the transaction cannot be decided again.
    */
   private sweep(): void {
     for (let looked = 0; looked < SWEPT; looked++) {

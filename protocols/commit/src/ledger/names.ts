@@ -17,8 +17,8 @@ import type { TxId } from "../outcome.ts";
 export const MAX_TIMEOUT_MS = 3_600_000;
 
 /**
- * A wildcard for the ledgers of all databases, which doubles as an SQL `LIKE` pattern. A database's ledger name has
- * nine characters, and a cluster's at most eight.
+ * A wildcard that matches the ledger (transaction log) name of any database, but not of a cluster. It also works as an
+ * SQL `LIKE` pattern. A database's ledger name has nine characters, and a cluster's at most eight.
  */
 export const DATABASE_LEDGERS = "_________";
 
@@ -26,7 +26,7 @@ export interface TxName {
   readonly ledger: string;
   /** Milliseconds since 1970, by the clock of the ledger's log. */
   readonly deadlineMs: number;
-  /** The participant that decides; undefined for the ledger. */
+  /** The database that decides the transaction. Undefined if the cluster's transaction log (the ledger) decides. */
   readonly decider?: string | undefined;
 }
 
@@ -63,8 +63,8 @@ export function branchId(tx: TxId, participant: string): string {
 }
 
 /**
- * How long after its deadline a transaction's marker row is sure to exist: 23 hours, because rows are kept for a day
- * and a transaction takes at most an hour.
+ * A database keeps the row that records a commit for a day, and a transaction takes at most an hour. So the row is sure
+ * to exist for 23 hours after the transaction's deadline.
  */
 const KNOWN_MS = 82_800_000;
 
@@ -88,7 +88,10 @@ export function parseBranchId(
     : undefined;
 }
 
-/** The transaction of a participant's branch; undefined for a branch of another participant or ledger. */
+/**
+ * Returns the transaction that a branch name belongs to. Returns undefined if the name is for another participant or
+ * another ledger.
+ */
 export function txOfBranch(branch: string, participant: string, ledger: string): TxId | undefined {
   const known = parseBranchId(branch);
   if (known?.participant !== participant) return undefined;

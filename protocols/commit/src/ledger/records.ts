@@ -51,10 +51,11 @@ export interface Decision {
   readonly tx: TxId;
   readonly outcome: Outcome;
   /**
-   * The commit request that succeeded; "" after an abort. Key spaces commit only the work that this attempt prepared.
+   * Identifies the commit request that succeeded, or is "" after an abort. A client may have retried, and key-value
+   * stores commit only the work that this request prepared.
    */
   readonly attempt: string;
-  /** Time of the decision, by the clock of the log. */
+  /** Time of the decision, by the replicated log's clock. */
   readonly timeMs: number;
   /** The client's idempotency key; "" without one. */
   readonly key: string;

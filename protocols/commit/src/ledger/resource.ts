@@ -7,7 +7,7 @@ import type { Outcome, TxId } from "../outcome.ts";
 import { type Reply, type Task, wait } from "./task.ts";
 import { Timeout, type Timers, withDeadline } from "./timers.ts";
 
-/** The part of a participant that recovery uses for databases and key spaces. */
+/** The methods that recovery needs from any participant, whether it is a database or a key-value store. */
 export interface Recoverable {
   /** Lists the ledger's transactions that have a prepared branch at this participant. */
   inDoubt(ledger: string): Reply<readonly TxId[]>;
@@ -36,11 +36,15 @@ export interface Resource extends Recoverable {
   markers(ledger: string, ageMs: number): Reply<readonly TxId[]>;
   /** For databases: returns up to `count` marker rows, choosing those with the latest deadlines. */
   latestMarkers?(ledger: string, count: number): Reply<readonly Marker[]>;
-  /** Removes the marker rows of the transactions, and decisions of this participant that are older than `ageMs`. */
+  /**
+   * Deletes the marker rows that these transactions left when they committed here. Also deletes this participant's own
+   * decisions that are older than `ageMs`.
+   */
   forget(txs: readonly TxId[], ageMs: number): Reply<void>;
   /**
-   * The outcome of a transaction that this participant decides. Aborts it if it has not committed yet. It always
-   * writes, and so waits until a synchronous replica has the outcome. Only for participants with {@link ResourceBranch.commit}.
+   * Returns the outcome of a transaction that this participant decides, and aborts the transaction if it has not
+   * committed yet. The call always writes, so it waits until a synchronous replica has the outcome. Only participants
+   * with {@link ResourceBranch.commit} have this method.
    */
   decide?(tx: TxId): Reply<Outcome>;
   /**
@@ -61,11 +65,11 @@ export interface Resources {
   get(name: string, ledger?: string): Reply<Resource | undefined>;
 }
 
-/** The marker row of a commit. */
+/** A marker row. Each branch inserts one in its database, so the row exists exactly if the branch has committed. */
 export interface Marker {
-  /** The row's name, without the suffix that names its own database. */
+  /** The name stored in the row, without the suffix that names this database. */
   readonly tx: TxId;
-  /** Whether the database has decided the transaction. */
+  /** Whether this database decided the transaction, so that the row records the decision. */
   readonly isDecision: boolean;
 }
 
@@ -99,9 +103,12 @@ export type KeyPrepared =
   | "full"
   /** The ranges that the transaction has read have too many keys. Nothing is prepared. */
   | "tooLarge"
-  /** A given lease does not exist. Nothing is prepared. */
+  /** The transaction names a lease that does not exist. Nothing is prepared. */
   | "noLease"
-  /** The key space has users and roles, and clients of transactions cannot authenticate. Nothing is prepared. */
+  /**
+   * The key-value store requires authentication, which the clients of distributed transactions cannot provide. Nothing
+   * is prepared.
+   */
   | "restricted"
   /** There was no answer: the transaction may be prepared or not. */
   | "unknown";

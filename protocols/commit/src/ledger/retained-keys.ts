@@ -22,7 +22,10 @@ export interface RetainedKey {
 export const retainedKeyCodec: Codec<RetainedKey> = struct<RetainedKey>({ key: text, tx: text });
 
 export class RetainedKeys {
-  /** Log time until which keys are retained: a day after the last clock jump. It is 0 once that time has passed. */
+  /**
+   * After a clock jump, idempotency keys are kept for one more day. This is the end of that day, by the log's clock, or
+   * 0 if it has passed.
+   */
   untilMs: number;
   /** The sum of the checksums of all keys, modulo 2^32. */
   checksum = 0;
@@ -44,8 +47,8 @@ export class RetainedKeys {
   }
 
   /**
-   * Takes the times of two successive commands. A jump between them starts a day of retention, and all keys are dropped
-   * once that day is over.
+   * Called with the times of two successive commands. A long gap between them counts as a clock jump, after which keys
+   * are retained for a day. When that day is over, all retained keys are dropped.
    */
   advance(fromMs: number, toMs: number): void {
     if (toMs - fromMs > STEP_MS) this.untilMs = toMs + REMEMBERED_MS;

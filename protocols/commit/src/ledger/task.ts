@@ -13,7 +13,10 @@ export interface Reply<T> {
 
 export type Task<T> = Generator<Reply<unknown>, T, unknown>;
 
-/** A reply that calls its listeners as soon as it has a result. The first result counts. An error without a listener is dropped. */
+/**
+ * A result that arrives later, like a promise, except that it calls its listeners synchronously. Only the first result
+ * counts. An error without a listener is dropped.
+ */
 export class Future<T> implements Reply<T> {
   private result: { readonly value: T } | { readonly error: unknown } | undefined;
   private readonly listeners: (() => void)[] = [];

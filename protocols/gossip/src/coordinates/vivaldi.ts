@@ -19,10 +19,13 @@ const POSITION_GAIN = 0.25;
 const ADJUSTMENT_WINDOW = 20;
 const HEIGHT_MIN = 1e-5;
 const FILTER_SAMPLES = 3;
-/** Distance from the origin, in seconds, at which gravity moves a node by one second. */
+/**
+ * Vivaldi's "gravity" pulls coordinates towards the origin. At this distance from the origin, in seconds, the pull is
+ * one second.
+ */
 const GRAVITY_RHO = 150;
 const RTT_MAX_SECONDS = 10;
-/** Nodes within a microsecond are at the same point. */
+/** Two coordinates that are closer than this, one microsecond, count as the same point. */
 const ZERO = 1e-6;
 
 /** The initial coordinate of each node. */
@@ -101,7 +104,10 @@ export class Vivaldi {
     this.coordinate = { ...this.coordinate, adjustment: sum / (2 * ADJUSTMENT_WINDOW) };
   }
 
-  /** Keeps the coordinates of all nodes from drifting away together. */
+  /**
+   * Pulls this node's coordinate slightly towards the origin, so that the cluster's coordinates do not all drift away
+   * together.
+   */
   private gravitate(ctx: Chooser): void {
     const share = estimateSeconds(ORIGIN, this.coordinate) / GRAVITY_RHO;
     this.coordinate = pushed(ctx, this.coordinate, -(share * share), ORIGIN);

@@ -35,7 +35,9 @@ export class HyParView implements Process<ViewVocabulary> {
   readonly passive: Set<NodeId> = new Set();
   /** The node that was asked to be a neighbour and has not answered. */
   private requested: { readonly node: NodeId; readonly at: number } | undefined;
-  /** Nodes sent with the last shuffle. They are the first to make room in the passive view. */
+  /**
+   * The nodes that this node sent in its last shuffle message. When the passive view is full, they are evicted first.
+   */
   private shuffled: readonly NodeId[] = [];
 
   constructor(config: ViewConfig) {
@@ -143,8 +145,8 @@ export class HyParView implements Process<ViewVocabulary> {
 
   private onNeighbourReply(ctx: Ctx, from: NodeId, accepted: boolean): void {
     if (this.requested?.node === from) this.requested = undefined;
-    // After a rejection, the next request waits for the keep-alive timer. Asking at once could loop, because all other
-    // nodes' views may be full.
+    // If the node has rejected the request, do not ask another until the keep-alive timer fires. Asking at once could
+    // loop, because every other node may have enough neighbours.
     if (accepted) this.admit(ctx, from);
   }
 
@@ -222,7 +224,10 @@ export class HyParView implements Process<ViewVocabulary> {
     return true;
   }
 
-  /** Adds a node to the passive view. If that is full, a node of the last shuffle or a random one is dropped. */
+  /**
+   * Adds a node to the passive view (the spare neighbours). If the view is full, it evicts a node that was sent in the
+   * last shuffle, or else a random one.
+   */
   private addPassive(ctx: Ctx, node: NodeId): void {
     if (node === ctx.self || this.active.has(node) || this.passive.has(node)) return;
     if (this.passive.size >= this.config.passiveMax) {

@@ -48,8 +48,8 @@ export interface ViewConfig {
   /** Size of the passive view. A larger one survives more simultaneous failures. */
   readonly passiveMax: number;
   /**
-   * Length of a join's random walk (the paper's ARWL). `passiveWalk` (PRWL) is the number of remaining hops at which a
-   * node adds the newcomer to its passive view.
+   * Length of the random walk that announces a new node (the paper's ARWL). When `passiveWalk` (PRWL) hops remain, the
+   * current node adds the newcomer to its passive view.
    */
   readonly activeWalk: number;
   readonly passiveWalk: number;
@@ -60,7 +60,7 @@ export interface ViewConfig {
   readonly shuffleMs: number;
   readonly shuffleActive: number;
   readonly shufflePassive: number;
-  /** Interval between keep-alives. A neighbour has failed after three of them without a message. */
+  /** Interval between keep-alives. A neighbour counts as failed after three intervals without a message. */
   readonly keepAliveMs: number;
 }
 

@@ -37,7 +37,10 @@ export const PHI_DEFAULTS: Omit<PhiConfig, "peers"> = Object.freeze({
 type Beats = readonly (readonly [node: NodeId, count: number])[];
 
 export type PhiVocabulary = VocabularyOf<{
-  /** Heartbeat counts. If `ask` is set, the receiver replies with those of its counts that are higher. */
+  /**
+   * Gossips the highest heartbeat count known for each node. If `ask` is set, the receiver replies with any higher
+   * counts that it knows.
+   */
   Message: { readonly type: "beats"; readonly beats: Beats; readonly ask: boolean };
   Timer: "beat";
   /**
@@ -56,7 +59,10 @@ interface Arrivals {
   readonly gone: boolean;
 }
 
-/** Each start gets a range of this many heartbeat counts, which is more than any run can use up. */
+/**
+ * After each restart, a node's heartbeat count begins at the next multiple of this number. No process runs long enough
+ * to send that many heartbeats.
+ */
 const BEATS_PER_START = 0x1_0000_0000;
 
 export class PhiAccrual implements Process<PhiVocabulary>, FailureDetector {
@@ -79,7 +85,8 @@ export class PhiAccrual implements Process<PhiVocabulary>, FailureDetector {
     const { beatMs, peers } = this.config;
     for (const node of peers) {
       if (node === ctx.self) continue;
-      // A long first interval keeps phi low until the average has settled.
+      // Assume a long first interval between heartbeats, so that the suspicion level stays low until the average has
+      // settled.
       this.arrivals.set(node, {
         count: 0,
         at: ctx.now,
@@ -132,7 +139,7 @@ export class PhiAccrual implements Process<PhiVocabulary>, FailureDetector {
 
   private after(known: Arrivals, count: number, now: number): Arrivals {
     const { window } = this.config;
-    // Once the window is full, a new interval replaces an average one.
+    // Approximate a sliding window: once it is full, subtract the average interval before adding the new one.
     const full = known.intervals >= window;
     const sumMs = known.sumMs * (full ? 1 - 1 / window : 1) + (now - known.at);
     return { count, at: now, sumMs, intervals: full ? window : known.intervals + 1, gone: false };

@@ -48,7 +48,10 @@ export interface PlumtreeConfig {
   readonly graftMs: number;
   /** How long a node waits after a GRAFT before it asks the next node. About one round trip is enough. */
   readonly regraftMs: number;
-  /** A lazy link replaces a tree link if its path is shorter by more than this many hops. */
+  /**
+   * A link outside the broadcast tree replaces a link in it if messages arrive over it in fewer hops, by more than this
+   * margin.
+   */
   readonly shortcutHops: number;
   /** Number of message ids that are kept to recognize duplicates. */
   readonly seenMax: number;
@@ -208,8 +211,8 @@ export class Plumtree
     this.deliver(ctx, id, payload, hops, from);
     this.turnEager(from);
     if (shorter === undefined || shorter.node === from) return;
-    // A lazy link announced this message over a much shorter path, so that link replaces the sender's in the tree
-    // (§3.8).
+    // A neighbour outside the tree announced this message after far fewer hops. So add that neighbour's link to the
+    // tree, and remove the sender's (§3.8).
     this.turnEager(shorter.node);
     ctx.sendEagerly(shorter.node, { type: "graft", id: undefined });
     this.turnLazy(from);

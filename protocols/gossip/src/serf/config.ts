@@ -7,15 +7,15 @@ export interface SerfConfig extends SwimConfig {
   readonly tags: Tags;
 
   /**
-   * Changes of members within this window are delivered together, at its end or
-   * after a pause of `quietMs`. 0 delivers each at once.
+   * Membership changes are collected for up to this long and then delivered together. They are delivered sooner if none
+   * has occurred for `quietMs`. With 0, each is delivered at once.
    */
   readonly coalesceMs: number;
   readonly quietMs: number;
 
   /**
-   * Window for coalescing user events that allow it. Among events with the same name, only the latest is delivered, at
-   * the window's end or after a pause of `userQuietMs`.
+   * User events that allow coalescing are collected for up to this long, or until none has occurred for `userQuietMs`.
+   * Of several events with the same name, only the latest is then delivered.
    */
   readonly userCoalesceMs: number;
   readonly userQuietMs: number;
@@ -35,7 +35,10 @@ export interface SerfConfig extends SwimConfig {
   /** Default timeout of a query: gossipIntervalMs * queryTimeoutMult * ceil(log10(n + 1)). */
   readonly queryTimeoutMult: number;
 
-  /** Maximum number of this node's open queries, and separately of received queries that await a response. */
+  /**
+   * Maximum number of queries that this node may have open. The same limit applies to received queries that it has yet
+   * to answer.
+   */
   readonly queriesMax: number;
 
   /** Interval at which old members are removed. */
@@ -45,19 +48,22 @@ export interface SerfConfig extends SwimConfig {
   /** Members that left are removed after this time. */
   readonly tombstoneMs: number;
   /**
-   * Interval at which this node tries to reconnect to a random failed member. It tries with a probability of failed
-   * members / alive members.
+   * How often this node considers reconnecting to a random failed member. The probability that it tries is the number
+   * of failed members divided by the number of alive ones.
    */
   readonly reconnectMs: number;
-  /** How long join and leave intents about unknown nodes are kept. */
+  /** How long to keep an announcement of a join or leave (an "intent") by a node that is not in the member list. */
   readonly intentMs: number;
-  /** Maximum number of intents kept about unknown nodes. */
+  /** Maximum number of join and leave announcements ("intents") kept for nodes that are not in the member list. */
   readonly intentsMax: number;
 
   /** The longest time that a leaving node spends gossiping its leave intent. */
   readonly leaveBroadcastMs: number;
 
-  /** Stop this node if most members know its name at another address. */
+  /**
+   * Whether this node stops if another node has the same name, and most members know the name under the other's
+   * address.
+   */
   readonly resolveConflicts: boolean;
 
   /** Estimate round trips by network coordinates. */

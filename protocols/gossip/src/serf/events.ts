@@ -18,7 +18,7 @@ interface PastEvent {
   readonly payload: Uint8Array;
 }
 
-/** Longer events do not fit into a packet. */
+/** Maximum size of a user event in bytes. A longer one does not fit into a packet. */
 const EVENT_BYTES_MAX = 9 * 1024;
 
 export class UserEvents {
@@ -75,7 +75,7 @@ export class UserEvents {
     this.recent.floor = Math.max(this.recent.floor, ltime);
   }
 
-  /** Recent events, for push/pulls. */
+  /** Returns the recent user events, for inclusion in a full state exchange (push/pull). */
   past(): readonly PastEvents[] {
     return this.recent.all().map(({ ltime, messages }) => ({ ltime, events: messages }));
   }

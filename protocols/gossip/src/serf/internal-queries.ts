@@ -22,7 +22,7 @@ export function internalQuery(name: string, payload: Uint8Array): QueryRequest {
 
 const KEY_OPERATIONS = ["install", "use", "remove", "list"] as const;
 
-/** The name of a key query, without its prefix. */
+/** Returns the name of the internal query for a keyring operation, without the `_serf_` prefix. */
 export function keyQueryName(operation: KeyOperation): string {
   return operation === "list" ? "list-keys" : `${operation}-key`;
 }
@@ -76,8 +76,9 @@ export function packKeyAnswer(wire: Wire, answer: KeyAnswer, maxBytes: number): 
 }
 
 /**
- * Resolves a name conflict by majority (gossip-G55). Returns `undefined` if most responses know the name at `self`, and
- * otherwise the address of a rival, or `self` if no response names one.
+ * Decides by majority who owns a name that two nodes claim (gossip-G55). Returns `undefined` if most responses say that
+ * this node, at the address `self`, owns it. Otherwise returns the rival's address, or `self` if no response names a
+ * rival.
  */
 export function nameOwner(
   wire: Wire,

@@ -44,14 +44,14 @@ function exchange(
   return reply.message.state;
 }
 
-/** The time of the last intent about `name` in the node's push/pulls. */
+/** Returns the Lamport time that the node reports in a push/pull for the last join or leave of `name`. */
 const sentLTime = (harness: SerfHarness, name: string): LTime | undefined =>
   new Map(exchange(harness, {}).statusLTimes).get(name);
 
 const dead = (node: string, from: string) =>
   ({ type: "dead", node, incarnation: 1, from }) as const;
 
-/** A node that received the leave of `b` at time 5. */
+/** Creates a node that has received b's announcement that it is leaving, with Lamport time 5. */
 function harnessAfterLeave(): SerfHarness {
   const harness = serfHarness(["b", "c"]);
   receiveUser(harness, { type: "leave", ltime: 5, node: "b", prune: false });
@@ -84,7 +84,8 @@ test("a join intent that arrives before its member is alive does not change the 
   const harness = harnessAfterLeave();
   receiveUser(harness, { type: "join", ltime: 7, node: "b" });
   assert.equal(status(harness, "b"), "left");
-  // Otherwise a node that lists b as alive since time 7 would list it as leaving since time 8.
+  // The reported time must not grow. Otherwise a node that lists b as alive since time 7 would list it as leaving since
+  // time 8.
   assert.equal(sentLTime(harness, "b"), 4);
   harness.receive("b", aliveMessage("b", 2));
   assert.equal(status(harness, "b"), "alive");
@@ -95,7 +96,8 @@ test("push/pulls do not increase the time of a leave, so that later intents coun
   const harness = harnessAfterLeave();
   for (let times = 0; times < 5; times++) exchange(harness, { b: sentLTime(harness, "b")! }, ["b"]);
   assert.equal(sentLTime(harness, "b"), 4);
-  // HashiCorp's agents send the time itself, so each exchange with them adds one.
+  // A receiver adds one to a leave's time. HashiCorp's agents do not subtract it again when they send, so the time
+  // grows with each exchange.
   exchange(harness, { b: 8 }, ["b"]);
   receiveUser(harness, { type: "leave", ltime: 6, node: "b", prune: true });
   assert.equal(status(harness, "b"), undefined);
@@ -162,7 +164,8 @@ test("a node announces its join if a push/pull has a later intent about it", () 
     harness.fire("gossip");
     const joins = userMessages(harness).filter((body) => body.type === "join");
     assert.ok(joins.length > 0);
-    // The join is later than the received intent: a leave in a push/pull has the time 10.
+    // The node's join must have a later time than the leave that it refutes. A leave received in a push/pull gets the
+    // time 10.
     for (const join of joins) assert.ok(join.ltime >= 10 + left.length);
     harness.runFor(5000);
     harness.take();

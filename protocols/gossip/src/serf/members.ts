@@ -28,17 +28,20 @@ export interface MemberEvent {
 interface Entry {
   readonly record: MemberRecord;
   readonly status: MemberStatus;
-  /** Lamport time of the latest intent about this member. */
+  /** Lamport time of the latest join or leave announcement ("intent") about this member. */
   readonly statusLTime: LTime;
   /** Lamport time of the member's last leave, or {@link NEVER}. Later join intents do not change it. */
   readonly leaveLTime: LTime;
   /** When the member left or failed. */
   readonly goneAt: number;
-  /** A leave intent with `prune` was received: remove the member once it has left. */
+  /**
+   * Whether the member's leave announcement asked for pruning. If so, it is removed from the list as soon as it has
+   * left.
+   */
   readonly prune: boolean;
 }
 
-/** The latest intent of a node that is not in the list. */
+/** The latest join or leave announcement ("intent") about a node that is not in the member list. */
 interface RecentIntent {
   readonly type: "leave" | "join";
   readonly ltime: LTime;
@@ -49,7 +52,10 @@ interface RecentIntent {
 export interface IntentResult {
   /** The intent is new and must be gossiped further. */
   readonly isNew: boolean;
-  /** The intent says that this node is leaving, but it is not, so it must refute that with a join intent. */
+  /**
+   * Whether the received announcement wrongly says that this node is leaving. The caller must then refute it by
+   * announcing a join.
+   */
   readonly refute: boolean;
   readonly events: readonly MemberEvent[];
 }
@@ -58,7 +64,7 @@ export interface IntentResult {
 const NEVER = -1;
 const NOTHING: IntentResult = { isNew: false, refute: false, events: [] };
 
-/** Simulated nodes share the entries of their initial members, as they share the records. */
+/** Caches the entries for a list of initial members, so that simulated nodes share them and save memory. */
 const INITIAL_ENTRIES: WeakMap<InitialMembers, readonly Entry[]> = new WeakMap();
 
 function initialEntries(initial: InitialMembers): readonly Entry[] {
@@ -79,9 +85,9 @@ function joinedEntry(
 }
 
 /**
- * The Lamport time to advertise for a member that has not left. It is always later than the member's last leave, even
- * if this node chose that leave's time itself. HashiCorp's agents need this: if they receive the leave after the
- * member's return, they list it as leaving until they see a later time.
+ * Returns the Lamport time to report for a member that has not left. It is always later than the member's last leave,
+ * even if this node made up the time of that leave. HashiCorp's agents need this: if a leave reaches them after the
+ * member has returned, they list the member as leaving until they see a later time.
  */
 function presenceLTime({ statusLTime, leaveLTime }: Entry): LTime {
   return Math.max(statusLTime, leaveLTime + 1);
@@ -171,7 +177,8 @@ export class MemberList {
     if (entry.status !== "alive" && entry.status !== "leaving") return [];
     const left = entry.status === "leaving" || record.state === "left";
     const status = left ? "left" : "failed";
-    // If the member left without an intent, give its leave a time later than all earlier intents.
+    // If the member left without announcing it, make up a Lamport time for the leave that is later than all its
+    // announcements.
     const lacksIntent = left && entry.status === "alive";
     const leaveLTime = lacksIntent ? presenceLTime(entry) + 1 : entry.leaveLTime;
     const gone: Entry = { ...entry, record, status, leaveLTime, goneAt: now };
@@ -247,9 +254,9 @@ export class MemberList {
   // Exchanging the times of intents in push/pulls (gossip-G44).
 
   /**
-   * The time of the latest intent about each member. Receivers add one to the time
-   * of a member that left, as Serf does. So one is subtracted here: otherwise the
-   * time would grow with each exchange and override later intents.
+   * Returns the Lamport time of each member's latest join or leave, for a push/pull. As in Serf, the receiver adds one
+   * to the time of a leave, so one is subtracted here. Otherwise the time would grow with each exchange, and override
+   * later joins.
    */
   statusLTimes(): readonly (readonly [Name, LTime])[] {
     return [...this.entries].map(([name, entry]) => {
@@ -273,13 +280,14 @@ export class MemberList {
     const isSelf = node === this.config.name;
     const entry = this.entries.get(node);
     if (left) {
-      // Accept another member's leave only if this node lists it as failed, because the sender may have missed that the
-      // member has returned.
+      // The sender lists the member as left, but may have missed its return. So believe the sender about another member
+      // only if this node lists that member as failed.
       if (!isSelf && entry?.status !== "failed") return NOTHING;
       return this.onIntent({ type: "leave", ltime: ltime + 1, node, prune: false }, now, isStaying);
     }
     if (entry?.status === "left" && ltime >= entry.leaveLTime) {
-      // The sender missed the leave, and will accept it only with a later time. So advance the leave's time.
+      // The sender has missed this member's leave, and would accept it only with a later Lamport time. So move the
+      // leave's time past the sender's.
       this.entries.set(node, { ...entry, leaveLTime: ltime + 1 });
     }
     const result = this.onIntent({ type: "join", ltime, node }, now, isStaying);

@@ -8,7 +8,9 @@ import type { Address, Name, Versions } from "../swim/member.ts";
 /** A reading of one of Serf's three Lamport clocks. Messages with a time of {@link LTIME_MAX} or more are ignored. */
 export type LTime = number;
 
-/** Keeps a message from advancing a clock to where integers lose precision. */
+/**
+ * Upper limit for Lamport times. Without it, a message could advance a clock so far that its integers lose precision.
+ */
 export const LTIME_MAX: number = 2 ** 52;
 
 /**
@@ -122,8 +124,8 @@ export interface PastEvents {
 export interface SerfState {
   readonly ltime: LTime;
   /**
-   * For each member, the time of its latest intent. For a member that is leaving or has left it is the leave's time
-   * minus one, because the receiver adds one (gossip-G44).
+   * For each member, the Lamport time of its latest join or leave. The time of a leave is sent as one less, because the
+   * receiver adds one (gossip-G44).
    */
   readonly statusLTimes: readonly (readonly [name: Name, ltime: LTime])[];
   /** Members with the status `left`. */

@@ -43,7 +43,10 @@ export class RecentMessages<T> {
     return true;
   }
 
-  /** Drops the messages of the oldest Lamport time. The floor rises above it, so that they are not accepted again. */
+  /**
+   * Drops the messages with the oldest Lamport time. It also raises `floor` past that time, so that they are not
+   * accepted again.
+   */
   private dropOldest(): void {
     let oldest: Slot<T> | undefined;
     for (const slot of this.slots) {

@@ -71,7 +71,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   private readonly coordinates: Coordinates = new Coordinates();
   private readonly snapshot: Snapshot = new Snapshot();
 
-  /** Whether this node's query about a conflict over its own name is still open. */
+  /** Whether this node has found another node with its name, and is still asking the cluster which of them owns it. */
   private resolvingConflict = false;
   /** Leave requests that are waiting for the leave intent to be gossiped. */
   private leaveRequests: RequestId[] = [];
@@ -278,7 +278,10 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     }
   }
 
-  /** Publishes an intent's events, and refutes the intent if necessary. Returns whether it was new. */
+  /**
+   * Publishes the membership events caused by a join or leave announcement, and refutes the announcement if it wrongly
+   * says that this node is leaving. Returns whether the announcement was new.
+   */
   private apply(ctx: Ctx, { isNew, refute, events }: IntentResult): boolean {
     this.publish(ctx, events);
     if (refute) this.announceJoin(ctx);
@@ -298,8 +301,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private onForceLeave(ctx: Ctx, id: RequestId, node: Name, prune: boolean): void {
-    // A recent intent is enough to allow this, because other members may still list a node that this one has already
-    // removed.
+    // The node need not be in the member list, if this node has recently heard of its join or leave. Other members may
+    // still list a node that this one has removed.
     if (!this.members.hasTraceOf(node)) return refuse(ctx, id, `no member is called ${node}`);
     const intent: LeaveIntent = {
       type: "leave",
@@ -349,8 +352,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   /**
-   * Leaves SWIM's membership if a leave was requested. Called once the leave intent has been gossiped, or its time is
-   * up.
+   * Leaves SWIM's membership if a leave was requested. Called once Serf's announcement of the leave has been gossiped,
+   * or the time allowed for that has passed.
    */
   private leave(ctx: Ctx): void {
     const requests = this.leaveRequests;
@@ -375,7 +378,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private mergeState(ctx: Ctx, state: SerfState, ignorePast: boolean): void {
-    // The state holds each clock's next time, so the last time used is one less.
+    // The sender reports the next value of each Lamport clock, so the last time that it used is one less.
     this.members.clock.witness(state.ltime - 1);
     this.events.clock.witness(state.eventLTime - 1);
     this.queries.clock.witness(state.queryLTime - 1);
@@ -383,8 +386,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     for (const [node, ltime] of state.statusLTimes) {
       const hasLeft = left.has(node);
       this.apply(ctx, this.members.mergeStatus(node, ltime, hasLeft, ctx.now, this.isStaying));
-      // The cluster already lists this member of the snapshot, but this node does not, so it left or failed while this
-      // node was down.
+      // Stop trying to rejoin through this member from the snapshot file. The cluster knows it, but it is not in this
+      // node's list, so it must have left or failed while this node was down.
       if (this.snapshot.forget(node)) this.write(ctx, { type: "notAlive", name: node });
     }
     if (ignorePast) this.events.ignoreBefore(state.eventLTime);
@@ -437,8 +440,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   /**
-   * Handles a second address claiming `name`. If that is this node's own name, it asks the cluster which address is
-   * right.
+   * Called when two addresses claim `name`. If that is this node's own name, the node asks the cluster which address
+   * owns it.
    */
   private onConflict(ctx: Ctx, name: Name): void {
     if (name !== this.name || !this.config.resolveConflicts || this.resolvingConflict) return;
@@ -484,15 +487,16 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     if (this.swim.members.present > 1 || !this.isStaying) return;
     const next = this.snapshot.next(this.name, ctx.self);
     if (next === undefined) return;
-    // Let the push/pull replay past events. The snapshot's clocks filter out those that this node has already
-    // delivered.
+    // Accept past user events in this exchange. The Lamport times saved in the snapshot file filter out those that this
+    // node delivered before its restart.
     this.reconnect(ctx, next.address);
     ctx.setTimer("rejoin", next.pause ? this.config.reconnectMs : SNAPSHOT_MS, SNAPSHOT_MS);
   }
 
   /**
-   * Tries one more member from the snapshot, even though this node has already rejoined, and gives up after
-   * `reconnectTimeoutMs`. Otherwise the nodes could form separate clusters after all have restarted (gossip-G48).
+   * Tries to contact one more member from the snapshot file, although this node has already rejoined. Otherwise the
+   * nodes could form separate clusters after all of them have restarted (gossip-G48). The attempts end after
+   * `reconnectTimeoutMs`.
    */
   private reconnectToPrevious(ctx: Ctx): void {
     const expired = this.snapshot.expire(ctx.now, this.config.reconnectTimeoutMs);
@@ -507,7 +511,7 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private write(ctx: Ctx, record: SerfRecord): void {
-    // As in Serf, a node that is leaving records no further members.
+    // As in Serf, a node that is leaving adds no more members to its snapshot file.
     if (!this.config.snapshot || (record.type === "alive" && !this.isStaying)) return;
     ctx.persist(record);
     if (!this.snapshot.countRecord(this.members.size)) return;

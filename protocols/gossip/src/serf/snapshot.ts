@@ -14,7 +14,10 @@ export type ClockTimes = readonly [intents: LTime, events: LTime, queries: LTime
 export const SNAPSHOT_MS = 500;
 
 export class Snapshot {
-  /** Members in the recovered snapshot that neither this node nor its cluster has listed since. */
+  /**
+   * The members read from the snapshot file at startup that this node is still trying to contact. A member is removed
+   * once this node or its cluster lists it.
+   */
   private readonly previous: Map<Name, Address> = new Map();
   private attempts = 0;
   /** Time of the first call of {@link expire}. */

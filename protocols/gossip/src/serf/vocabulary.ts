@@ -24,7 +24,7 @@ export type SerfRequest =
       readonly coalesce: boolean;
     }
   | QueryRequest
-  /** Responds to a query that this node has output. Each query can be answered only once. */
+  /** Responds to a query that this node has passed to the application. Each query can be answered only once. */
   | {
       readonly type: "respond";
       readonly ltime: LTime;
@@ -114,7 +114,10 @@ export type SerfOutput =
       readonly payload: Uint8Array;
     }
   | { readonly type: "queryDone"; readonly ltime: LTime; readonly id: number }
-  /** Most members know this node's name at another address: the driver must stop the node. */
+  /**
+   * Another node has this node's name, and most members know the name under that node's address. The driver must stop
+   * this node.
+   */
   | { readonly type: "nameTaken"; readonly by: Address };
 
 /** A record of Serf's snapshot, from which a restarted node rejoins. Each record is one line of the snapshot file. */
@@ -140,7 +143,7 @@ export type SerfTimer =
   /** The window for coalescing user events is over, or a quiet period has ended it early. */
   | "userCoalesce"
   | "userQuiet"
-  /** The leave intent was gossiped for long enough. */
+  /** A leaving node has spent long enough gossiping its announcement that it leaves. */
   | "intent"
   | "snapshot"
   | QueryTimer;

@@ -19,13 +19,13 @@ interface Broadcast {
 /** Bytes that a compound packet needs for each part besides the part itself. */
 export const PART_OVERHEAD = 2;
 
-/** Length of the shortest part. */
+/** Size in bytes of the shortest message that a packet can carry. */
 const MIN_BYTES = 12;
 
 export class BroadcastQueue {
   /**
-   * The queued messages, indexed by how often they have been transmitted. The last entry of each tier is the next one
-   * to send.
+   * The queued messages in tiers: tier n holds those that have been transmitted n times. The last entry of each tier is
+   * the next one to send.
    */
   private readonly tiers: Broadcast[][] = [];
   private readonly byKey: Map<string, { readonly tier: number; readonly broadcast: Broadcast }> =

@@ -16,10 +16,13 @@ import { PACKET_PARTS, type Part, type SwimVocabulary, type User } from "./messa
 /** The context methods that both Serf and SWIM provide. */
 type Ctx = Pick<Context<SwimVocabulary>, "now" | "choose" | "setTimer" | "note">;
 
-/** Bytes of a compound packet besides its parts. */
+/** Size in bytes of the header of a packet that combines several messages. */
 const PACKET_OVERHEAD = 2;
 
-/** One packet in this many drains the queues in reverse order. */
+/**
+ * Membership messages normally go into a packet first, and user events last. In one of this many packets, the order is
+ * reversed.
+ */
 const TURNS = 4;
 
 export class Broadcasts {
@@ -32,7 +35,7 @@ export class Broadcasts {
   /** This node's offset within the gossip interval, so that nodes do not gossip all at once. */
   private offsetMs = 0;
   private armed = false;
-  /** Number of the last packet, modulo {@link TURNS}. */
+  /** Counts packets modulo {@link TURNS}. At 0, the packet is filled from the queues in reverse order. */
   private turn = 0;
 
   constructor(config: SwimConfig) {

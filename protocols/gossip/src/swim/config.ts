@@ -45,19 +45,18 @@ export interface SwimConfig {
   readonly gossipNodes: number;
 
   /**
-   * A message reaches all members in about log(n)/log(1 + gossipNodes) intervals. A
-   * node with queued messages sends gossipNodes packets per interval.
+   * Interval between rounds of gossip. In each round, a node with queued messages sends `gossipNodes` packets. A
+   * message reaches all n members in about log(n)/log(1 + gossipNodes) rounds.
    */
   readonly gossipIntervalMs: number;
 
-  /** Time for which dead members receive gossip, so that they can refute. */
+  /** How long a member still receives gossip after it has been declared dead, so that it can refute the claim. */
   readonly gossipToTheDeadMs: number;
 
   /**
-   * Minimum time until a dead member is removed from the table. If a node removes it
-   * before all others have received its dead message, a push/pull adds the member
-   * again, and two such nodes can keep a dead member alive for ever. Memberlist
-   * removes members after `gossipToTheDeadMs`.
+   * Minimum time for which a dead member stays in the member table. If a node forgets the member before all others have
+   * heard of its death, a full state exchange (push/pull) brings it back. Two such nodes can keep a dead member alive
+   * for ever. Memberlist removes members after `gossipToTheDeadMs`.
    */
   readonly deadMemoryMs: number;
 
@@ -68,8 +67,8 @@ export interface SwimConfig {
   readonly retransmitMult: number;
 
   /**
-   * Additional transmissions of queries and user events, whose loss no probe repairs. Without them, one delivery in 130
-   * among nine members fails even if no packet is lost.
+   * How many extra times queries and user events are transmitted, because no probe repairs their loss. Without extras,
+   * one delivery in 130 fails in a cluster of nine, even if no packet is lost.
    */
   readonly retransmitExtra: number;
 
@@ -77,8 +76,9 @@ export interface SwimConfig {
   readonly broadcastsMax: number;
 
   /**
-   * A fully confirmed suspicion times out after suspicionMult * max(1, log10 n) * probeIntervalMs. Full confirmation
-   * takes suspicionMult - 2 other members. Lower values cause false failures, and higher ones slow down detection.
+   * Sets the shortest time that a suspected member has to refute: suspicionMult * max(1, log10 n) * probeIntervalMs,
+   * for n members. It applies once suspicionMult - 2 other members have confirmed the suspicion. Lower values cause
+   * false failures, and higher ones slow down detection.
    */
   readonly suspicionMult: number;
 
@@ -89,12 +89,12 @@ export interface SwimConfig {
   readonly suspicionMaxMult: number;
 
   /**
-   * Health scores range from 0 (healthy) to one less than this. The duration of a
-   * probe is multiplied by the score plus one. 1 disables Lifeguard's local health.
+   * Limit for a node's health score, which ranges from 0 (healthy) to `awarenessMax` - 1. A probe lasts (score + 1)
+   * times as long as usual. A value of 1 disables Lifeguard's local health.
    */
   readonly awarenessMax: number;
 
-  /** Pings to a suspect carry the suspicion (Lifeguard's buddy system). */
+  /** Whether a ping to a suspected member also tells it that it is suspected (Lifeguard's buddy system). */
   readonly buddySystem: boolean;
 
   /**
@@ -104,8 +104,9 @@ export interface SwimConfig {
   readonly pushPullMs: number;
 
   /**
-   * Whether a ping triggers repairs: a push/pull if its sender is unknown, and a notice to the sender if it is believed
-   * dead. Memberlist waits for the next regular push/pull instead.
+   * Whether pings are used to repair lost gossip. A ping from an unknown node then triggers a full state exchange
+   * (push/pull), and a sender that is believed dead is told so. Memberlist waits for the next regular push/pull
+   * instead.
    */
   readonly repairByPing: boolean;
 
@@ -119,8 +120,8 @@ export interface SwimConfig {
   readonly streamTimeoutMs: number;
 
   /**
-   * How long a member must be dead before another address may take over its name. 0 disables this early takeover, so
-   * the name is free only after a leave or after `gossipToTheDeadMs`.
+   * How long a member must be dead before a node at another address may take over its name. With 0, the name becomes
+   * free only when the member leaves, or after `gossipToTheDeadMs`.
    */
   readonly deadNodeReclaimMs: number;
 

@@ -27,7 +27,7 @@ import { Suspicion } from "./suspicion.ts";
 
 type Ctx = Context<SwimVocabulary>;
 
-/** Higher incarnations are ignored, so that no message can exhaust the counter. */
+/** Messages with a higher incarnation number than this are ignored, so that they cannot exhaust the counter. */
 const INCARNATION_MAX: Incarnation = 0xffff_fff0;
 
 export class MemberStates {
@@ -81,8 +81,8 @@ export class MemberStates {
   }
 
   /**
-   * Handles an alive message. It counts only if its incarnation is higher than the known one, or if it moves a
-   * reclaimable name to a new address (gossip-G10).
+   * Handles a message that says that a member is alive. It counts only if its incarnation number is higher than the
+   * known one, or if a new address takes over the name of a member that is gone (gossip-G10).
    */
   onAlive(ctx: Ctx, message: Alive): void {
     const { node, address, incarnation, versions } = message;
@@ -123,7 +123,7 @@ export class MemberStates {
     if (known.state !== "dead") return false;
     const { deadNodeReclaimMs, gossipToTheDeadMs } = this.config;
     const deadMs = ctx.now - this.table.sinceOf(known.name);
-    // Memberlist removes the member after this time, which frees the name too.
+    // Memberlist would have removed the dead member by now, which also frees its name.
     if (deadMs > gossipToTheDeadMs) return true;
     return deadNodeReclaimMs > 0 && deadMs > deadNodeReclaimMs;
   }
@@ -178,8 +178,8 @@ export class MemberStates {
   }
 
   /**
-   * Declares a suspect dead because it has not refuted in time. If the timer fired very late, this node was stalled,
-   * and extends the suspicion once instead (gossip-G12).
+   * Declares a suspected member dead because it has not refuted in time. A timer that fires very late shows that this
+   * node itself was stalled. In that case the member gets more time instead, but only once (gossip-G12).
    */
   onSuspicionTimeout(ctx: Ctx, node: Name): void {
     const suspicion = this.suspicions.get(node);
@@ -187,7 +187,7 @@ export class MemberStates {
     if (suspicion === undefined || known?.state !== "suspect") return;
     const dueAt = ctx.now + suspicion.remainingMs(ctx.now);
     if (!suspicion.extended && wasStalled(this.config, ctx.now, dueAt)) {
-      // A refutation may be among the messages that were not read yet.
+      // This node was stalled, so the member's refutation may be waiting in its input.
       suspicion.extended = true;
       this.awareness.adjust(ctx, 1);
       return ctx.setTimer(`suspicion:${node}`, this.config.probeIntervalMs);
@@ -270,8 +270,8 @@ function aliveOf(record: MemberRecord): Alive {
 }
 
 /**
- * Builds a member's record from an alive message. Unchanged metadata and versions keep their objects from `known`, so
- * that a change can be detected by identity.
+ * Builds a member's record from an alive message. If the metadata or the versions are unchanged, it reuses their
+ * objects from `known`, so that callers can detect a change with `===`.
  */
 function recordOf(message: Alive, known: MemberRecord | undefined): MemberRecord {
   const { node: name, address, incarnation, meta, versions } = message;

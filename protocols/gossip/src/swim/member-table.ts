@@ -18,7 +18,10 @@ export interface InitialMembers {
   readonly present: number;
 }
 
-/** A member whose record in a table differs from its initial record. `undefined` means that there is no record. */
+/**
+ * A member whose current record differs from the one that the table started with. Either record is `undefined` if the
+ * member was or is absent.
+ */
 export interface Difference {
   readonly name: Name;
   readonly initial: MemberRecord | undefined;
@@ -57,9 +60,9 @@ const NONE: InitialMembers = initialMembers([]);
 
 export class MemberTable {
   readonly base: InitialMembers;
-  /** Records that differ from those of `base`, by slot; `undefined` if the member was removed. */
+  /** The initial members (`base`) whose records have changed, by slot number. A removed member has `undefined`. */
   private readonly changed: Map<number, MemberRecord | undefined> = new Map();
-  /** Members that are not in `base`. Their slots follow those of `base`. */
+  /** Members that were added after the start. Their slot numbers follow those of the initial members (`base`). */
   private readonly own: MemberRecord[] = [];
   private readonly ownSlots: Map<Name, number> = new Map();
   /** For each member that is not alive, the time when it entered its current state. */

@@ -96,7 +96,7 @@ export interface Packet {
   readonly checksum: boolean;
 }
 
-/** Maximum number of parts in a packet: old decoders overflow beyond it. */
+/** Maximum number of messages in one packet. With more, old decoders overflow. */
 export const PACKET_PARTS = 127;
 
 /**
@@ -208,7 +208,7 @@ export type SwimTimer =
 /** Facts for logs and metrics. */
 export type SwimNote =
   | { readonly type: "probeFailed"; readonly node: Name }
-  /** A member answered over a stream, but not by packets. */
+  /** A member has answered a ping over TCP, but not over UDP. */
   | { readonly type: "onlyStreams"; readonly node: Name }
   | { readonly type: "suspected"; readonly node: Name; readonly by: Name }
   | { readonly type: "confirmed"; readonly node: Name; readonly by: Name }

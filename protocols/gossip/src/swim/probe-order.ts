@@ -10,7 +10,10 @@ import type { Chooser } from "./random-members.ts";
 
 export class ProbeOrder {
   private drawn = 0;
-  /** The positions of the shuffle whose number has been displaced. Every other position holds its own index. */
+  /**
+   * The shuffled array, stored sparsely as a map from index to value. An index that is not in the map holds its own
+   * number.
+   */
   private readonly moved: Map<number, number> = new Map();
 
   /** Draws the next slot number below `size`. Returns `undefined` at the end of a round. */

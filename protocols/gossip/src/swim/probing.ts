@@ -45,7 +45,8 @@ export class Probing {
   }
 
   /**
-   * Moves the next probe's time past `now` when the timer fires. Probes that fell due during a long probe are skipped.
+   * Called when the probe timer fires. Moves the time of the next probe past `now`, skipping any probes that were due
+   * during a long one.
    */
   advance(now: number, intervalMs: number): void {
     while (this.nextAt <= now) this.nextAt += intervalMs;

@@ -54,7 +54,7 @@ export class Exchanges {
     return exchange;
   }
 
-  /** Numbers of the open exchanges with a node. */
+  /** Returns the ids of the unanswered stream requests (pings and push/pulls) to a node. */
   with(address: Address): readonly number[] {
     return [...this.open].filter(([, each]) => each.address === address).map(([number]) => number);
   }
@@ -68,8 +68,8 @@ export class Exchanges {
   }
 
   /**
-   * Counts an ended exchange for its join request. Returns the response if it was the last one.
-   *
+   * A join contacts several addresses, and this records the result for one of them. If it was the last, returns the
+   * response to the join request.
    * @param reason - Why the exchange failed; `undefined` if it succeeded.
    */
   countForJoin(

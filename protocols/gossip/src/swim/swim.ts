@@ -293,8 +293,8 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     if (!repairByPing || source === undefined || source.name === name) {
       return this.sendPart(ctx, to, ack);
     }
-    // Use the ping to repair lost gossip (gossip-G26). Start a push/pull with an unknown sender. Tell a sender that is
-    // believed dead so in the ack, so that it can refute.
+    // Use the ping to repair lost gossip (gossip-G26). If the sender is unknown, exchange full states with it. If it is
+    // believed dead, say so in the ack, so that it can refute that.
     const sender = this.members.get(source.name);
     if (this.states.isNewAt(ctx, sender, source.address)) this.onUnknownSender(ctx, source);
     if (sender === undefined || isPresent(sender) || sender.address !== source.address) {
@@ -307,7 +307,7 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
 
   private onUnknownSender(ctx: Ctx, { address }: Source): void {
     if (ctx.now < this.nextRepairAt || this.hasLeft) return;
-    // Allow one such push/pull per probe interval, so that pings with forged senders cannot cause a flood.
+    // Allow only one repair push/pull per probe interval, so that pings with forged senders cannot cause a flood.
     this.nextRepairAt = ctx.now + this.config.probeIntervalMs;
     this.pushPull(ctx, { address, purpose: "repair" });
   }
@@ -514,7 +514,9 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     this.awaitLeave(ctx);
   }
 
-  /** Waits until the leave was transmitted often enough, then `leavePropagationMs` more. */
+  /**
+   * Waits until this node's leave message has been gossiped often enough, and then for another `leavePropagationMs`.
+   */
   private awaitLeave(ctx: Ctx): void {
     const alone = this.members.present === 0;
     if (!alone && this.states.broadcasts.members.has(this.config.name)) {

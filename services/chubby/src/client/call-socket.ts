@@ -25,7 +25,10 @@ interface Pending {
 
 /** Timeout for opening the connection. */
 const CONNECT_MS = 3000;
-/** When a call times out, the node counts as failed if it has answered nothing at all for this long. */
+/**
+ * When a call times out, the client checks the connection's other calls. If the node has answered none for this long,
+ * it counts as failed.
+ */
 const SILENT_MS = 1000;
 
 export class CallSocket {
@@ -91,8 +94,8 @@ export class CallSocket {
       const number = ++this.last;
       const onTimeout = (): void => {
         if (!this.pending.has(number)) return;
-        // Only a recent answer shows that the node is alive. After an older one it may have failed, and waiting for a
-        // second KeepAlive there would outlast the lease.
+        // Give up on the node unless it has answered some call very recently. It may have failed, and sending it a
+        // second KeepAlive could take longer than the session's lease lasts.
         const isSilent = performance.now() - this.answeredAt >= Math.min(waitMs, SILENT_MS);
         if (isSilent) this.end(new Error(`${this.endpoint} does not answer`));
         else this.settle(number, { status: 503, body: { code: "unavailable", error: "" } });

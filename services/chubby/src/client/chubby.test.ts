@@ -181,7 +181,7 @@ test("a lost lock ends when its file gets the next one, even if the event has no
   const cell = (await setUp(t)).client();
   const file = await cell.open("/x", { create: "may" });
   const lost = await file.acquire();
-  // Release the lock behind the `OpenFile`'s back, so that it gets no event.
+  // Release the lock with a raw call, so that the `OpenFile` does not know and gets no event.
   const { name: session } = Reflect.get(cell, "live") as LiveSession;
   await cell.call("release", { session, handle: 1, sequence: 2 });
   Reflect.set(file, "sequence", 2);

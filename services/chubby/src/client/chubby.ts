@@ -50,7 +50,7 @@ export interface OpenOptions {
   readonly acl?: Acl;
 }
 
-/** A file that `lock` has opened only in order to take its lock. */
+/** A file that `Chubby.lock` has opened for the sole purpose of locking it. */
 interface LockFile {
   readonly opening: Promise<OpenFile>;
   /** Number of `lock` calls that wait for the lock or have got it. */
@@ -215,10 +215,10 @@ export class Chubby {
       try {
         return await this.call("open", retries === 0 ? body : { ...body, retries }, repetition);
       } catch (error) {
-        // Count this as a retry, because the caller may repeat the call.
+        // Increase the session's retry counter, because the caller may repeat this `open`.
         if (hasReason(error, "unreachable")) session.retries++;
-        // `staleRequest` means that a retry of another `open` has overtaken this one, so send it again with the current
-        // number.
+        // `staleRequest` means that another `open` with a higher retry number has overtaken this one. Send this one
+        // again with the current number.
         if (!hasReason(error, "staleRequest")) throw error;
       }
     }
@@ -272,7 +272,8 @@ export class Chubby {
       await file.write(contents);
       return lock.isHeld;
     } catch (error) {
-      // Ask the cell too, because the refusal may arrive before the event that reports the lost lock.
+      // Check with the servers whether the lock is still held, because the write's refusal may arrive before the event
+      // that reports the loss.
       if (lock.isHeld && (await this.check(lock.sequencer))) throw error;
       return false;
     } finally {
@@ -305,7 +306,8 @@ export class Chubby {
    * @internal
    */
   async call(name: string, body: object, repetition = (): object => body): Promise<JsonAnswer> {
-    // Allow a whole lease for the answer, because a change may have to wait until a lost client's lease has expired.
+    // Wait up to a whole lease for the answer. Before a change, the master may have to wait until an unreachable
+    // client's lease has expired.
     const waitMs = this.settings.leaseMs + ANSWER_MS;
     let attempts = 0;
     try {
@@ -387,7 +389,10 @@ export class Chubby {
     return used;
   }
 
-  /** Releases a lock by closing its file. A call that still waits for the lock opens the file again. */
+  /**
+   * Releases a lock by closing its file. If another `lock` call is still waiting for the same lock, it opens the file
+   * again.
+   */
   private async closeLock(path: string, used: LockFile): Promise<void> {
     this.forget(path, used);
     const file = await used.opening;
@@ -395,7 +400,8 @@ export class Chubby {
       try {
         return await file.close();
       } catch (error) {
-        // Retry while no master is reachable, because the session may survive and would keep the lock.
+        // If no master is reachable, keep trying. The session may survive the outage, and would then still hold the
+        // lock.
         if (!hasReason(error, "unreachable")) throw error;
         if (file.hasExpired) return;
       }

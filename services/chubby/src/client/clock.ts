@@ -4,8 +4,8 @@
  */
 
 /**
- * If the time of day gains more than this on `performance.now`, the machine is assumed to have been suspended. Smaller
- * differences come from corrections of the system time.
+ * If the wall clock advances by this much more than `performance.now`, the machine is assumed to have been suspended.
+ * Smaller differences come from corrections of the system time.
  */
 const JUMP_MS = 50;
 

@@ -26,12 +26,16 @@ export interface SessionListener {
   readonly onHandle: (event: HandleEvent) => void;
 }
 
-/** Time allowed for an answer, on top of the time for which the master may hold the call. */
+/**
+ * The master may deliberately delay its answer to a call. The client waits this much longer than that delay before it
+ * times out.
+ */
 export const ANSWER_MS = 1000;
 
 /**
- * How long `close` tries to end the session. It is longer than an election, because the next master would renew a
- * session that was not ended. Its locks would then stay held, and changes in the whole cell would wait for its lease.
+ * How long `close` keeps trying to end the session. This must outlast an election, because a new master renews every
+ * session that was not ended. The session's locks would then stay held, and changes in the whole cell would wait for
+ * its lease to expire.
  */
 const CLOSE_MS = 3000;
 
@@ -146,7 +150,7 @@ export class LiveSession {
     }
   }
 
-  /** Reports changes of the state, and sets a timer for the next one. */
+  /** Tells the listener if the session's state has changed, and sets a timer for the next check. */
   private observe(): void {
     clearTimeout(this.timer);
     if (this.isClosed) return;

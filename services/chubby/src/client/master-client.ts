@@ -79,8 +79,8 @@ export class MasterClient {
     if (status === 200) return body as T;
     const { code, error } = body as { readonly code: string; readonly error: string };
     if (status < 500) throw refusal(name, code as ChubbyReason, error);
-    // Treat a server error as a failed attempt. With `unavailable` the master is merely overloaded, so the retry stays
-    // at this node.
+    // Treat a server error as a failed attempt. `unavailable` only means that the master is overloaded, so in that case
+    // retry at the same node.
     throw new NodeFailure("unknown", `${socket.endpoint}: ${error}`, {
       stays: code === "unavailable",
     });

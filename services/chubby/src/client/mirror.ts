@@ -79,8 +79,8 @@ export class Mirror {
     const place = this.placeOf(path);
     const file = await this.source.read(path);
     const old = await target.read(place);
-    // Only open directories deliver events, so a root that is a file or is missing has to be polled. The poll is cheap,
-    // because the cache answers it until the root changes.
+    // Only an open directory delivers events. So if the mirrored path is a file or does not exist, poll it. Polling is
+    // cheap, because the cache answers until the path changes.
     if (path === this.options.from && file?.stat.isDirectory !== true) {
       setTimeout(() => this.note(path), RETRY_MS).unref();
       if (file !== undefined && isSame(file.stat, old?.stat)) return;

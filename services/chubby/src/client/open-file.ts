@@ -34,7 +34,9 @@ export interface FileCalls {
   onClosed(handle: number): void;
 }
 
-/** Pause before asking again for a lock that was granted while the session was in jeopardy. */
+/**
+ * If a lock is granted while the session's lease is in doubt ("jeopardy"), the client waits this long and asks again.
+ */
 const JEOPARDY_MS = 50;
 
 export class OpenFile {
@@ -303,7 +305,8 @@ export class OpenFile {
       throw error;
     } finally {
       signal?.removeEventListener("abort", giveUp);
-      // The cell rejects a change with a lower number than the last one, so the release must arrive before the next change.
+      // Wait for the release to complete. The server rejects a change whose sequence number is below the last one, so
+      // the next change must not overtake it.
       await release;
     }
   }
@@ -313,11 +316,12 @@ export class OpenFile {
     for (;;) {
       const { losses } = this;
       const answer = await this.send("acquire", { mode, isPatient }, sequence);
-      // Ask again if the handle is still waiting, or if an event that the lock is lost may have overtaken this answer.
+      // Ask again if the lock is not granted yet. Also ask again if a lock was lost during the call, because the answer
+      // may then be outdated.
       if (answer.type === "waiting" || losses !== this.losses) continue;
       if (this.session.isValid) return this.hold(answer, mode);
-      // Do not hand out the lock while the session is in jeopardy, because its signal would not abort before another
-      // client gets the lock.
+      // The session's lease is in doubt ("jeopardy"), so do not return the lock yet. Another client could get it before
+      // this lock's `signal` aborts.
       await pause(JEOPARDY_MS);
     }
   }

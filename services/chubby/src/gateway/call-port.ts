@@ -96,7 +96,7 @@ export class CallPort {
 
 interface PendingAnswer {
   readonly number: number;
-  /** The memory that the call counts against the connection's limit. */
+  /** How many bytes this call counts towards its connection's memory limit. */
   readonly bytes: number;
   readonly response: Parameters<Reply>[0];
 }
@@ -108,7 +108,10 @@ class ServedConnection {
   private pendingBytes = 0;
   /** Answers that are not encoded yet. Their calls count as pending. */
   private readonly answers: PendingAnswer[] = [];
-  /** Whether a flush is already scheduled, either for the end of this tick or for when the last write completes. */
+  /**
+   * Whether a write of the pending answers is already scheduled, either for the end of this tick or for after the
+   * current write.
+   */
   private isFlushing = false;
 
   constructor(
@@ -149,8 +152,7 @@ class ServedConnection {
     this.answers.push(answer);
     if (this.isFlushing) return;
     this.isFlushing = true;
-    // If other calls are pending, defer the flush, so that the answers from this turn of the event loop leave in one
-    // write.
+    // If other calls are pending, wait until the end of this tick, so that their answers can leave in the same write.
     if (this.pendingBytes > answer.bytes) process.nextTick(() => this.flush());
     else this.flush();
   }

@@ -47,8 +47,8 @@ const change = { ...handle, sequence: v.pipe(whole, v.minValue(1)) };
 const generation = v.optional(whole);
 
 /**
- * A schema for a list of the given words. It may be no longer than the list of words, because every entry costs time on
- * every replica.
+ * Returns a schema for an array whose entries come from `words`. The array may have at most as many entries as `words`,
+ * because every entry costs time on every replica.
  */
 function setOf<const Words extends readonly string[]>(words: Words) {
   return v.pipe(v.array(v.picklist(words)), v.maxLength(words.length));
@@ -104,8 +104,8 @@ function isWhole(value: unknown): value is number {
 }
 
 /**
- * A fast path for parsing KeepAlives. The schema would cost a master with thousands of idle sessions an eighth of its
- * time. Returns undefined if the body is invalid, so that the schema can report the error.
+ * Parses a KeepAlive by hand, for speed. With thousands of idle sessions, schema validation would take an eighth of the
+ * master's time. Returns undefined if the body is invalid, so that the schema can report the error.
  */
 function readKeepAlive(body: unknown): KeepAlive | undefined {
   if (typeof body !== "object" || body === null) return undefined;

@@ -10,8 +10,8 @@ export class Identities {
   /** Principals by the SHA-256 of their tokens, so that the duration of a look-up reveals nothing about a token. */
   private readonly principals = new Map<string, string>();
   /**
-   * Cache of authenticated names, since reading certificates and hashing tokens is slow. The key is the socket for a
-   * certificate, and the caller for a token.
+   * Caches each client's authenticated names, because reading certificates and hashing tokens is slow. Names from a
+   * certificate are cached per socket, and names from a token per `Caller`.
    */
   private readonly proved = new WeakMap<Caller | Socket, readonly string[]>();
 
@@ -27,8 +27,8 @@ export class Identities {
   }
 
   /**
-   * Returns a client's authenticated names. If it sends a token, the connection's certificate is ignored, because that
-   * may belong to a proxy.
+   * Returns a client's authenticated names. If the client sends a token, the connection's certificate is ignored,
+   * because it may be a proxy's certificate.
    */
   of(caller: Caller): readonly string[] {
     const key = caller.authorization === undefined ? caller.socket : caller;
@@ -49,8 +49,8 @@ export class Identities {
 function namesIn(socket: Socket): readonly string[] {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return [];
   const names = socket.getPeerX509Certificate()?.subjectAltName ?? "";
-  // Reject lists with quotes. A name with special characters is quoted, and could contain text that looks like another
-  // name.
+  // Ignore a certificate whose list of names contains a quotation mark. Names with special characters are quoted, and
+  // such a name could contain text that looks like another name.
   if (names.includes('"')) return [];
   return names.split(", ").flatMap((each) => /^DNS:([\w.-]+)$/.exec(each)?.[1] ?? []);
 }

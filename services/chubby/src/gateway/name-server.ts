@@ -76,7 +76,7 @@ export class NameServer {
       if (query.type !== "query") return;
       response = responseTo(query, this.hasFault() ? undefined : this.cell);
     } catch {
-      // The packet is malformed, or has a question that cannot be repeated in a response.
+      // Ignore the query. It is malformed, or its question cannot be encoded again for the response.
       return;
     }
     socket.send(response, port, address);
@@ -116,8 +116,8 @@ function fitting(answers: readonly Answer[], bytes: number): Answer[] {
 }
 
 /**
- * Returns the lines of a name's file or files, or undefined if there is no such name. A DNS query has no credentials,
- * so it reads as an anonymous client.
+ * Returns the lines of the file for a DNS name, or of all files if it is a directory. Returns undefined if there is no
+ * such name. A DNS query has no credentials, so files are read as an anonymous client.
  */
 function linesOf({ files }: Cell, name: string): readonly string[] | undefined {
   const node = files.get(`${DIRECTORY}/${name}`);

@@ -78,7 +78,7 @@ test("clients of a proxy keep their connections during a fail-over", async (t) =
   const master = masterOf(proxy);
   const ask = master.send.bind(master);
   const sizes: number[] = [];
-  /** Number of requests that find no master. */
+  /** How many more requests the mock fails as if there were no master. */
   const failing = { left: 0 };
   t.mock.method(master, "send", (name: string, ...rest: readonly unknown[]) => {
     if (name !== "keepAlives") return ask(name, ...rest);
@@ -102,6 +102,7 @@ test("clients of a proxy keep their connections during a fail-over", async (t) =
   await pause(SETTINGS.holdMs);
   assert.ok(sockets().every((socket, i) => socket === before[i]));
   assert.ok(clients.every(({ isCertain }) => isCertain));
-  // Batches must stay small, because a notice for one client ends the wait of all KeepAlives in its batch.
+  // Batches must stay small, because the master answers a whole batch of KeepAlives as soon as it has news for one of
+  // its clients.
   assert.ok(Math.max(...sizes) <= 20, `${Math.max(...sizes)} together`);
 });

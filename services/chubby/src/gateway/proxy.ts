@@ -32,18 +32,18 @@ const CONNECTIONS = 24_000;
 /** KeepAlives that arrive within this time are sent together. */
 const WINDOW_MS = 100;
 /**
- * Maximum number of KeepAlives in a batch. It is small because the whole batch is answered as soon as one client has
- * notices.
+ * Maximum number of KeepAlives in a batch. It is small because the master answers the whole batch as soon as it has an
+ * event or invalidation for one client.
  */
 const MOST_TOGETHER = 20;
 /**
- * Timeout of a relayed call. It exceeds a lease, because a change may have to wait until a lost client's lease has
- * expired.
+ * Timeout of a relayed call. It is longer than a lease, because the master may delay a change until an unreachable
+ * client's lease has expired.
  */
 const WAIT_MS = SESSION_DEFAULTS.leaseMs + ANSWER_MS;
 /**
- * Timeout of a batch of KeepAlives. It is shorter than the clients' own timeout, so that their next KeepAlive goes to
- * another node.
+ * Timeout of a batch of KeepAlives. It is shorter than the clients' timeout, so that the proxy has moved on to another
+ * node by the time that they retry.
  */
 const RENEW_MS = longestHoldMs(SESSION_DEFAULTS) + ANSWER_MS / 2;
 
@@ -94,8 +94,8 @@ export class ChubbyProxy {
     }
     if (name === "keepAlive") return this.keepAlive(body as object);
     return responseOf(async () => {
-      // Always send an authorization, even "none", so that clients are never granted the rights of this proxy's
-      // certificate.
+      // Always send an authorization, even if it is "none". Without one, the master would give the client the rights of
+      // this proxy's certificate.
       const request = { body: body as object, waitMs: WAIT_MS, authorization };
       return json(200, await this.master.call(name, 0, () => request));
     });
@@ -131,7 +131,8 @@ export class ChubbyProxy {
   private async renew(calls: readonly object[]): Promise<readonly HttpResponse[]> {
     let attempts = 0;
     const { answers } = await this.master.call<Renewals>("keepAlives", RENEW_MS, (waitMs) => {
-      // On a retry, the clients' leases have run down further. Send `leftMs: 0`, so that the master answers at once.
+      // On a retry, less of each client's lease is left than its KeepAlive says. Send `leftMs: 0`, so that the master
+      // answers at once.
       const sent = attempts++ === 0 ? calls : calls.map((call) => ({ ...call, leftMs: 0 }));
       return { body: { calls: sent }, waitMs };
     });

@@ -46,8 +46,8 @@ interface PendingCall {
   /** The bytes reserved in the quota for this call. */
   readonly bytes: number;
   /**
-   * Whether the call is answered promptly, so that a drain waits for it. KeepAlives and `acquire` are not, because they
-   * may be held for long.
+   * Whether the call is normally answered at once. A graceful shutdown waits only for such calls. KeepAlives and
+   * `acquire` do not count, because the master may delay their answers for a long time.
    */
   readonly isShort: boolean;
   readonly onAnswer: (answer: Answer) => void;
@@ -55,8 +55,8 @@ interface PendingCall {
 
 const TICK_MS = 200;
 /**
- * The default quota that this member asks for: a quarter of the heap, at most 1 GiB, because the cell shares the heap
- * with other services.
+ * Default limit for the size of the cell (the replicated file tree). It is a quarter of the heap and at most 1 GiB,
+ * because other services share the heap.
  */
 export const CELL_BYTES: number = Math.min(
   2 ** 30,
@@ -64,7 +64,7 @@ export const CELL_BYTES: number = Math.min(
 );
 /** The calls that can make the cell grow, and are therefore refused once the quota is exceeded. */
 const GROWING: ReadonlySet<CallName> = new Set(["begin", "open", "set", "setAcl", "setSequencer"]);
-/** Reserved for the handle and the file that a pending `open` may add. */
+/** Bytes of the quota to reserve for a pending `open`, which may add a handle and a file. */
 const OPEN_BYTES = 2000;
 
 export class ChubbyServer {
@@ -120,7 +120,7 @@ export class ChubbyServer {
     return { files: files.size, bytes: files.bytes, sessions: sessions.size, isMaster };
   }
 
-  /** Calls back when the cell of this node can be read, also if it is not the master. */
+  /** Calls back when this node's replica of the cell can be read. The node need not be the master. */
   whenReadable(onReadable: (isReadable: boolean) => void): void {
     this.calls.read("local", ({ type }) => onReadable(type === "done"));
   }
@@ -130,7 +130,7 @@ export class ChubbyServer {
     return new Promise((resolve) => this.ask({ type: "break", path }, undefined, resolve));
   }
 
-  /** Sends clients with new calls to another node, and answers running calls within `graceMs`. */
+  /** Prepares for a shutdown. New calls are sent to another node, and running calls get up to `graceMs` to finish. */
   async drain(graceMs: number): Promise<void> {
     this.isDraining = true;
     const isBusy = (): boolean => [...this.pending.values()].some(({ isShort }) => isShort);
@@ -151,8 +151,8 @@ export class ChubbyServer {
     return (body, caller, reply) => {
       const call = readCall(name, body, this.identities.of(caller));
       if (typeof call === "string") return reply(refusal("badRequest", call));
-      // Keep serving KeepAlives while draining, because a running write may wait for one that acknowledges an
-      // invalidation.
+      // Keep serving KeepAlives during a shutdown. Clients acknowledge cache invalidations in them, and a running write
+      // may be waiting for that.
       if (this.isDraining && call.type !== "keepAlive")
         return reply(responseTo({ type: "notMaster" }));
       if (isGrowing && this.quota.exceeded) return reply(refusal("quota", "the cell is full"));
@@ -203,7 +203,8 @@ export class ChubbyServer {
     this.openCalls.set(socket, calls);
     socket.once("close", () => {
       for (const id of calls) {
-        // A write continues without its client, and keeps its reservation until the master answers it.
+        // A write continues even if its client has gone, and keeps its reserved share of the quota until the master
+        // answers it.
         if (this.pending.get(id)?.bytes === 0) this.pending.delete(id);
         this.server.onGone(id);
       }
@@ -251,7 +252,7 @@ export class ChubbyServer {
   }
 }
 
-/** Estimated bytes that a call adds to the cell, if it replaces nothing. */
+/** Estimates how many bytes a call adds to the cell, assuming that it overwrites nothing. */
 function growthBy(call: Call): number {
   if (call.type === "open") return OPEN_BYTES + 2 * call.path.length + call.contents.length;
   return call.type === "set" ? call.contents.length : 0;

@@ -56,7 +56,10 @@ export async function resolveJoin(
   return { addresses: [...new Set(addresses)], failures };
 }
 
-/** The advertised address of an agent that listens on `port`. @throws AgentError if there is none. */
+/**
+ * Returns the address that other members should use for an agent that listens on `port`.
+ * @throws AgentError if there is none.
+ */
 export function advertised(
   { bind, advertise }: { readonly bind: Address; readonly advertise: Address | undefined },
   port: number,

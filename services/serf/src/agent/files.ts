@@ -14,7 +14,10 @@ export class AgentError extends Error {
 
 const SECRET_MODE = 0o600;
 
-/** Parses a key in base64. @throws AgentError if it does not have 16, 24 or 32 bytes. The message does not contain it. */
+/**
+ * Parses an encryption key in base64.
+ * @throws AgentError if the key does not have 16, 24 or 32 bytes. The error message does not reveal the key.
+ */
 export function parseKey(text: string): Uint8Array {
   const key = decodeBase64(text);
   if (key === undefined) throw new AgentError("the key is not base64");

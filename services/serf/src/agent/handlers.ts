@@ -172,7 +172,10 @@ function environment(self: Member, event: AgentEvent): Readonly<Record<string, s
   return variables;
 }
 
-/** The input of a command: one line per member, or the payload with a line end. */
+/**
+ * Builds a handler's standard input. For a membership event, that is one line per member. Otherwise it is the payload,
+ * ending in a newline.
+ */
 function input(event: AgentEvent): Uint8Array {
   if (event.type === "members") return Buffer.from(event.members.map(memberLine).join(""));
   const payload = event.type === "user" ? event.payload : event.query.payload;

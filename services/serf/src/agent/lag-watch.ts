@@ -4,7 +4,10 @@
  */
 
 const EVERY_MS = 250;
-/** A delay above this is reported, because a ping to this node would have timed out meanwhile. */
+/**
+ * The event loop counts as blocked if a timer is later than this, because a ping to this node would have timed out
+ * meanwhile.
+ */
 const LATE_MS = 500;
 
 export class LagWatch {

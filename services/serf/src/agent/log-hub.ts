@@ -47,7 +47,7 @@ export class LogHub {
   constructor(name: string, level: LogLevel, sink: (json: string) => void) {
     this.threshold = thresholdOf(level);
     this.sink = sink;
-    // Let pino emit everything, because a watcher may want a lower level than the log does.
+    // Let pino emit every level, because a `serf monitor` client may want more detail than the log does.
     this.logger = pino({ name, level: "trace" }, { write: (json: string) => this.write(json) });
   }
 

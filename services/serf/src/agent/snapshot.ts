@@ -95,7 +95,7 @@ export class SnapshotFile implements SharedLog {
     setImmediate(() => this.onDurable(places));
   }
 
-  /** Writes the records to a new file that replaces the old one. */
+  /** Compacts the snapshot: writes the records to a new file, which replaces the old one. */
   checkpoint(_group: number, records: Iterable<Uint8Array>): void {
     // Drop the unwritten lines, because the checkpoint's records replace them too.
     this.lines = [];

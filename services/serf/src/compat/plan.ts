@@ -39,7 +39,7 @@ const LEVELS: Readonly<Record<string, LogLevel>> = {
   err: "error",
 };
 
-/** Larger events do not fit into a packet. */
+/** Upper limit for the size of a user event, because a larger one does not fit into a packet. */
 const EVENT_BYTES = 9 * 1024;
 const NAME = /^[A-Za-z0-9.-]{1,128}$/;
 const METRICS_PORT = 9464;
@@ -103,7 +103,10 @@ function plan(settings: AgentSettings): AgentPlan {
   };
 }
 
-/** A warning for each group of settings without an effect. */
+/**
+ * Returns warnings for the settings that were given but have no effect in Quorate, one for each group of related
+ * settings.
+ */
 function withoutEffect(settings: AgentSettings): readonly string[] {
   return WITHOUT_EFFECT.flatMap(({ settings: names, instead }) => {
     const given = names.filter((name) => settings[name] !== agentTable[name].fallback);
@@ -113,8 +116,9 @@ function withoutEffect(settings: AgentSettings): readonly string[] {
 }
 
 /**
- * Handles `-discover`, which needs multicast DNS and is not supported. It is only a warning if the agent has other
- * agents to join, and an error otherwise. A snapshot is not enough, since it is empty at first.
+ * Handles `-discover`, which needs multicast DNS and is not supported. The flag causes a warning if the agent was also
+ * given addresses to join, and an error otherwise. A snapshot file does not replace those addresses, since it is empty
+ * at the first start.
  */
 function withoutDiscovery(settings: AgentSettings): readonly string[] {
   const { discover, start_join: join, retry_join: retryJoin } = settings;

@@ -72,7 +72,10 @@ const ALLOWED: { readonly [K in Kind]: string } = {
 
 const SETTINGS = Object.keys(agentTable) as readonly AgentSetting[];
 
-/** Merges flags with variables and the files they name. @throws ServerError with the invalid setting. */
+/**
+ * Merges the flags, the environment variables and the configuration files into one set of settings.
+ * @throws ServerError that names the invalid setting.
+ */
 export function agentSettings(
   flags: AgentFlags,
   environment: Readonly<Partial<Record<string, string>>> = {},

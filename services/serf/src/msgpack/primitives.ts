@@ -45,7 +45,7 @@ export interface Pack<T> {
   read(reader: Reader): T;
   /** The value for `nil` and for missing fields. */
   readonly zero: T;
-  /** Whether a record leaves out a field that has this value. */
+  /** Whether a field with this value is left out when a record is encoded. */
   omits?(value: T): boolean;
 }
 

@@ -10,7 +10,7 @@ type Shape = readonly [
   kind: "fixed" | "counted" | "array" | "map" | "none",
   /** Size in bytes of the value if it is `fixed`, and otherwise of its length field. */
   width: number,
-  /** Further bytes that the length field does not count, namely an extension's type. */
+  /** Number of further bytes that the length field does not count. Only extension values have one, for their type. */
   extra?: number,
 ];
 

@@ -18,9 +18,8 @@ export type PackFields<T> = {
 };
 
 /**
- * A Go struct: a map with its fields in the byte order of their names. The decoder
- * accepts any order, skips unknown fields, and sets missing ones to their zero
- * values.
+ * Creates a codec for a Go struct, which is encoded as a map with its fields sorted by name. The decoder accepts any
+ * order, skips unknown fields, and gives missing fields their zero values.
  */
 export function record<T extends object>(fields: PackFields<T>): Pack<T> {
   const entries = Object.entries<readonly [string, Pack<unknown>]>(fields)
@@ -129,7 +128,8 @@ export function mapped<T, Wire>(
   from: (wire: Wire) => T,
 ): Pack<T> {
   return {
-    // The zero value is computed lazily, because only fields need one and some messages have none.
+    // Compute the zero value lazily. It is only needed for a type that is used as a field, and some message types have
+    // no zero value.
     get zero() {
       return from(wire.zero);
     },

@@ -1,4 +1,7 @@
-/** The commands of the RPC port. On a node, those that change the agent or show its log are for operators. */
+/**
+ * The commands of the RPC port, with the role that each requires. When the agent runs inside a Quorate node, only
+ * operators may change it or read its log.
+ */
 export const COMMANDS: ReadonlyMap<string, "client" | "operator"> = new Map([
   ["handshake", "client"],
   ["auth", "client"],

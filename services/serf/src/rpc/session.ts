@@ -24,7 +24,7 @@ import { memberFilter } from "./member-filter.ts";
 
 const VERSION = 1;
 const NS_PER_MS = 1_000_000;
-/** Maximum number of queries that a client may still respond to. */
+/** Maximum number of Serf queries that have been passed to one client and still await its response. */
 const PENDING = 1024;
 /** Prefix of Serf's internal queries. Clients may send `_serf_ping` only. */
 const INTERNAL = "_serf_";
@@ -79,7 +79,7 @@ export class Session {
     }
     if (!COMMANDS.has(command)) return this.refuse(seq, "Unsupported command");
     if (COMMANDS.get(command) === "operator" && !this.isOperator) {
-      // Use exactly this error text, because Serf's client expects a body after any other.
+      // The error text must be exactly this one, because Serf's client expects a body to follow any other error.
       this.connection.reply(seq, "Authentication required");
       return true;
     }
@@ -199,7 +199,7 @@ export class Session {
     const right = isOperator || sameSecret(key, authKey ?? "");
     if (right) this.isAuthenticated = true;
     this.connection.reply(seq, right ? "" : "Invalid authentication token");
-    // A wrong password after the right one ends the connection, and so its streams.
+    // If an authenticated client sends a wrong password, close the connection, which also ends its subscriptions.
     return right || authKey === undefined || !this.isAuthenticated;
   }
 

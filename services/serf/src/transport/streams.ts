@@ -24,7 +24,7 @@ import type { PacketLayers } from "../wire/packet.ts";
 import { encodeStream, STREAM_BYTES, StreamDecoder, type Unnumbered } from "../wire/stream.ts";
 import type { StreamFault, TransportCounters } from "./counters.ts";
 
-/** Maximum number of accepted connections, and separately of outgoing ones, as in memberlist. */
+/** Maximum number of incoming connections, as in memberlist. The same limit applies to outgoing ones. */
 const CONNECTIONS = 128;
 
 /**
@@ -52,7 +52,10 @@ export class StreamPort {
   private readonly incomplete = new SharedBudget(INCOMPLETE_BYTES);
   private isOpen = false;
   private lastExchange = 0;
-  /** Accepted requests that the process has not answered, by their numbers. */
+  /**
+   * The incoming requests that the gossip process has not answered yet. Each exchange number maps to the function that
+   * sends the reply.
+   */
   private readonly requests = new Map<number, (reply: Uint8Array) => void>();
   private readonly opened = new Set<FramedConnection<Frame>>();
 
@@ -176,7 +179,7 @@ export class StreamPort {
         this.requests.delete(exchange);
       },
     });
-    // Close the connection after a timeout, because the process does not answer every request.
+    // Close the connection after a timeout, because the gossip process does not answer every request.
     const timer = setTimeout(() => connection.destroy(), timeoutMs);
   }
 

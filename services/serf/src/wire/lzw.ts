@@ -60,7 +60,8 @@ export function compress(input: Uint8Array): Uint8Array {
   if (code !== NONE) {
     bits.put(code, width);
     next++;
-    // The decoder counts this code too: it may use the next width, or expect the table to be cleared.
+    // The decoder adds a table entry for this last code too. So follow it: widen the codes, or clear the table, if that
+    // entry requires it.
     if (next === 1 << width) width++;
     if (next === CODES - 1) {
       bits.put(CLEAR, width);
@@ -108,7 +109,7 @@ const suffixes = new Uint8Array(CODES);
 const chain = new Uint8Array(CODES);
 const output = new Writer();
 
-/** Bytes that received data may still expand to. */
+/** A limit on decompression: how many more bytes the received data may expand to. */
 export interface ExpansionBudget {
   left: number;
 }
@@ -158,8 +159,8 @@ function expand(input: Uint8Array, limit: number): Uint8Array {
     let start = CODES;
     let link = code;
     if (code === next && last !== NONE) {
-      // This is the code that is just being defined. It stands for the previous code's bytes, followed by their first
-      // byte.
+      // LZW's special case: the code is the one that is just being defined. It stands for the previous code's bytes,
+      // followed by the first of those bytes.
       link = last;
       while (link >= CLEAR) link = prefixes[link]!;
       chain[--start] = link;

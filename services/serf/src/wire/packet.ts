@@ -37,7 +37,10 @@ export interface PacketSink {
   fault(fault: Fault, detail: string): void;
 }
 
-/** Maximum nesting: memberlist sends a compound message in a compress message in a compound one. */
+/**
+ * Maximum depth of nested messages in a datagram. Memberlist itself may send a compound message inside a compressed
+ * one, inside another compound one.
+ */
 const DEPTH = 4;
 /** Maximum size of a datagram after decompression. It equals the size of the largest UDP datagram. */
 const EXPANDED_BYTES = 64 * 1024;
@@ -124,7 +127,10 @@ export function compressedMessage(message: Uint8Array): Uint8Array {
   return scratch.finish();
 }
 
-/** Reads a compress message without its type. @throws MalformedInput */
+/**
+ * Decompresses the body of a `compress` message, which follows its type byte.
+ * @throws MalformedInput
+ */
 export function expand(reader: Reader, budget: ExpansionBudget): Uint8Array {
   const { algorithm, buffer } = compressed.read(reader);
   if (algorithm !== LZW) throw new MalformedInput(`unknown compression algorithm ${algorithm}`);

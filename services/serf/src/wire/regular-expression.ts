@@ -22,8 +22,8 @@ export function find(expression: string, text: string): boolean | undefined {
 /** An upper bound for the length of an expression with all its counted repetitions written out. */
 function expandedLength(expression: string): number {
   let length = expression.length;
-  // Treat a repetition after `\E` like one after a group, because a group may be followed by an empty quotation,
-  // `\Q\E`.
+  // A count after a group, as in `(ab){9}`, multiplies the length. Treat a count after `\E` the same way, because an
+  // empty quotation (`\Q\E`) may stand between a group and its count.
   for (const [, group, least, most] of expression.matchAll(/(\)|\\E)?\{(\d+),?(\d*)\}/g)) {
     const count = Math.max(1, Number(least), Number(most));
     length = group === undefined ? length + count : length * count;

@@ -92,7 +92,7 @@ export const STATE: SerfState = {
   queryLTime: 9,
 };
 
-/** Random packets of these types with random texts and numbers. */
+/** Generates random packets from the sample parts, with random texts and numbers. */
 export const anyPacket: fc.Arbitrary<Packet> = fc
   .tuple(
     fc.array(fc.tuple(fc.nat(PARTS.length - 1), fc.string(), fc.nat(0xffff_ffff)), {

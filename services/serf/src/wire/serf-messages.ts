@@ -184,7 +184,7 @@ const relay: Pack<Relay> = {
   },
   read(reader) {
     const { to, name } = relayHeader.read(reader);
-    // Only responses are relayed, so that a node cannot be made to send other messages.
+    // Only query responses may be relayed. Otherwise a sender could make this node send arbitrary messages.
     const kind = reader.byte();
     if (kind !== KIND.queryResponse) throw new MalformedInput(`a relayed message of type ${kind}`);
     const body = queryResponse.read(reader);
@@ -197,7 +197,7 @@ const byKind = new Map(
   (Object.keys(packs) as SerfMessage["type"][]).map((type) => [KIND[type], packs[type]]),
 );
 
-/** The content of a user message of memberlist. */
+/** Encodes a Serf message, which memberlist carries as the body of a user message. */
 export const serfMessage: Pack<SerfMessage> = {
   get zero(): SerfMessage {
     throw new MalformedInput("no message");

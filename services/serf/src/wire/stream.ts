@@ -34,7 +34,9 @@ const REFUSED = {
   otherKey: "No installed keys could decrypt the message",
 } as const;
 
-/** A stream message without the number of its exchange, which is not transmitted. */
+/**
+ * A stream message as it is on the wire, without the `exchange` number that matches replies to requests inside a node.
+ */
 export type Unnumbered<M extends StreamMessage = StreamMessage> = M extends StreamMessage
   ? Omit<M, "exchange">
   : never;
@@ -147,7 +149,7 @@ export class StreamDecoder {
   }
 }
 
-/** Finds the end of a plain message while it arrives. */
+/** Finds where an unencrypted message ends, while its bytes are still arriving. */
 class Extent {
   private readonly limit: number;
   private scanner = new ValueScanner(1);

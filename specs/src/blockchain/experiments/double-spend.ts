@@ -36,7 +36,8 @@ export function raceSuccess(share: number, confirmations: number): number {
 }
 
 /**
- * An attacker this many blocks behind is regarded as failed: for q = 0.4 the probability of catching up is below 2^-29.
+ * The simulated attacker gives up once it is this many blocks behind. With 40% of the computing power, its chance to
+ * catch up from there is below 2^-29.
  */
 const MAX_BEHIND = 50;
 

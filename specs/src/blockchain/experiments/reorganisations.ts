@@ -15,7 +15,7 @@ export interface Reorganisations {
   readonly blocks: number;
   /** Share of blocks that are not in the final chain. */
   readonly stale: number;
-  /** For each depth, starting at 1, the number of reorganisations of at least that depth on one node. */
+  /** Counts the nodes' chain reorganisations by depth. Entry i is the number that removed at least i + 1 blocks. */
   readonly byDepth: readonly number[];
 }
 

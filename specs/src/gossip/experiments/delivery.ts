@@ -100,8 +100,8 @@ function join(simulation: Simulation<SerfVocabulary, Serf>, name: string, contac
 export interface StormResult {
   readonly nodes: number;
   /**
-   * After each number of seconds, how many pairs of nodes there were in which one did not have the other in its member
-   * list.
+   * Samples of how incomplete the member lists were. Each gives a time in seconds, and the number of node pairs in
+   * which one did not yet know the other.
    */
   readonly unknownAfter: readonly (readonly [seconds: number, pairs: number])[];
 }

@@ -28,7 +28,7 @@ import { instrumentedSwim } from "./instrumented-swim.ts";
 export interface DetectorRun {
   readonly nodes: number;
   readonly lossPermille: number;
-  /** Number of nodes that are slow for 5 s out of 6. */
+  /** Number of slow nodes. Each is slow for 5 of every 6 seconds. */
   readonly slow: number;
   readonly seeds: number;
 }

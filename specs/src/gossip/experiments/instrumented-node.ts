@@ -37,8 +37,8 @@ export interface SlowPhases {
 }
 
 /**
- * The node's periodic loops, which a blocked send stops. It maps the timer that begins an iteration to the timers
- * within that iteration.
+ * Describes a node's periodic tasks ("loops"), such as probing. While the node is slow, a send blocks its whole loop.
+ * Each key is the timer that starts an iteration, and its value lists the other timers of that loop.
  */
 export type Loops = { readonly [timer: string]: readonly string[] };
 
@@ -55,10 +55,12 @@ export class InstrumentedNode<V extends Vocabulary, P extends Process<V>>
   private slow = false;
   private outbox: (readonly [to: NodeId, message: V["Message"]])[] = [];
   private inbox: (readonly [from: NodeId, message: V["Message"]])[] = [];
-  /** The timers that fired while their loop was blocked. They are handled when the slow phase ends. */
+  /**
+   * Timers that fired while their periodic task was blocked in a send. They are handled when the node stops being slow.
+   */
   private stopped: V["Timer"][] = [];
   private readonly blocked: Set<string> = new Set();
-  /** The loop to which the currently running timer belongs, or `""`. */
+  /** The periodic task (loop) whose timer is being handled, or `""` if there is none. */
   private loop = "";
 
   constructor(node: P, sizeOf: SizeOf<V>, loops: Loops = {}, phases?: SlowPhases) {
@@ -121,7 +123,8 @@ export class InstrumentedNode<V extends Vocabulary, P extends Process<V>>
     this.inbox = [];
     for (const [to, message] of outbox) this.sendFrom(ctx, to, message);
     const inner = new InstrumentedContext(ctx, this);
-    // Interleave the postponed timers and messages at random, because the loops and the receiver continue concurrently.
+    // Handle the postponed timers and messages in a random interleaving, because a real node's periodic tasks and its
+    // receiver resume concurrently.
     let [timers, messages] = [0, 0];
     while (timers < stopped.length || messages < inbox.length) {
       const left = stopped.length - timers + (inbox.length - messages);

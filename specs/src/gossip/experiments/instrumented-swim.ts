@@ -18,8 +18,8 @@ export type InstrumentedSwimVocabulary = InstrumentedVocabulary<SwimVocabulary>;
 export type InstrumentedSwim = InstrumentedNode<SwimVocabulary, Swim>;
 
 /**
- * The periodic loops that HashiCorp's memberlist has. The timers of suspicions and state exchanges belong to none of
- * them.
+ * The periodic tasks of HashiCorp's memberlist, each with the timers that belong to it. The timeouts of suspicions and
+ * of state exchanges belong to no task.
  */
 const LOOPS: Loops = { probe: ["probeTimeout", "probeEnd"], gossip: [], pushPull: [] };
 

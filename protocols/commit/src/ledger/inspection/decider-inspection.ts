@@ -27,8 +27,8 @@ export function* inspectAtDecider(
   const others = participants.names.filter((name) => name !== decider);
   const { timers } = clock;
   const endMs = timers.now() + ANSWER_MS;
-  // Query in the order of the protocol's steps, decision first, so that a transaction still in progress does not look
-  // lost.
+  // Read the decision first and the branches afterwards, in the protocol's own order. Otherwise a transaction that is
+  // still in progress could look as if a branch had been lost.
   const outcome = yield* orElse(
     withDeadline(timers, endMs, outcomeAt(participants, tx, clock)),
     "undecided",

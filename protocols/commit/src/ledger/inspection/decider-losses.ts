@@ -24,19 +24,24 @@ import type { LedgerClock } from "../timers.ts";
 import { inspectAtDecider } from "./decider-inspection.ts";
 import type { Listing, TxView } from "./inspection.ts";
 
-/** A branch that has ended against the outcome at the deciding database. */
+/** A heuristic outcome: a branch that has ended differently from what the deciding database decided. */
 interface Loss {
   readonly tx: TxId;
   readonly state: "committed" | "aborted";
   readonly participant: string;
 }
 
-/** Number of marker rows that are read from each database. */
+/**
+ * Each committed branch leaves a marker row in its database. The check reads this many of each database's latest rows.
+ */
 const CHECKED = 10_000;
-/** An age limit of 30 years, which makes `forget` keep all decisions. Prepared branches may still need old ones. */
+/** An age limit of 30 years. Passing it to `forget` keeps all old decisions, which prepared branches may still need. */
 const KEEP_DECISIONS_MS = 30 * 365 * 86_400_000;
 
-/** Adds the losses of a ledger to a listing. Participants that have not answered for the listing are left out. */
+/**
+ * Adds heuristic outcomes (branches that ended against the decision) to a listing of transactions. Participants that
+ * did not answer when the listing was made are skipped.
+ */
 export function* withLosses(
   listing: Listing,
   ledger: string,
@@ -81,7 +86,8 @@ export function* withLosses(
 }
 
 /**
- * Removes the marker rows that show the losses of a transaction. Returns whether it had any.
+ * Acknowledges a transaction's heuristic outcomes, by removing the marker rows that are the evidence for them. Returns
+ * whether there were any.
  * @throws the participant's error
  */
 export function* forgetLosses(
@@ -103,7 +109,8 @@ export function* forgetLosses(
 }
 
 /**
- * Returns the losses that one database's marker rows reveal when they are compared with another participant.
+ * Compares one database's marker rows (its records of committed branches) with another participant. Returns the
+ * branches that ended against the decision.
  * @param markers - Rows of the database `name` that name the participant `other`.
  * @throws the participant's error, also if `other` lacks commits and may be a replica
  */
@@ -114,7 +121,8 @@ function* compare(
   ledger: string,
   { nowMs }: LedgerClock,
 ): Task<readonly Loss[]> {
-  // For each row, the transaction that `other` must have, and the loss if it does not.
+  // Maps each transaction that `other` should have prepared or committed to the heuristic outcome to report if it has
+  // not.
   const expected = new Map<TxId, Loss>();
   for (const { tx: row, isDecision } of markers) {
     if (mayBeForgotten(row, nowMs)) continue;

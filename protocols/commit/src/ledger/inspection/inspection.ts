@@ -32,7 +32,7 @@ export interface Listing {
   readonly problems: Readonly<Record<string, string>>;
 }
 
-/** If a participant is reachable, recovery confirms the end of a branch within this time. */
+/** Recovery needs at most this long to confirm that a branch has ended, provided that its participant is reachable. */
 const CONFIRMED_MS = 10_000;
 
 /** Merges the prepared branches of all participants with the unfinished transactions of the ledger. */

@@ -22,7 +22,10 @@ export interface DatabaseRecoveryOptions
   extends
     Omit<RecoveryOptions, "coordinator" | "ledgerName">,
     Pick<PollScheduleOptions, "timers" | "onFailure"> {
-  /** Whether the application uses the participant without a cluster, so that it has marker rows to remove. */
+  /**
+   * Whether the application runs transactions on this participant without a cluster. If so, they leave marker rows
+   * there, which recovery removes when they are old.
+   */
   readonly isUsed: (name: string) => boolean;
 }
 
@@ -50,8 +53,8 @@ export class DatabaseRecovery {
   }
 
   /**
-   * Whether old marker rows may be removed from `decider`, which requires that no prepared branch can still need them
-   * as its decision.
+   * Whether the database `decider` may delete its old records of decisions (marker rows). It may only if no participant
+   * has a prepared branch that could still need one.
    */
   protected maySweep(decider: string): boolean {
     return this.schedule.needsNoOldDecision(this.options.participants.names, decider);
@@ -86,8 +89,8 @@ class DatabasePoller implements ParticipantPoller {
     const atMs = clock.nowMs;
     const txs = new Set(yield* wait(participant.inDoubt(DATABASE_LEDGERS)));
     this.listing = { txs, atMs };
-    // Skip a branch that is new since the last poll and within its deadline, because its client is about to finish it.
-    // The first poll skips none, since it cannot know their age.
+    // Skip a branch that has appeared since the last poll and is within its deadline, because its client is about to
+    // finish it. The first poll skips nothing, since it cannot tell which branches are new.
     const due = [...txs].filter((tx) => {
       const { decider, deadlineMs } = parseTxId(tx)!;
       return decider !== undefined && (earlier?.txs.has(tx) !== false || deadlineMs < atMs);

@@ -22,8 +22,9 @@ export class DeciderQueries {
   private received = new Map<TxId, Outcome>();
 
   /**
-   * Starts queries for `txs`, and returns the outcomes that are known after a quarter of the polling interval. A later
-   * call returns the others. Transactions past their deadline are aborted unless they have committed.
+   * Asks the deciding databases for the outcomes of `txs`. It waits at most a quarter of the polling interval, and
+   * outcomes that arrive after that are returned by a later call. Transactions past their deadline are aborted unless
+   * they have committed.
    */
   *outcomes(options: Options, txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
     const { timers } = options.clock;

@@ -9,8 +9,9 @@ import type { Ledger } from "../ledger.ts";
 import { mayBeForgotten, parseTxId } from "../names.ts";
 
 /**
- * Transactions that were committed before `beforeMs`, without a confirmed commit at the participant. MariaDB may omit a
- * prepared branch from its list until the server restarts.
+ * Returns the transactions that the ledger committed before `beforeMs`, and whose commit is not yet confirmed at this
+ * participant. The participant's own list is not enough, because MariaDB may omit a prepared branch from it until the
+ * server restarts.
  */
 export function pendingAt(ledger: Ledger, name: string, beforeMs: number): readonly TxId[] {
   const pending: TxId[] = [];
@@ -23,9 +24,9 @@ export function pendingAt(ledger: Ledger, name: string, beforeMs: number): reado
 }
 
 /**
- * Whether recovery should still check this transaction for a marker row that contradicts an abort in the ledger. Old
- * transactions are checked when their rows are removed instead, so that the list cannot grow without bound while polls
- * fail.
+ * Whether recovery should keep checking that this transaction did not commit at a participant although the ledger
+ * aborted it. Old transactions are left out, so that the list to check cannot grow without bound while polls fail. They
+ * are checked when their marker rows are removed.
  */
 export function mayBeContrary(ledger: Ledger, tx: TxId, nowMs: number): boolean {
   if (parseTxId(tx)!.decider !== undefined || mayBeForgotten(tx, nowMs)) return false;
@@ -63,8 +64,8 @@ function endedState(
   wasMissing: boolean,
 ): BranchReport["state"] | undefined {
   if (state === "committed" && isCommitted) return "done";
-  // The marker row is missing. But a branch may commit between a poll's two queries, so it counts as lost only if the
-  // previous poll missed it too.
+  // The row that a commit leaves behind (the marker row) is missing. But a branch may commit between a poll's two
+  // queries, so it counts as lost only if the previous poll found no row either.
   if (state === "committed") return wasMissing ? "contrary" : undefined;
   return state === "aborted" && isCommitted ? "contrary" : undefined;
 }

@@ -15,9 +15,11 @@ import { committedAt, type Resource } from "../resource.ts";
 import { type Task, wait } from "../task.ts";
 
 /**
- * Returns the recently confirmed commits that are now neither committed nor prepared at the participant. Call this
- * before recovery confirms a new commit there, or commits the latest confirmed one again. Either would provide a marker
- * row that hides the loss.
+ * Returns the recent commits that a participant has lost: recovery had confirmed them, but they are now neither
+ * committed nor prepared there.
+ *
+ * The check relies on the marker row of the latest confirmed commit. So call it before recovery confirms a newer commit
+ * or repeats that one, because either would hide the loss.
  */
 export function* lostCommits(
   coordinator: Pick<Coordinator, "ledger" | "nowMs">,

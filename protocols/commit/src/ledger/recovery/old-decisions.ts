@@ -3,9 +3,9 @@
 import type { TxId } from "../../outcome.ts";
 import { mayBeForgotten, parseTxId } from "../names.ts";
 
-/** Marker rows are kept for a day. */
+/** How long a database keeps the marker row that records a committed branch: one day. */
 export const MARKER_MS = 86_400_000;
-/** A list of prepared branches counts as current for this time. */
+/** How long recovery trusts a participant's list of prepared branches after requesting it. */
 const CURRENT_MS = 600_000;
 
 /** The prepared branches of a participant. */
@@ -16,8 +16,8 @@ export interface PreparedList {
 }
 
 /**
- * Whether a participant may have a prepared branch whose decision at `decider` is old enough to be removed. Without a
- * current list of its branches, the answer is yes.
+ * Whether a participant may still need one of the old decisions that the database `decider` wants to remove, because it
+ * has a prepared branch that depends on it. Without a recent list of its branches, the answer is yes.
  */
 export function mayNeedOldDecision(
   listing: PreparedList | undefined,

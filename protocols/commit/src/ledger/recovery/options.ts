@@ -8,16 +8,19 @@ export interface RecoveryTimes {
   /** Polling interval for each participant. It doubles with each failure, up to `longestIntervalMs`. */
   readonly intervalMs: number;
   readonly longestIntervalMs: number;
-  /** Time for clients to end the branches of a decided transaction themselves. */
+  /**
+   * After a transaction is decided, recovery waits this long before it steps in, so that the client can finish the
+   * branches itself.
+   */
   readonly graceMs: number;
   /** A participant that does not answer for this time is polled again on another connection. */
   readonly pollMs: number;
   /**
-   * How long recovery waits, before a rollback, for the other participants to say whether they have committed the
-   * transaction.
+   * Before it rolls a branch back, recovery asks the other participants whether they have committed the transaction.
+   * This is how long it waits for their answers.
    */
   readonly checkMs: number;
-  /** Interval between removals of old marker rows. */
+  /** How often recovery deletes old marker rows, which committed branches leave in their databases. */
   readonly sweepMs: number;
 }
 

@@ -11,14 +11,17 @@ import type { RecoveryEvent, RecoveryTimes } from "./options.ts";
 export interface ParticipantPoller {
   /** Ends the prepared branches with a known outcome. */
   poll(): Task<void>;
-  /** Removes old marker rows for as long as `isSafe` returns true. */
+  /**
+   * Deletes the old marker rows that committed branches have left in the database. Stops as soon as `isSafe` returns
+   * false.
+   */
   sweep(isSafe: () => boolean): Task<void>;
   /**
    * Returns a new poller that continues from this one's state. It is used after a poll timed out, because that poll may
    * still be running and change this object.
    */
   successor(): ParticipantPoller;
-  /** Whether this participant may have a prepared branch whose decision at `decider` is old enough to be removed. */
+  /** Whether this participant may still need one of the old decisions that the database `decider` wants to remove. */
   mayNeedOldDecision(decider: string): boolean;
 }
 

@@ -26,13 +26,13 @@ export class Poller implements ParticipantPoller {
   /** The latest list of prepared branches, with the ledger time at which it was requested. */
   private listing: PreparedList | undefined;
   /**
-   * Transactions that were prepared at the last listing, and that the ledger had not committed. It also holds
-   * transactions from earlier listings whose marker row has not been checked yet.
+   * Transactions that the participant listed as prepared, but that the ledger had not committed. Those from earlier
+   * polls stay here until recovery has checked how they ended.
    */
   private undecided: ReadonlySet<TxId> = new Set();
   /**
-   * Committed transactions for which the last poll found neither a prepared branch nor a marker row. If the next poll
-   * finds neither again, the branch is reported as a heuristic outcome.
+   * Committed transactions of which the last poll found no trace at the participant: no prepared branch, and no marker
+   * row that records a commit. If the next poll finds none either, the branch is reported as a heuristic outcome.
    */
   private missing: ReadonlySet<TxId> = new Set();
   private readonly deciders = new DeciderQueries();
@@ -60,7 +60,7 @@ export class Poller implements ParticipantPoller {
     const opened = isLocal ? undefined : yield* wait(participants.get(this.name));
     const participant = isLocal ? keyspaces.get(this.name.slice(KEYSPACE.length)) : opened;
     if (participant === undefined) return;
-    // Key spaces have no marker rows.
+    // Only databases and services record their commits in marker rows. Key-value stores (key spaces) do not.
     const marked = ledger.participants.get(this.name)?.type === "keyspace" ? undefined : opened;
 
     const atMs = coordinator.nowMs;
@@ -72,8 +72,8 @@ export class Poller implements ParticipantPoller {
     if (listed.size > 0 && !(yield* coordinator.refresh())) return;
 
     const { outcomes, undecided } = yield* this.outcomesOf(listed);
-    // Keep the unchecked transactions of earlier polls along with the new ones, so that the next poll has them all if
-    // this one fails.
+    // Carry over the transactions that earlier polls have not checked yet. If this poll fails too, the next one then
+    // still has them.
     const earlier = [...this.undecided].filter((tx) =>
       mayBeContrary(ledger, tx, coordinator.nowMs),
     );
@@ -85,10 +85,10 @@ export class Poller implements ParticipantPoller {
 
     const ended = [...decided, ...this.undecided].filter((tx) => !listed.has(tx));
     if (ended.length > 0) {
-      // A key space needs no marker rows, because only coordinators end its branches, and always as decided.
+      // A key-value store (key space) needs no check of how its branches ended. Only coordinators end them, and always
+      // as decided.
       const committed = marked === undefined ? new Set(decided) : yield* committedAt(marked, ended);
-      // Check for lost commits again, because these rows may come from after a failover that happened since the first
-      // check.
+      // Check for lost commits again. The database may have failed over between the first check and the query above.
       if (marked !== undefined && committed.size > 0) yield* this.reportLost(marked, new Set());
       if (!(yield* coordinator.refresh())) return;
       yield* this.confirm(marked, ended, committed);
@@ -98,9 +98,9 @@ export class Poller implements ParticipantPoller {
   }
 
   /**
-   * Reports lost commits to the ledger. If the check fails, the error is returned instead of thrown, so that the poll
-   * still finishes the `prepared` branches. That matters because the read of marker rows may be queued behind a table
-   * lock that waits for one of those branches.
+   * Checks whether the participant has lost commits, and reports them to the ledger. If the check fails, the error is
+   * returned instead of thrown, so that the poll still finishes the `prepared` branches. Finishing them may unblock the
+   * check, whose query can be queued behind a table lock that waits for one of them.
    * @throws if a commit would restore the marker row that the check needs, or if the server may be a lagging replica
    */
   private *reportLost(participant: Resource, prepared: ReadonlySet<TxId>): Task<Error | undefined> {
@@ -118,8 +118,8 @@ export class Poller implements ParticipantPoller {
   }
 
   /**
-   * Returns the outcomes to apply to prepared branches now, and the prepared transactions that the ledger has not
-   * committed.
+   * Goes through a participant's prepared transactions. Returns the outcomes that can be applied now, and separately
+   * the transactions that the ledger has not committed.
    */
   private *outcomesOf(
     prepared: ReadonlySet<TxId>,
@@ -135,8 +135,8 @@ export class Poller implements ParticipantPoller {
   }
 
   /**
-   * Returns the known outcomes of those `txs` that a database decides. A transaction is skipped until a second poll
-   * sees it or its deadline passes, because its client may be about to finish it.
+   * Returns the known outcomes of those `txs` that a database decides, rather than the ledger. A transaction is skipped
+   * until a second poll sees it or its deadline passes, because its client may be about to finish it.
    */
   private outcomesAtDeciders(txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
     const { ledger, nowMs } = this.options.coordinator;
@@ -167,8 +167,9 @@ export class Poller implements ParticipantPoller {
   }
 
   /**
-   * Runs {@link settleAll} on the branches that are not disputed. A branch's error is returned instead of thrown, so
-   * that the poll can still confirm the others.
+   * Commits or rolls back prepared branches with {@link settleAll}. It skips a rollback if another participant has
+   * committed the transaction. An error is returned instead of thrown, so that the poll can still confirm the other
+   * branches.
    */
   private *settle(
     participant: Recoverable,
@@ -248,8 +249,8 @@ export class Poller implements ParticipantPoller {
   }
 
   /**
-   * Removes old marker rows for as long as `isSafe` returns true. A row of an aborted transaction means that an
-   * administrator committed the branch, which is reported first.
+   * Deletes the old marker rows that committed branches have left, until `isSafe` returns false. If a row belongs to an
+   * aborted transaction, an administrator must have committed that branch, and this is reported first.
    */
   *sweep(isSafe: () => boolean): Task<void> {
     const { coordinator, participants } = this.options;
@@ -262,7 +263,8 @@ export class Poller implements ParticipantPoller {
       yield* this.report(
         [...contrary].map((tx) => ({ tx, participant: this.name, state: "contrary" })),
       );
-      // The rows of contrary branches can go too, because the ledger has now recorded them.
+      // A branch that committed against the decision (`contrary`) no longer needs its row as evidence, because the
+      // ledger has now recorded it.
       finished = old.filter((tx) => contrary.has(tx) || !ledger.unfinished.has(tx));
       if (!isSafe()) return;
       yield* wait(participant.forget(finished, MARKER_MS));
@@ -270,7 +272,10 @@ export class Poller implements ParticipantPoller {
   }
 }
 
-/** Returns a `contrary` report for each of the `aborted` transactions that the participant has committed. */
+/**
+ * Checks whether the participant has committed any of the `aborted` transactions. Returns a heuristic outcome (a
+ * `contrary` report) for each.
+ */
 function* contraryAt(
   participants: Resources,
   participant: string,

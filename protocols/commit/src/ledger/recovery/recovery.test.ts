@@ -7,14 +7,14 @@ import { DAY_MS, failure, TestNode } from "../node.fixture.ts";
 import type { Resource } from "../resource.ts";
 import { Future, type Reply } from "../task.ts";
 
-/** Long enough for a removal of old marker rows, also after failed polls. */
+/** Long enough for recovery to delete old marker rows once, even if some polls have failed. */
 const SWEEPS_MS = 150_000;
 
 function allCommitted(txs: readonly TxId[]): Reply<ReadonlySet<TxId>> {
   return Future.of(new Set(txs));
 }
 
-/** A database that has committed each transaction that it decides, until its old rows are removed. */
+/** A fake database that reports every transaction as committed, until recovery deletes its old rows. */
 function deciding(): Partial<Resource> & { sweeps: number } {
   const database: ReturnType<typeof deciding> = {
     sweeps: 0,
@@ -25,7 +25,7 @@ function deciding(): Partial<Resource> & { sweeps: number } {
   return database;
 }
 
-/** A participant with a prepared branch of a transaction that `orders` decides. */
+/** A fake participant with one prepared branch. The database `orders` decides the outcome of that transaction. */
 function following(id: TxId): Partial<Resource> & { readonly prepared: Set<TxId> } {
   const prepared = new Set([branchId(id, "orders")]);
   return {

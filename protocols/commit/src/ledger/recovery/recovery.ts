@@ -21,9 +21,12 @@ export class Recovery {
   private readonly options: RecoveryOptions;
   private readonly schedule: PollSchedule;
   private readonly timers: Timers;
-  /** Whether the time of the ledger was ahead of this node's clock at the last check. */
+  /** Whether the replicated ledger's clock was ahead of this node's clock at the last check. */
   private isAhead = false;
-  /** Earliest time of the next command that only records the time. */
+  /**
+   * The leader sometimes sends an empty command, just to advance the ledger's clock. It sends the next one no earlier
+   * than this time.
+   */
   private recordMs = 0;
 
   constructor(options: RecoveryOptions) {
@@ -59,15 +62,18 @@ export class Recovery {
   }
 
   /**
-   * Sends an empty report, which only advances the ledger's time, in two situations. While the ledger's time is ahead
-   * of the clocks, other nodes and restarted ones count on from the last command, so that command must be recent. And
-   * an idle ledger needs regular commands for its idempotency keys to expire, because a long gap would count as a clock
-   * jump.
+   * Sends an empty command to advance the ledger's clock, which moves only with commands. This is needed in two
+   * situations:
+   * - The ledger's clock is ahead of the nodes' clocks. Other nodes and restarted ones then estimate it from the last
+   *   command, so that command must be recent.
+   * - The ledger is idle. A long gap between commands would count as a clock jump, and idempotency keys would not
+   *   expire.
    */
   private recordTime(): void {
     const { coordinator, intervalMs, onEvent } = this.options;
     const aheadMs = coordinator.nowMs - this.timers.wallMs();
-    // Use a lower threshold for leaving the state than for entering it, to avoid repeated warnings.
+    // Once the ledger's clock counts as ahead, halve the threshold. A difference near the threshold then does not cause
+    // repeated warnings.
     const isAhead = aheadMs > (this.isAhead ? SKEW_MS / 2 : SKEW_MS);
     if (isAhead && !this.isAhead) onEvent({ type: "ahead", aheadMs });
     this.isAhead = isAhead;
@@ -79,8 +85,8 @@ export class Recovery {
   }
 
   /**
-   * Whether old marker rows may be removed from `decider`, which requires that no prepared branch can still need them
-   * as its decision.
+   * Whether the database `decider` may delete its old records of decisions (marker rows). It may only if no participant
+   * has a prepared branch that could still need one.
    */
   protected maySweep(decider: string): boolean {
     return this.schedule.needsNoOldDecision(this.options.participants.names, decider);
