@@ -1,16 +1,22 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 
-import { SORT_ORDER, SORT_TARGET } from "../wire/kv.ts";
+import { SimulatedValueDisk, ValueLost } from "@quorate/consensus";
+import { Random } from "@quorate/kernel";
+
+import { COMPARE_TARGET, SORT_ORDER, SORT_TARGET } from "../wire/kv.ts";
 import {
   compact,
   rangeOf,
   listed,
+  op,
   put,
   remove,
   restored,
   run,
   snapshotOf,
+  txn,
+  versionIs,
 } from "./requests.fixture.ts";
 import { EtcdStore } from "./store.ts";
 import { isPause } from "./walk.ts";
@@ -118,4 +124,26 @@ test("a range reads no value to find its pairs, and few in a step to sort them b
   const most = mostReads(store, store.rangeInSteps(rangeOf(byValue)));
   assert.ok(most > 0 && most <= 20, `${most} values`);
   assert.deepEqual(listed(store, byValue), [`k9=9${LARGE}`, `k99=99${LARGE}`]);
+});
+
+test("replica-S22: a transaction is held back by a lost value at the far end of a large range", () => {
+  const [store, disk] = [new EtcdStore(), new SimulatedValueDisk(new Random(1))];
+  const mounted = disk.mount();
+  store.values.attach(mounted);
+  // The simulated disk writes nothing until this call, which a replica makes at its start.
+  mounted.removeOthers();
+  for (let i = 100; i < 200; i++) store.apply(put(`k${i}`, `${i}${LARGE}`));
+  assert.ok(Array.from({ length: 100 }, () => store.values.sync()).includes(true));
+  assert.ok(disk.damage((value) => Buffer.from(value).includes("199")));
+  assert.throws(() => listed(store, { key: "k199", rangeEnd: "" }), ValueLost);
+
+  const last = { rangeEnd: "l", limit: 1, sortOrder: SORT_ORDER.descend };
+  const readsLast = txn({ success: [op.put("a"), op.range("k", last)] });
+  const comparesAll = txn({
+    compare: [{ ...versionIs("k", 0, 1, "l"), target: COMPARE_TARGET.value }],
+    success: [op.put("a")],
+  });
+  assert.throws(() => store.checkCommand(readsLast), ValueLost);
+  assert.throws(() => store.checkCommand(comparesAll), ValueLost);
+  store.checkCommand(txn({ success: [op.put("a"), op.range("k", { ...last, rangeEnd: "k199" })] }));
 });

@@ -15,9 +15,9 @@ import type { LogPosition } from "./log.ts";
 import { type KeyRange, View } from "./view.ts";
 
 /**
- * Only this many keys and bytes of a range are checked for damage, because the check must finish in one step. That
- * covers everything that a command copies into its result. A command that compares or sorts the values of a larger
- * range can still meet damage halfway, and the member then needs a snapshot.
+ * Only this many keys and bytes of a range are read from the disk to check them, because the check must finish in one
+ * step. That covers everything that a plain range copies into its result. A command that compares, sorts or filters a
+ * larger range can still meet new damage halfway, and the member then needs a snapshot.
  */
 const CHECKED_KEYS = 2048;
 const CHECKED_BYTES = 512 << 10;
@@ -88,17 +88,20 @@ function readForTxn(keyspace: Keyspace, { compare, success, failure }: TxnReques
 }
 
 /**
- * Reads the first values of a range.
+ * Reads the first values of a range, and any later ones that are known to be lost. A value without a good copy is lost
+ * on all members, so a command that met it halfway would make them all discard their states at once.
  * @param revision - The revision at which to read, or 0 for the current one.
  */
 function readRange(keyspace: Keyspace, range: KeyRange, revision: number = 0): void {
   const isPast = revision > 0 && revision < keyspace.revision;
   if (isPast && revision < keyspace.compactRevision) return;
+  const lost = keyspace.values.lost.all;
   let [keys, bytes] = [0, 0];
   for (const position of new View(keyspace, isPast ? revision : keyspace.revision).walk(range)) {
     if (position === undefined) continue;
-    bytes += keyspace.valueAt(position).length;
-    if (++keys >= CHECKED_KEYS || bytes >= CHECKED_BYTES) return;
+    if (keys++ < CHECKED_KEYS && bytes < CHECKED_BYTES) bytes += keyspace.valueAt(position).length;
+    else if (lost.size === 0) return;
+    else if (lost.has(position.segment.refAt(position.slot))) keyspace.valueAt(position);
   }
 }
 
