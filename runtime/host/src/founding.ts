@@ -225,6 +225,11 @@ export async function readSurvivor(
   };
 }
 
+/** Reads all values from the disk, which enters the damaged ones in `values.lost`. */
+function verifyAll(values: Values | undefined): void {
+  for (const ref of values?.live.after(0, Infinity) ?? []) values!.verify(ref);
+}
+
 /** A group that is recovered from disk only to read its state. It is never started. */
 class StoredGroup {
   private readonly id: number;
@@ -250,6 +255,9 @@ class StoredGroup {
     const discarded = replica.execution.stop?.reason ?? "";
     replica.execution.stop = undefined;
     const omitted: string[] = [];
+    // Find the damage before the log is replayed. A machine may check a large command only against known damage, and a
+    // command that meets new damage halfway can be neither skipped nor repeated.
+    if (damage.omitsDamaged === true || damage.donors?.length) verifyAll(machine.values);
     replica.execution.applyUnconfirmed(log.survivingEntries(), (ref) => {
       for (const label of this.repair(new Set([ref]), damage).values()) {
         omitted.push(`a command in entry ${replica.applied}, which needs ${label}`);
@@ -261,7 +269,7 @@ class StoredGroup {
     const { stop } = this.replica.execution;
     if (stop) throw new HostError({ code: "halted", group: name, reason: stop.reason });
     // Read all values now, so that the operator learns of any damage before anything is changed.
-    for (const ref of values?.live.after(0, Infinity) ?? []) values!.verify(ref);
+    verifyAll(values);
     const labels = this.repair(new Set(values?.lost.all.keys()), damage);
     omitted.push(...labels.values());
     const { lastIndex, knownIndex } = log;

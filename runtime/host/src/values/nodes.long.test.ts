@@ -154,3 +154,31 @@ test("no cluster begins with a node that has lost values, and the error names th
   await assert.rejects(read(), refusal);
   await assert.rejects(read(), refusal, "the directory is not locked any more");
 });
+
+/** Checks commands only against known damage, as etcd's store does for the far end of a large range. */
+class HastyShelf extends Shelf {
+  override checkCommand(command: Uint8Array): void {
+    if (this.values.lost.all.size > 0) super.checkCommand(command);
+  }
+}
+
+test("a recovery that omits damaged values skips and names the command in the log that needs one", async (t) => {
+  const from = temporaryDirectory(t);
+  const former = await started(t, from);
+  for (let n = 0; n < KEYS; n++) await former.group.execute(write(n));
+  await former.group.defragment();
+  for (const n of [KEYS + 1, KEYS + 2]) await former.group.execute(write(n));
+  await former.node.stop();
+  const [file] = databases(from);
+  const bytes = fs.readFileSync(file!);
+  bytes.write("W", bytes.indexOf("write 1;"));
+  fs.writeFileSync(file!, bytes);
+
+  const machine = new HastyShelf();
+  const kindOf = () => ({ name: "shelf", machine });
+  const survivor = await readSurvivor(from, kindOf, { omitsDamaged: true });
+  atEnd(t, survivor.close);
+  const { omitted } = survivor.groups[0]!;
+  assert.match(omitted.join("; "), /^a command in entry \d+, which needs key 1; key 1$/);
+  assert.deepEqual(machine.get(2), write(KEYS + 2));
+});
