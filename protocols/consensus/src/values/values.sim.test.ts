@@ -297,6 +297,25 @@ test("replica-S22: without a good copy only that key fails, and a command that n
   }
 });
 
+test("replica-S22: if the last copy is lost after a command was accepted, all members say so, and go on when it returns", () => {
+  const cluster = filled(1);
+  const { leader, sim } = cluster;
+  const [file] = cluster.disks.get(leader)!.files.values();
+  const content = new Map(file);
+  const before = cluster.at(leader).log.lastIndex;
+  cluster.put(leader, 0, 77);
+  while (cluster.at(leader).log.lastIndex === before) sim.step();
+  for (const each of NODES) damage(cluster, each, 0);
+  sim.runFor(5000);
+  for (const each of NODES) {
+    assert.match(cluster.at(each).fault, /^entry \d+ needs key 0, .* recover --omit-damaged$/);
+  }
+  for (const [ref, value] of content) file!.set(ref, value);
+  sim.runFor(30_000);
+  cluster.assertEqual();
+  assert.equal(cluster.shelf(leader).get(0)?.length, 77);
+});
+
 test("replica-S22: a sender gets a lost value from the receiver of its snapshot, if only that has a copy", () => {
   const cluster = filled(3);
   const { follower: node, sim } = cluster;

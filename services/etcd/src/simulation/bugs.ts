@@ -100,6 +100,16 @@ export const BUGS: readonly PlantedBug[] = [
     },
   },
   {
+    name: "lends-no-values",
+    sentence: "a member sends its copy of a value to one that has lost it (replica-S22)",
+    breaks: ["linearizability"],
+    scenarios,
+    settings: { damagePermille: 50, nodes: 3 },
+    plant({ machine }) {
+      machine.copyValue = () => undefined;
+    },
+  },
+  {
     name: "writes-twice",
     sentence: "a request is executed at most once (Raft thesis §6.3)",
     breaks: ["linearizability"],
