@@ -104,7 +104,7 @@ function describe(fault: StorageFault): string {
         `"${fault.expected.nodeId}" of cluster "${fault.expected.clusterId}": correct the settings or choose another directory`
       );
     case "corruptIdentity":
-      return `${fault.path} cannot be read (${fault.reason}): remove this node from the cluster and add another; nothing was modified`;
+      return `${fault.path} cannot be read (${fault.reason}): move the data away and start with --rejoin, or remove this node from the cluster and add another; nothing was modified`;
     case "noNode": {
       const remedy =
         fault.nodes.length === 0 ? "check the path" : `choose ${fault.nodes.join(" or ")}`;

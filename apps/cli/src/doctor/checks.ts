@@ -57,7 +57,7 @@ function members({ nodes, groups }: Survey, reports: Reports): Result {
   const findings: Finding[] = [];
   for (const { name, endpoint, report, reason } of nodes) {
     if (report === undefined) {
-      const remedy = `start it; if it is lost for good, run quorate members remove ${name} and add a new member`;
+      const remedy = `start it, with --rejoin if it has lost its disk; if it is lost for good, run quorate members remove ${name} and add a new member`;
       findings.push({ problem: `${name} at ${endpoint} does not answer: ${reason}`, remedy });
       continue;
     }
