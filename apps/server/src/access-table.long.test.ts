@@ -73,12 +73,12 @@ function start(
 
 interface Declared {
   readonly service: string;
-  /** The name under which the service's access fixture exports the table. */
+  /** The export name of the access table in the service's `access.fixture` module. */
   readonly name: string;
   readonly table: AccessTable;
 }
 
-/** A service without routes and ports needs no table. */
+/** Loads a service's access tables from its fixture. A service without routes and ports needs no fixture. */
 async function tablesOf(service: string): Promise<readonly Declared[]> {
   const file = new URL("access.fixture.js", import.meta.resolve(`@quorate/${service}/service`));
   if (!fs.existsSync(file)) return [];
@@ -86,13 +86,16 @@ async function tablesOf(service: string): Promise<readonly Declared[]> {
   return Object.entries(tables).map(([name, table]) => ({ service, name, table }));
 }
 
-/** Both routers of the http port list their paths when they refuse an unknown one. */
+/**
+ * Finds the routes of a node's HTTP port by requesting an unknown path. The port's routers for plain requests and for
+ * WebSockets both list their paths in the error response.
+ */
 async function ownRoutes(address: string): Promise<readonly RouteSet[]> {
   const headers = { connection: "upgrade", upgrade: "websocket" };
   const [refusal] = await once(http.get(`http://${address}/unknown`, { headers }), "response");
   const upgrades = (await text(refusal as http.IncomingMessage)).match(/(?<= )\/\S*/g) ?? [];
   const admits = byStatus(address);
-  // Without a replicated service, the node has no operations of its own.
+  // A node that runs no replicated service offers no built-in operations.
   const { groups } = (await (await fetch(`http://${address}/status`)).json()) as {
     groups: unknown[];
   };

@@ -6,7 +6,7 @@ import { ServerError } from "@quorate/service/settings";
 
 import * as listed from "./services.ts";
 
-// The cast is safe because a service's functions only ever get the settings from its own table.
+// The cast is safe because each service's functions are only called with that service's own settings.
 const all = Object.values(listed) as readonly unknown[] as readonly Service[];
 
 /** All services, in the order in which they start: by `groupId`, those without a group last. */
@@ -74,14 +74,14 @@ export function engineChoices(): string {
 }
 
 /**
- * Validates a list of service names, in which `all` selects every service. Returns undefined if the list is empty or
+ * Validates a list of service names. The name `all` selects every service. Returns undefined if the list is empty or
  * has an unknown or repeated name.
  */
 export function parseServices(names: readonly unknown[]): readonly string[] | undefined {
   if (names.length === 1 && names[0] === "all") return catalogue.map(({ name }) => name);
   const known = names.filter((name) => catalogue.some((service) => service.name === name));
   const isValid = known.length === names.length && new Set(names).size === names.length;
-  // All names were found in the catalogue.
+  // The cast is safe because every name was found in the catalogue.
   return isValid && names.length > 0 ? (known as readonly string[]) : undefined;
 }
 

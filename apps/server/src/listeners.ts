@@ -1,6 +1,6 @@
 /**
- * A node that runs with another product's flags, such as etcd's, is given each listen address explicitly. This replaces
- * `--host` and the block of consecutive ports.
+ * Explicit listen addresses, for a node that runs with another product's flags, such as etcd's. They replace Quorate's
+ * usual scheme of one `--host` and a block of consecutive ports.
  */
 
 import path from "node:path";
@@ -8,15 +8,14 @@ import path from "node:path";
 import { type Address, type Listener, type RenewableOptions, socketAddress } from "@quorate/net";
 
 /**
- * Explicit listen addresses. If a node has them, its address in the member list only tells the other members where to
- * reach it.
+ * The addresses on which a node listens, given explicitly. The node's address in the member list is then used only by
+ * the other members, to connect to the node.
  */
 export interface Listeners {
   /** Where to listen for other members. May be empty in a single-node cluster. */
   readonly peer: readonly Listener[];
   /**
-   * The certificates and TLS rules for the peer listeners. By default, the node uses the same ones as for its outgoing
-   * connections.
+   * The certificates and TLS rules for incoming peer connections. Default: the same as for outgoing peer connections.
    */
   readonly peerTls?: RenewableOptions | undefined;
   /** Where to serve the HTTP port. May be empty, because operators can also use the socket in the data directory. */

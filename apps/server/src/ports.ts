@@ -17,12 +17,12 @@ export const PEER = { name: "peer", offset: 1, description: "the other nodes" } 
 export const NODE_PORTS: readonly NamedPort[] = [HTTP, PEER];
 
 const BLOCK = 20;
-/** The highest port at which a block can begin. */
+/** The highest valid first port for a node's block of 20 consecutive ports. */
 export const LAST_PORT_BASE: number = 65_536 - BLOCK;
 
 /**
- * Returns the first port of a node's block when several nodes share a machine. `index` counts from 0, and a `portBase`
- * of 0 (any free port) stays 0.
+ * Returns the first port of node number `index` (counted from 0) when several nodes share a machine. Each node gets a
+ * block of consecutive ports. A `portBase` of 0, which means any free port, stays 0.
  */
 export function portBaseOf(portBase: number, index: number): number {
   return portBase === 0 ? 0 : portBase + BLOCK * index;

@@ -71,11 +71,11 @@ export interface RunningNodeOptions {
   readonly beforeHandshake?: () => void;
   readonly onLeader?: (leadership: Leadership) => void;
   /**
-   * Called when the node's groups have started and it accepts other members at the `peer` address. The start can still
-   * fail after this.
+   * Called when the node has started its consensus groups and accepts connections from other members. The node's start
+   * can still fail after this call.
    *
-   * The addresses are reported this early because services without a group wait for the other services' leaders, and no
-   * leader can be elected until the members know each other's addresses.
+   * Reporting the addresses only after the start would deadlock: unreplicated services wait for the replicated ones to
+   * elect leaders, and an election requires that the members know each other's addresses.
    */
   readonly onListening?: (addresses: Addresses) => void;
   /** Called when the node has stopped because of an error. */
@@ -84,8 +84,8 @@ export interface RunningNodeOptions {
 
 const UPKEEP_MS = 1000;
 /**
- * A turn of the event loop or a disk write that is shorter than this never marks the node as slow, because a garbage
- * collection can take that long.
+ * The lowest threshold for marking the node as slow. Shorter stalls of the event loop or the disk are ignored, because
+ * a garbage collection can take this long.
  */
 const MIN_SLOW_MS = 250;
 const HTTP_TIMEOUT_MS = 700;
@@ -290,7 +290,10 @@ export class RunningNode {
     this.supervisor.fail(name, error);
   }
 
-  /** Finishes running calls and transfers leadership, each within `graceMs`, and stops. Safe to call twice. */
+  /**
+   * Stops the node. It waits up to `graceMs` for running calls to finish, and up to `graceMs` for its leaderships to be
+   * transferred. Safe to call twice.
+   */
   async stop(graceMs: number = 0): Promise<void> {
     this.reporter.phase = "stopping";
     this.history.stop();
@@ -340,8 +343,8 @@ export class RunningNode {
   }
 
   /**
-   * Saves the kept settings and the cluster that was just joined. From then on the node restarts without `--join` and
-   * requires those settings, even if this start fails.
+   * Saves the settings that are stored with the data, and the description of a newly joined cluster. From then on the
+   * node restarts without `--join` and insists on the saved settings, even if this start fails.
    */
   private save(): void {
     const { dataDir, kept, joinedCluster } = this.options.settings;
@@ -398,7 +401,8 @@ export class RunningNode {
         ...supervision,
         node: this.node,
         logger: this.logger.child({ service: name }),
-        // A service that restarts after a failure keeps the ports that the operating system chose for it before.
+        // When a service restarts after a failure, reuse the port numbers that the operating system assigned at its
+        // first start.
         listenAt: (port) => ({
           host,
           port: portOf(byName.get(port)!) || (this.bound.get(port)?.port ?? 0),
@@ -422,7 +426,8 @@ export class RunningNode {
         requestTls: () => this.request.tls,
         peersUseTls: (settings.hostTls ?? settings.peerTls) !== undefined,
         version: version(),
-        // The cast is safe because these settings were resolved with the other service's own table.
+        // The cast is safe because the settings stored under a service's name were validated against that service's
+        // definitions.
         settingsOf: (other) => settings.ofService.get(other.name) as never,
       },
       settings.ofService.get(name)!,
@@ -489,8 +494,8 @@ export class RunningNode {
   /** Announces the ports that other members cannot derive from this node's peer address. */
   private announce(): void {
     const { cluster, name, portOf } = this.options.settings;
-    // If `--cluster` lists this node with port 0, the other members cannot derive any of its ports, even if it reuses
-    // the port of an earlier start.
+    // Other members derive this node's ports from its peer port in `--cluster`. If that port is 0, they can derive
+    // nothing, even if the node reuses the port of an earlier start.
     const isListed = cluster.some((member) => member.name === name && member.port > 0);
     const peer = isListed ? portOf(PEER) : 0;
     const portBase = peer === 0 ? 0 : peer - PEER.offset;
@@ -520,7 +525,8 @@ export class RunningNode {
         if (output.type !== "configuration") return;
         const changes = memberChanges(members, group.members);
         members = group.members;
-        // Only the leader records a change in its history, because every member sees the same changes.
+        // Every member sees the same membership changes. To avoid duplicates, only the leader adds them to its event
+        // history.
         if (group.isLeader) for (const change of changes) this.history.add(group.name, change);
       });
       report();

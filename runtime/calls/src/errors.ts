@@ -21,8 +21,9 @@ export type QuorateErrorCode =
   | "closed";
 
 /**
- * Whether a failed call may have had an effect. With `never`, it changed nothing and never will, so it is safe to
- * retry. With `unknown`, it may have been executed, or may still be.
+ * Whether a failed call may have had an effect.
+ * - `never`: the call changed nothing and never will, so a retry is safe.
+ * - `unknown`: the call may have been executed, or may still be executed later.
  */
 export type CallOutcome = "never" | "unknown";
 

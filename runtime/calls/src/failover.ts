@@ -34,11 +34,13 @@ export interface RunOptions extends PauseOptions {
 }
 
 interface FailureOptions {
-  /** Whether retrying this call at this node is pointless. The call fails once that is true of every node. */
+  /**
+   * Whether retrying the call at this node is pointless. The call fails once every node has reported such a failure.
+   */
   readonly isFinal?: boolean;
   /**
-   * Whether the client should stay with this node despite the failure, for example because it is the master and merely
-   * overloaded.
+   * Whether the client should keep using this node despite the failure, for example because the node is the master and
+   * is merely overloaded.
    */
   readonly stays?: boolean;
   readonly cause?: unknown;
@@ -116,7 +118,10 @@ export class Failover {
     throw closed(failures?.outcome);
   }
 
-  /** Makes the next node the current one, unless another call has changed the node since `generation`. */
+  /**
+   * Moves on to the next node. Does nothing if `generation` is out of date, which means that another call has already
+   * moved on.
+   */
   leave(generation: number = this.generation): void {
     if (generation !== this.generation) return;
     this.prefer(this.options.next?.(this.index) ?? (this.index + 1) % this.endpoints.length);

@@ -28,8 +28,8 @@ interface Bounds {
 interface Reading extends Bounds {
   readonly atMs: number;
   /**
-   * Whether the reading came in a reply to our probe. Any other message may have been delayed for an unknown time,
-   * which makes the peer's clock seem behind by that much.
+   * Whether the peer's time arrived in a reply to our own probe, so that its delay is known. Any other message may have
+   * been delayed for long, which would make the peer's clock seem behind.
    */
   readonly isEcho: boolean;
 }
@@ -58,14 +58,14 @@ export class ClusterClock implements TimeSource {
   }
 
   /**
-   * Returns the time of day in whole milliseconds since 1970. This is the node's own clock, unless that is wrong; then
-   * it is the members' median.
+   * Returns the time of day in whole milliseconds since 1970. It uses this node's own clock, but switches to the median
+   * of the members' clocks if the node's clock disagrees with them.
    */
   readonly wallMs = (): number => this.within(this.median);
 
   /**
-   * Returns how far each member's clock, including this node's, is certainly ahead of the median, in milliseconds. A
-   * clock that is behind has a negative offset.
+   * Returns each member's clock offset from the median in milliseconds, this node included. Measurement error is
+   * subtracted, so the true offset is at least this large. A clock that is behind has a negative offset.
    */
   offsets(): ReadonlyMap<NodeId, number> {
     const echoes = [...this.readings].filter(([, { isEcho }]) => isEcho);
@@ -91,7 +91,7 @@ export class ClusterClock implements TimeSource {
     this.median = medianOf([...this.readings.values()]);
   }
 
-  /** Drops old readings, and those of former members. */
+  /** Forgets the clock readings that are too old, or that came from nodes which are no longer members. */
   retain(peers: Pick<ReadonlySet<NodeId>, "has">): void {
     for (const [peer, { atMs }] of this.readings) {
       if (!peers.has(peer) || this.now() - atMs > READING_MS) this.readings.delete(peer);
@@ -107,8 +107,8 @@ export class ClusterClock implements TimeSource {
 }
 
 /**
- * Returns the range in which the median must lie, given the peers' clocks and one more clock (this node's) with any
- * value.
+ * Returns bounds for the median of all members' clocks. They are computed from the peers' clocks alone, and hold
+ * whatever this node's own clock says.
  */
 function medianOf(peers: readonly Bounds[]): Bounds {
   const middle = Math.floor(peers.length / 2);

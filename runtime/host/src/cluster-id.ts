@@ -11,15 +11,18 @@ export function clusterIdOf(founders: readonly NodeId[], token: string): string 
   return hash.digest("hex").slice(0, 16);
 }
 
-/** How many ids of former clusters a token records. More would exceed a token's limit of 128 characters. */
+/**
+ * The token of a recovered cluster lists the ids of at most this many predecessor clusters. More would not fit into a
+ * token's 128 characters.
+ */
 const FORMER_CLUSTERS = 6;
 
 /**
  * Creates the token for a recovered cluster, which replaces a cluster that has lost its majority. `former` and
  * `formerToken` are the old cluster's id and token.
  *
- * The new token contains that id, and the latest ids from `formerToken` as well, because members of all those clusters
- * may come back.
+ * The new token lists the old cluster's id, and the ids of earlier clusters found in `formerToken`. Members of any of
+ * those clusters may come back, and must be recognized.
  */
 export function recoveredToken(former: string, formerToken: string | undefined): string {
   const ids = [former, ...formerClustersOf(formerToken)].slice(0, FORMER_CLUSTERS);

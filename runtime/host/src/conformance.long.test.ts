@@ -32,7 +32,7 @@ const GROUP = 1;
 
 type Create = (node: NodeId) => Process<ScriptVocabulary>;
 
-/** A node between two restarts: everything that a crash destroys. */
+/** The in-memory parts of a running node, which a crash destroys. */
 interface Incarnation {
   readonly driver: Driver<ScriptVocabulary>;
   readonly wal: Wal;
@@ -171,7 +171,10 @@ class RealCluster implements Cluster {
   readonly addresses = new Map<NodeId, Address>();
   readonly ids: readonly NodeId[];
   readonly create: Create;
-  /** Logs of crashed nodes, closed at the end so that their files stay as they were. */
+  /**
+   * The write-ahead logs of crashed nodes. They are closed only at the end of the test, because closing could change
+   * their files.
+   */
   readonly abandonedLogs: Wal[] = [];
   private readonly nodes = new Map<NodeId, RealNode>();
   private requests: RequestId = 0;

@@ -26,21 +26,22 @@ import { StallWatch } from "./health/stall-watch.ts";
 import { Timers } from "./timers.ts";
 
 /**
- * When this many effects are waiting for the disk, further messages are dropped. Replies and outputs are always kept.
+ * When this many messages, replies and outputs are waiting for a disk sync, further messages are dropped. Replies and
+ * outputs are never dropped.
  */
 const MAX_HELD = 100_000;
 
-/** At most this many requests, and this many messages, are queued while the start is deferred. */
+/** A process that is waiting to start queues at most this many requests, and at most this many messages. */
 const MAX_DEFERRED = 10_000;
 
 /** The methods of a write-ahead log that a driver needs. */
 export interface SharedLog {
   /**
-   * Copies a record into the next batch, and returns its position in the shared log. If the disk later loses the
-   * record, recovery returns `placeholder` instead. An empty placeholder means that there is none.
+   * Adds a record to the next disk write, and returns its position in the node's write-ahead log. If the record is
+   * later corrupted on disk, recovery returns `placeholder` in its place. Pass an empty placeholder for none.
    */
   append(group: number, record: Uint8Array, placeholder?: Uint8Array): number;
-  /** Writes the batch, unless another write is in flight. */
+  /** Writes the appended records to disk, unless a write is already in progress. */
   flush(): void;
   /** Replaces all of a group's earlier records with these. */
   checkpoint(group: number, records: Checkpoint<Uint8Array>): void;
@@ -63,15 +64,15 @@ export interface DriverOptions<V extends Vocabulary> {
   readonly messages: Codec<V["Message"]>;
   readonly records: Codec<V["Record"]>;
   /**
-   * Returns a small stand-in for a record, which is recovered if the disk loses the record itself. Without a stand-in,
-   * a lost record prevents the node from starting.
+   * Returns a small placeholder to store with a log record. If the record is later corrupted on disk, recovery gets the
+   * placeholder instead. A corrupted record without a placeholder prevents the node from starting.
    */
   readonly placeholderOf?: (record: V["Record"]) => V["Record"] | undefined;
   readonly log: SharedLog;
   readonly transport: SharedTransport;
   /**
-   * Sends a message to a node outside the cluster. Returns false if the receiver is a member, and the transport then
-   * sends the message.
+   * Sends a message if its receiver is outside the cluster. Returns false for a cluster member, in which case the
+   * driver uses the normal transport.
    */
   readonly sendOutside?: (to: NodeId, message: V["Message"]) => boolean;
   readonly turn: Pick<Turn, "whenDrained" | "atEnd">;
@@ -111,16 +112,19 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   private requests: RequestId = 0;
   /** How many records the process has persisted since its start. */
   private persisted: Position = 0;
-  /** How many of the persisted records are on disk. Effects are held back while this is less than `persisted`. */
+  /**
+   * How many of the process's records have reached the disk. While this is less than `persisted`, outgoing messages and
+   * replies are held back.
+   */
   private durable: Position = 0;
-  /** For each of this process's records that is not durable yet, its position in the shared log. */
+  /** Positions in the node's write-ahead log of this process's records that are not yet durable. */
   private places: number[] = [];
   private readonly held = new HeldEffects<Held<V>>();
   private idleDue = false;
   private running = false;
   /**
-   * True during a step, and while held effects are being released. A request that arrives meanwhile is queued, because
-   * steps must not nest and effects must stay in order (K1, K4).
+   * True while a handler of the process is running, or while delayed messages and replies are being sent. Requests are
+   * queued meanwhile, because handlers must not nest and their effects must stay in order (K1, K4).
    */
   private busy = false;
   private draining = false;
@@ -193,7 +197,10 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     this.early = undefined;
   }
 
-  /** Stops the process and its timers, and drops its held effects. Pending requests get the `stopped` response. */
+  /**
+   * Stops the process and its timers, and drops the messages and replies that were waiting for the disk. Pending
+   * requests get the `stopped` response.
+   */
   stop(): void {
     this.abandon();
     for (const id of this.asked.keys()) this.answer(id, this.options.stopped);
@@ -214,8 +221,8 @@ export class Driver<V extends Vocabulary> implements Context<V> {
   }
 
   /**
-   * Drops the callback of a request whose caller has given up. It could leak otherwise, because a process does not have
-   * to reply (K16).
+   * Forgets the callback of a request whose caller has given up. A process may never reply (K16), so the callback would
+   * otherwise leak.
    */
   forget(id: RequestId): void {
     this.asked.delete(id);
@@ -373,8 +380,8 @@ export class Driver<V extends Vocabulary> implements Context<V> {
     if (!this.running) return;
     this.busy = true;
     this.now = performance.now();
-    // Flush the log at the end of the turn, after all groups have had their steps, so that their records share one
-    // write.
+    // Flush the write-ahead log only at the end of this event-loop iteration, so that the records of all groups share
+    // one disk write.
     this.options.turn.atEnd(this.flush);
     try {
       this.options.process.onIdle?.(this);

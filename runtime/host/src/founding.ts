@@ -40,11 +40,11 @@ export interface NewMember {
   readonly dataDir: string;
   /** The founders of the new cluster, this node included. */
   readonly founders: readonly NodeId[];
-  /** The new cluster's token, which distinguishes it from the old cluster with the same state. */
+  /** The new cluster's token. It tells the new cluster apart from the old one, whose state it inherits. */
   readonly clusterToken: string;
 }
 
-/** The writer pauses when more than this many appended bytes are waiting for the disk. */
+/** Writing the new data directory pauses while more than this many bytes are waiting for the disk. */
 const PENDING_BYTES = 32 << 20;
 
 /**
@@ -130,7 +130,7 @@ class WaitingDisk {
 
 /** The state of a group on the disk of one member. */
 export interface SurvivingGroup extends GroupState {
-  /** Number of entries that cannot be applied, because the disk has lost the first of them. */
+  /** Number of log entries that cannot be applied. The first of them was lost from the disk, which blocks the rest. */
   readonly lost: number;
   /** The reason why the member had discarded this state, or "" if it had not. */
   readonly discarded: string;
@@ -148,9 +148,9 @@ export interface Survivor {
   readonly name: NodeId;
   readonly clusterId: string;
   readonly groups: readonly SurvivingGroup[];
-  /** Ids of other processes with data in the log. */
+  /** Ids of the processes that have data in the write-ahead log but are not among `groups`. */
   readonly others: readonly number[];
-  /** The other members that this one has been connected to or that are in its log. */
+  /** The other members that this node knows: those it has been connected to, and those listed in its log. */
   readonly members: readonly NodeId[];
   /** Releases the directory. The groups cannot be read afterwards. */
   readonly close: () => Promise<void>;
@@ -160,7 +160,10 @@ export interface Survivor {
 export interface DamageOptions {
   /** Other members of the same cluster, which supply good copies of damaged values. */
   readonly donors?: readonly Survivor[];
-  /** Whether to leave out the damaged values that no donor has, along with the logged commands that need them. */
+  /**
+   * Whether to leave out a damaged value if no other member can supply it. The logged commands that need the value are
+   * then left out too.
+   */
   readonly omitsDamaged?: boolean;
 }
 
@@ -171,7 +174,8 @@ export interface GroupKind {
 }
 
 /**
- * Wraps a filled state machine as the initial state of a group. This is for data that was imported from another system.
+ * Turns a state machine with data into the initial state of a new consensus group. Used for data that was imported from
+ * another system.
  */
 export function firstState(
   id: number,
@@ -283,7 +287,8 @@ class StoredGroup {
   }
 
   /**
-   * Replaces lost values with the donors' copies, and returns the labels of the values that had to be left out.
+   * Replaces damaged values with good copies from other members' directories. Returns the descriptions of the values
+   * that had to be left out.
    * @throws HostError
    */
   private repair(
@@ -310,7 +315,7 @@ class StoredGroup {
       if (!lost.has(ref) || value.status === "obsolete") continue;
       labels.set(ref, this.giveUp(name?.label ?? `value ${ref}`, damage));
     }
-    // `nameValues` may have revealed further lost values that were derived from these, so repair those too.
+    // `nameValues` may have found more lost values, which were derived from the ones just handled. Repair those too.
     return new Map([...labels, ...this.repair(new Set(due), damage)]);
   }
 

@@ -15,8 +15,8 @@ export interface HostedOptions<V extends Vocabulary> extends DriverOptions<V> {
   /** The files that the process keeps outside the log. They are closed together with it. */
   readonly files?: { close(): Promise<void> } | undefined;
   /**
-   * Translates between member names and disk ids. Only replicated groups have it, because they identify members by
-   * their disks.
+   * Translates between member names and disk ids. Set only for replicated groups, whose consensus protocols identify
+   * each member by its disk.
    */
   readonly routing?: DiskRouting | undefined;
 }

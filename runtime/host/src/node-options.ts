@@ -34,8 +34,9 @@ export interface NodeOptions {
   readonly settings?: readonly SharedSetting[];
   readonly dataDir: string;
   /**
-   * Lets a node that has lost its data rejoin under its name. An empty directory then takes the place of the lost one,
-   * and a rejected directory is set aside at the start. By default the node stops with an error in both cases.
+   * Lets a node that has lost its data rejoin under its old name. An empty data directory then replaces the lost one. A
+   * directory that the cluster has rejected is moved aside at startup. By default, the node stops with an error in both
+   * cases.
    */
   readonly rejoin?: boolean | undefined;
   /** The file system to store data on. Default: the local disk. */

@@ -64,9 +64,11 @@ const DAMAGE: ReadonlySet<StorageError["code"]> = new Set([
 ]);
 const FRAME_BYTES = 64 << 20;
 const SLOW_MS = 250;
-/** How long the link to a removed member stays open, so that it can learn that its removal was committed. */
+/**
+ * How long the connection to a removed member stays open, so that the member can learn that its removal was committed.
+ */
 const REMOVAL_MS = 1000;
-/** Interval at which the recorded states of other members' disks are saved, if they have changed. */
+/** How often this node saves what it knows about the other members' disks, if that has changed. */
 const DISK_BOOK_MS = 5000;
 
 export class Node {
@@ -170,12 +172,12 @@ export class Node {
     return this.transport?.problems ?? new Map();
   }
 
-  /** The settings that members compare. */
+  /** The settings that members exchange in the handshake, to detect mismatches. */
   get settings(): readonly SharedSetting[] {
     return [...(this.options.settings ?? []), ...foundingEngines(this.groups)];
   }
 
-  /** One sentence for each compared setting in which a peer differs from this node. */
+  /** Messages about settings that differ between a peer and this node, one per setting. */
   get differences(): readonly string[] {
     return this.transport?.differences ?? [];
   }
@@ -200,8 +202,8 @@ export class Node {
   }
 
   /**
-   * Whether this node may replace a lost disk. That needs at least one group, because only a group's log can record the
-   * new disk.
+   * Whether this node may rejoin the cluster after losing its disk. That needs at least one replicated group, because
+   * the new disk is recorded in a group's log.
    */
   private get mayRejoin(): boolean {
     return this.options.rejoin === true && this.groups.length > 0;
@@ -321,7 +323,7 @@ export class Node {
   }
 
   /**
-   * Recovers and starts the processes that replace suspended ones.
+   * Recovers and starts the new processes that were hosted under these ids after {@link suspend}.
    * @throws StorageError, or whatever a process throws while it recovers a record.
    */
   async resume(ids: readonly number[]): Promise<void> {
@@ -485,7 +487,9 @@ export class Node {
     return transport.listen();
   }
 
-  /** Creates the `Admission`, which lets the groups start once this node knows its disk's id. */
+  /**
+   * Creates the `Admission`, which holds back the groups' start until the other members have accepted this node's disk.
+   */
   private admit(transport: Transport): Admission {
     return new Admission({
       founders: this.founders,
@@ -506,7 +510,8 @@ export class Node {
     if (isJoining(this.groups) && reason === "unknownNode") return logger.debug({ peer }, text);
     if (reason === "leavingNode") return logger.info({ peer }, text);
     if (this.admission?.onRefused(peer, { reason, text }) === true) return;
-    // If a stranger answered at the peer's address, the link has already logged that, at a limited rate.
+    // Do not log the rejection if a foreign node answered at the peer's address. The link has already logged that, with
+    // rate limiting.
     if (!isStranger(reason)) logger.error({ peer, reason }, text);
     const voters = otherVoters(name, this.groups, this.options.members.keys());
     if (!this.refusals.refuse(peer, reason, voters)) return;

@@ -29,7 +29,7 @@ export class ProcessTable {
   /** Ids of the groups that had records in the log at startup. This disk has never voted in any other group. */
   readonly recordedGroups: Set<number> = new Set();
   private readonly diskIdIn: (group: number) => NodeId | undefined;
-  /** The groups that cannot start until this node's disk id is known, with their group ids. */
+  /** The groups that cannot start until this node's disk id is known, each mapped to its group id. */
   private readonly deferred = new Map<Hosted, number>();
 
   /** @param diskIdIn - Returns this node's disk id in a group. The group cannot start while the result is undefined. */
@@ -85,14 +85,17 @@ export class ProcessTable {
     const hosted = this.hosted.get(id);
     if (hosted === undefined || this.groups.has(id)) this.recordedGroups.add(id);
     if (hosted !== undefined) return hosted.recover(record);
-    // The process failed during recovery after it had consumed its earlier records. The remaining ones are incomplete,
-    // so they must not be rewritten as a checkpoint.
+    // Drop the record if its process failed partway through recovery. The process has already consumed the earlier
+    // records, so the rest must not be saved as a checkpoint.
     if (this.suspended.has(id)) return;
     this.taken.add(id);
     this.unused.recover(id, record);
   }
 
-  /** Waits until all processes have read their records, and then checkpoints the records that no process claimed. */
+  /**
+   * Waits until all processes have read their log records. Records that belong to no hosted process are then rewritten
+   * as checkpoints.
+   */
   async recovered(wal: Wal, logger: Logger): Promise<void> {
     await Promise.all(Array.from(this.hosted.values(), async (each) => each.recovered?.()));
     this.unused.keep(wal, logger);

@@ -6,9 +6,15 @@
 
 import { soon } from "@quorate/net/turn";
 
-/** A timer that fires later than this was held up by a long task. Messages that would reset it may be waiting too. */
+/**
+ * A timer that fires more than this late was delayed by a long task. Messages that would have reset the timer may have
+ * been delayed too.
+ */
 const LATE_MS = 50;
-/** A late timer waits at most this many turns of the event loop, so that waiting messages are handled first. */
+/**
+ * A timer that fires late is put off for up to this many event-loop iterations, so that delayed messages get the chance
+ * to reset it.
+ */
 const MAX_DEFERRALS = 3;
 
 interface Armed {

@@ -13,8 +13,8 @@ export type AllowedOrigins = "*" | readonly string[];
 export interface AllowedPages {
   readonly origins: AllowedOrigins;
   /**
-   * Whether to also allow pages from the request's own host at any port, because an application in development has its
-   * own server. Use this only behind a router, which checks that the request's host is this server.
+   * Whether to also allow pages that come from this server's host but another port, such as an application's
+   * development server. Use this only behind a `router`, which verifies the request's `Host` header.
    */
   readonly ofOwnHost?: boolean;
   /** Whether to also allow browser extensions, such as wallets. */

@@ -19,7 +19,10 @@ export interface Unread {
  * Maximum number of JSON values in a body. `JSON.parse` blocks the event loop, so a larger body would delay heartbeats.
  */
 const VALUES = 200_000;
-/** Bodies up to this length do not count against the memory budget, so that long bodies cannot block them. */
+/**
+ * Bodies up to this length are exempt from the memory budget, so that short requests still work when long ones have
+ * used it up.
+ */
 const SHORT_BYTES = 16 << 10;
 /**
  * Timeout for the rest of a body once it has exceeded `SHORT_BYTES`. The port's own request timeout may be longer, for

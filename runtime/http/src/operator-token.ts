@@ -33,7 +33,8 @@ export function createOperatorToken(file: string): void {
   const draft = `${file}.${randomBytes(8).toString("hex")}`;
   try {
     fs.writeFileSync(draft, `${randomBytes(32).toString("hex")}\n`, { mode: 0o600, flush: true });
-    // Unlike a rename, a link fails if another node was faster, so nodes that start together get one token.
+    // Publish the file with a hard link. Unlike a rename, it fails if another node has created the file first, so nodes
+    // that start together share one token.
     fs.linkSync(draft, file);
   } catch (error) {
     if (!fs.existsSync(file)) throw error;

@@ -55,7 +55,7 @@ async function sendStream(
   response.end();
 }
 
-/** Resolves when the client has received enough, or is gone. */
+/** Resolves when the response's send buffer has drained, or the client has disconnected. */
 function drained(response: ServerResponse): Promise<void> {
   return new Promise((resolve) => {
     const stalled = setTimeout(() => response.destroy(), STALLED_MS);

@@ -10,8 +10,8 @@ import { UnreadResponses } from "./unread-responses.ts";
 
 export interface Route {
   /**
-   * The accepted method. GET includes HEAD. An ANY route gets all methods, even from pages of other sites, so it must
-   * check the method and the origin itself.
+   * The HTTP method that the route accepts. `GET` includes HEAD. A route with `ANY` gets every request, even cross-site
+   * ones, so it must check the method and the origin itself.
    */
   readonly method: "GET" | "POST" | "ANY";
   readonly answer: (request: IncomingMessage) => Promise<HttpResponse> | HttpResponse;
@@ -27,8 +27,8 @@ export interface RouterOptions {
   /** Headers of all responses. */
   readonly headers?: Readonly<Record<string, string>>;
   /**
-   * Returns this server's host names, which are accepted besides its addresses. By default any name is accepted, except
-   * on loopback.
+   * Returns the host names that requests may use, in addition to this server's IP addresses. By default any name is
+   * accepted, except on a loopback address.
    */
   readonly hostNames?: () => readonly string[];
   /** Memory for responses that clients have not read. Default 512 MiB. */

@@ -7,13 +7,16 @@ import { budgetBytes, SharedBudget } from "@quorate/net";
 
 type Connection = Pick<Socket, "destroyed"> & { once(event: "close", listener: () => void): void };
 
-/** A connection may always have this many unread bytes, so that other clients cannot block its short responses. */
+/**
+ * Each connection may always buffer this many response bytes, so that short responses still work when slow clients have
+ * used up the shared budget.
+ */
 export const SHORT_BYTES: number = 64 << 10;
 /** An HTTP client that reads nothing of a response for this long is disconnected. */
 const STALLED_MS = 30_000;
 const TOTAL_BYTES = budgetBytes(512 << 20);
 
-/** Accounts for the unread responses of one port, by connection. */
+/** Tracks the memory of responses that clients have not yet read, for each connection of one port. */
 export class UnreadResponses {
   readonly budget: SharedBudget;
   private readonly held = new WeakMap<Connection, { bytes: number }>();

@@ -15,8 +15,8 @@ export interface UpgradeOptions {
   /** Returns the handlers by path, and is called for each request. `/a` matches `/a` and everything below it. */
   readonly upgrades: () => readonly (readonly [path: string, accept: AcceptUpgrade])[];
   /**
-   * Returns this server's host names, which are accepted besides its addresses. It is called for each request. By
-   * default any name is accepted, except on loopback.
+   * Returns the host names that requests may use, in addition to this server's IP addresses. It is called for each
+   * request. By default any name is accepted, except on a loopback address.
    */
   readonly hostNames?: () => readonly string[];
 }

@@ -71,8 +71,8 @@ export class NamedValue {
   }
 
   /**
-   * Checks that the name is not in use with another type. If members have created two types concurrently, both stay
-   * usable.
+   * Checks that the name is not already used by another data type. If two members have concurrently given the name
+   * different types, both types stay usable.
    * @throws MeshError `wrongType`
    */
   checkType(): void {

@@ -139,7 +139,8 @@ export class LocalMember {
   }
 
   private async recover(path: string): Promise<Wal> {
-    // The directory is not tied to the member's name, because each start acts as a new CRDT actor anyway.
+    // Use a fixed owner id instead of the member's name. The name does not matter, because each start acts as a new
+    // CRDT actor.
     this.directory = await DataDirectory.open({ path, clusterId: "mesh", nodeId: "member" });
     return this.directory.openWal(
       {

@@ -37,8 +37,8 @@ export interface MeshEvents {
   /** Another member has left, has failed, or is unreachable. */
   leave: [member: Member];
   /**
-   * This member was absent for too long, and continues as a new member with the others' data. Any of its writes that
-   * they had not seen are lost. Its presence entries are tracked again automatically.
+   * This member was absent for so long that the others dropped it. It continues as a new member with their data, and
+   * loses any writes that had not reached them. Its presence entries are restored automatically.
    */
   pruned: [];
   /** A problem that does not stop the member. If there is no listener, it is emitted as a Node process warning. */
@@ -65,7 +65,10 @@ export class Mesh extends EventEmitter<MeshEvents> {
   private readonly member: LocalMember;
   /** Events are queued here until `join` has returned and the application can add listeners, so that it misses none. */
   private backlog: (() => void)[] | undefined = [];
-  /** The names that have data of two types. They are remembered so that each conflict is reported only once. */
+  /**
+   * The names that are used by two different data types. They are remembered so that each conflict is reported only
+   * once.
+   */
   private readonly conflicts = new Set<string>();
   private wrongSecret: MeshError | undefined;
   private leaving: Promise<void> | undefined;

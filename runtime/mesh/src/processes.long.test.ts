@@ -73,8 +73,8 @@ async function partition(...sides: (readonly Member[])[]): Promise<void> {
 }
 
 /**
- * Waits until each member's view has the expected fields. Under load, SWIM may never be right on all members at the
- * same moment.
+ * Waits until each member has reported the expected state. Members are checked separately, because under load the SWIM
+ * failure detector may never be right on all of them at once.
  */
 async function converge(
   what: string,

@@ -143,7 +143,7 @@ export class Transport {
       ...attempt.options,
       secureContext: this.secureContext,
       pskCallback: () => ({ identity: "mesh", psk: this.key }),
-      // The key has authenticated the member, and there is no certificate with a name.
+      // Skip the host name check. The pre-shared key authenticates the other member, and no certificate is involved.
       checkServerIdentity: () => undefined,
     });
     const endLimit = attempt.limit(CONNECT_MS, () => socket.destroy());

@@ -6,7 +6,7 @@ import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { type TlsOptions, TLSSocket } from "node:tls";
 
-/** The time of day is read again at least this often, because the system clock may jump. */
+/** While waiting for a certificate to expire, re-read the system clock at least this often, because it may jump. */
 const CHECK_MS = 3_600_000;
 /** A certificate is still valid during the second given by `validTo`, so one second is added. */
 const SECOND_MS = 1000;
@@ -28,8 +28,9 @@ export function watchExpiry(socket: Socket, onExpired: () => void): void {
 }
 
 /**
- * Returns a predicate that finds the connections which may depend on a CA that was removed. A connection's certificate
- * chain is not kept, so every certificate from an intermediate CA matches, and its next handshake decides.
+ * Returns a test for connections whose certificate may depend on a CA that is in `before` but not in `after`. The
+ * certificate chain is not kept, so any certificate from an intermediate CA matches. If it is still valid, the client
+ * can reconnect.
  */
 export function lostAuthority(before: TlsOptions, after: TlsOptions): (socket: Socket) => boolean {
   const trusted = authoritiesOf(after);

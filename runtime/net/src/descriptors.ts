@@ -10,7 +10,10 @@ import { SharedBudget } from "./shared-budget.ts";
 
 /** Descriptors that are reserved for the log, checkpoints, outgoing connections and libraries. */
 const RESERVE = 128;
-/** A single busy port can use four fifths of the budget. */
+/**
+ * The `share` parameter of the `SharedBudget` for file descriptors. With 4, a single busy port can use four fifths of
+ * them.
+ */
 const SHARE = 4;
 
 let budget: SharedBudget | undefined;

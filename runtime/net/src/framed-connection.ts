@@ -59,7 +59,7 @@ export interface FramedOptions<Frame> {
   readonly onClose?: () => void;
 }
 
-/** A complete message can exceed `frameBytes` only by its length field. */
+/** Size of a message's length prefix, which does not count towards the `frameBytes` limit. */
 const PREFIX_BYTES = 4;
 /** Maximum number of bytes in one read from a socket. */
 const CHUNK_BYTES = 64 << 10;
@@ -254,8 +254,8 @@ export class FramedConnection<Frame> {
       return;
     }
     const bytes = this.takeOutput();
-    // Ask for a write callback only if the connection is paused or about to be, because only then does anything wait
-    // for the output to drain.
+    // Pass a write callback only if reading is paused or about to be. Otherwise nothing is waiting for the output to
+    // drain.
     const isSlow = this.isPaused || socket.writableLength + bytes.length > this.unsentLimit;
     socket.write(bytes, isSlow ? this.onWritten : undefined);
   };

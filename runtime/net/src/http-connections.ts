@@ -163,7 +163,7 @@ export class HttpConnections {
     this.pipelined.set(socket, waiting + 1);
     response.once("socket", () => {
       this.pipelined.set(socket, this.pipelined.get(socket)! - 1);
-      // Wait one turn, because `node:http` is still in the middle of assigning the socket.
+      // Wait one event-loop iteration, because `node:http` has not finished attaching the socket to this response.
       setImmediate(() => {
         if (!socket.destroyed) handle();
       });

@@ -8,8 +8,8 @@ import path from "node:path";
 import { type Address, formatAddress, type ServerUrl, socketPath } from "./address.ts";
 
 /**
- * Connections that may wait to be accepted; the system lowers it to its own limit. All clients of a failed member arrive
- * at once, and those beyond Node's default of 511 would wait a second or more for their next attempt.
+ * Length of the listen backlog. The system may lower it to its own limit. When a member fails, all its clients
+ * reconnect at once, and with Node's default of 511 many would wait a second or more.
  */
 const BACKLOG = 65_535;
 
@@ -40,8 +40,8 @@ export class ListenError extends Error {
 /** The longest path of a Unix socket that all systems accept. Node cuts longer ones without an error. */
 const PATH_BYTES = 103;
 /**
- * Open descriptors for the directories of sockets whose paths are too long, by device and inode. Such a socket is
- * reached through `/proc/self/fd`, so the descriptors stay open.
+ * If a Unix socket's path is too long, the socket is reached through an open descriptor of its directory, via
+ * `/proc/self/fd`. This map keeps those descriptors open, keyed by device and inode.
  */
 const directories = new Map<string, number>();
 

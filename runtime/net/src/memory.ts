@@ -28,8 +28,9 @@ export function budgetBytes(fullBytes: number, memory: number = memoryBytes()): 
 const BASE_BYTES = 512 * 2 ** 20;
 
 /**
- * The largest state that fits into the process's memory, in whole MiB. A node needs three times its state and 512 MiB more
- * (docs/operating/sizing.md). Small containers get an eighth of their limit instead, because their buffers shrink, too.
+ * The largest state that fits into the process's memory, rounded down to whole MiB. A node needs three times the size
+ * of its state, plus 512 MiB (docs/operating/sizing.md). The result is at least an eighth of the memory, because a
+ * small container also has smaller buffers.
  */
 export function stateMemoryBytes(memory: number = memoryBytes()): number {
   const bytes = Math.max((memory - BASE_BYTES) / 3, memory / 8);

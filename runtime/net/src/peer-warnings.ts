@@ -37,11 +37,12 @@ export class PeerWarnings {
     const now = this.now();
     const before = this.logged.get(key);
     if (before !== undefined && now - before < INTERVAL_MS) return;
-    // Moves the key to the end, so that the first one is the oldest.
+    // Delete the entry so that it is re-inserted at the end. The map then stays ordered from oldest to newest.
     this.logged.delete(key);
     const [oldest] = this.logged;
     if (this.logged.size >= REMEMBERED && oldest !== undefined) {
-      // Limits the number of lines, even if addresses or texts are always new.
+      // Drop the warning if even the oldest entry is recent. This caps the log rate when addresses or texts keep
+      // changing.
       if (now - oldest[1] < INTERVAL_MS) return;
       this.logged.delete(oldest[0]);
     }

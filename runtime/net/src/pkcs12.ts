@@ -60,8 +60,8 @@ function readBags(pfx: Buffer, passphrase: string): readonly AsnType[] {
     // Checks the structure, the password and the message authentication code.
     createSecureContext({ pfx, passphrase });
   } catch (error) {
-    // Ignore the errors that come after those checks: Node also demands a key, which a trust store lacks, and does not
-    // support RC2.
+    // Ignore two errors that Node raises only after it has verified the file: a missing key, which is normal for a
+    // trust store, and the unsupported RC2 cipher.
     if (!/Unable to load|unsupported/i.test(String(error))) throw error;
   }
   return partsOf(decode(contentOf(at(decode(pfx), 1, 1, 0)))).flatMap((info) => {

@@ -76,8 +76,8 @@ export interface Incoming {
   /** Call this when the first message is complete, to cancel the connection's deadline. It may be called repeatedly. */
   readonly handshakeDone: () => void;
   /**
-   * A callback that the protocol can set. The port calls it when closing, and it should finish pending work and then
-   * end the connection.
+   * An optional callback for graceful shutdown, set by the code that serves the connection. It should finish pending
+   * work and then end the connection.
    */
   onDrain?: () => void;
 }
@@ -350,8 +350,8 @@ export function originOf(address: string, isExact: boolean): string {
 }
 
 /**
- * Applies `allowPartialTrustChain` by hand. A `node:tls` server ignores that option, so it is set on the context, which
- * is in an undocumented field.
+ * Enables `allowPartialTrustChain` on a TLS server. `node:tls` ignores that option for servers, so it is set directly
+ * on the secure context, through an undocumented field.
  */
 function applyPartialTrust(server: TlsServer, { allowPartialTrustChain }: TlsOptions): void {
   if (allowPartialTrustChain !== true) return;

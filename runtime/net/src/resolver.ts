@@ -29,9 +29,12 @@ export const SLOW_LOOKUP = "ERR_SLOW_LOOKUP";
 
 /** The outcome of a look-up is reused for this long, so that rapid retries do not flood the name server. */
 const FRESH_MS = 1000;
-/** How long a caller waits for a new look-up before it takes the outcome of the previous one. */
+/** How long a caller waits for a new DNS look-up before falling back to the previous result. */
 const PATIENCE_MS = 250;
-/** Number of names and of destinations that are remembered. It is limited because some names come from the network. */
+/**
+ * Maximum number of cached host names, and of cached `name:port` destinations. A limit is needed because some names
+ * come from the network.
+ */
 const REMEMBERED = 4096;
 
 /** What is known about one name. */
@@ -51,7 +54,8 @@ interface Destination {
   /** The address at which the expected server last proved its identity. */
   confirmed: string | undefined;
   /**
-   * Number of failed attempts since the last confirmation. It selects the address with which the next attempt begins.
+   * Number of failed connection attempts since the last success. It rotates the list of addresses, so that each attempt
+   * starts with a different one.
    */
   failures: number;
 }
@@ -183,15 +187,18 @@ export class Attempt {
   }
 
   /**
-   * Reports that the expected server has proved its identity at this IP address. The address stays a candidate even if the
-   * name stops pointing to it, which is only safe for a caller that would recognize a stranger there.
+   * Reports that the expected server has proved its identity at this IP address. Later attempts keep trying the address
+   * even if DNS no longer lists it. So call this only if your handshake would detect a wrong server.
    */
   confirm(ip: string | undefined): void {
     this.destination.confirmed = ip;
     this.destination.failures = 0;
   }
 
-  /** The confirmed address comes first while the name points to it, and last otherwise. Each failure rotates the list. */
+  /**
+   * Orders the addresses for a connection attempt. The address that last worked comes first if DNS still lists it, and
+   * last otherwise. Each failed attempt rotates the list.
+   */
   private inOrder(found: readonly string[]): readonly string[] {
     const { confirmed, failures } = this.destination;
     const all = found.filter((address) => address !== confirmed);

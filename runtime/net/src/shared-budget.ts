@@ -21,7 +21,10 @@ export class SharedBudget {
     return this.taken;
   }
 
-  /** Takes `amount` for a user that already holds `held`; false if that exceeds its share. */
+  /**
+   * Takes `amount` from the budget for a user that already holds `held`. Returns false and takes nothing if the user
+   * would exceed its share.
+   */
   take(amount: number, held: number): boolean {
     if (!this.allows(amount, held)) return false;
     this.taken += amount;

@@ -84,9 +84,12 @@ export function tlsFault(error: unknown, socket?: unknown): string | undefined {
   return checked ?? FAILED.find(([pattern]) => pattern.test(code))?.[1];
 }
 
-/** Handshakes that a host abandons within this time of each other may all belong to one process that was killed. */
+/**
+ * If a host abandons several TLS handshakes within this time, they count as one event, because a single killed process
+ * may have owned them all.
+ */
 const SAME_END_MS = 200;
-/** A host that abandons another handshake within this time is retrying, so something is really wrong. */
+/** If a host abandons a second TLS handshake within this time, a client is retrying, which points to a real problem. */
 const RETRY_MS = 60_000;
 /** Maximum number of hosts whose last abandoned handshake is remembered. */
 const LEAVERS = 1000;

@@ -37,18 +37,24 @@ export class Turn {
   private writes: (() => void)[] = [];
   private readonly defer: (run: () => void) => void;
 
-  /** @param defer - Calls `run` after the input of this turn. The simulator supplies its own. */
+  /**
+   * @param defer - Schedules `run` for after the current event-loop iteration has handled its input. The simulator
+   *   supplies its own.
+   */
   constructor(defer: (run: () => void) => void = soon) {
     this.defer = defer;
   }
 
-  /** Runs `step` when all input of this turn is handled, before any write. */
+  /**
+   * Runs `step` once the current event-loop iteration has handled all its input, and before the callbacks of {@link
+   * atEnd}.
+   */
   whenDrained(step: () => void): void {
     this.steps.push(step);
     this.schedule();
   }
 
-  /** Runs `write` at the end of this turn, after all steps. */
+  /** Runs `write` at the end of the current event-loop iteration, after all callbacks of {@link whenDrained}. */
   atEnd(write: () => void): void {
     this.writes.push(write);
     this.schedule();
@@ -65,7 +71,8 @@ export class Turn {
     const { steps } = this;
     this.steps = [];
     for (const step of steps) step();
-    // Steps may have added writes to this turn. Steps added by writes run in the next turn.
+    // Run the writes now, including those that the `whenDrained` callbacks have just added. If a write adds such a
+    // callback, it runs in the next iteration.
     const { writes } = this;
     this.writes = [];
     for (const write of writes) write();

@@ -45,8 +45,8 @@ export function guardedClock(fail: (error: unknown) => void): Clock {
     try {
       task();
     } catch (error) {
-      // A lost value must not fail the service. The replica is fetching it from another member, and would forget about
-      // the damage if the service restarted.
+      // Do not fail the service because a stored value is damaged. The value is being fetched from another member, and
+      // a restart would forget about that repair.
       if (!(error instanceof ValueLost)) fail(error);
     }
   };

@@ -35,7 +35,7 @@ export interface ExpiringGroup {
 
 interface Reading<T> {
   item: T;
-  /** When this item's latest renewal was noticed, as a value of the `now` getter below. */
+  /** When the scan first saw this item's latest renewal, on the clock that pauses while there is no leader. */
   at: number;
 }
 

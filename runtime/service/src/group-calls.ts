@@ -86,13 +86,13 @@ class Call<Result> implements PendingCall {
 
   end(outcome: Outcome<Result>): void {
     const { reply } = this;
-    // Drop the callback, because the group holds on to an expired call until it has a response.
+    // Release the reply callback. The group may keep this object long after a timeout, until it has a response.
     this.reply = ignore;
     try {
       reply(outcome);
     } catch (error) {
-      // A lost value is not an error to report. It is being repaired, so the client's next attempt, or another member,
-      // can succeed.
+      // Do not report a damaged value as an error. The value is being repaired, so the client can succeed on a retry or
+      // at another member.
       const isLost = error instanceof ValueLost && outcome.type === "done";
       if (!isLost) this.onError(error);
       if (outcome === FAILED) return;
@@ -165,7 +165,7 @@ export class GroupCalls<Result> {
    */
   follow<T>(work: Promise<T>, reply: Reply<T>): void {
     const call = new Call(reply, this.group, this.onError);
-    // The operation has begun, so it is added even if too many calls are pending.
+    // The operation has already begun, so track it even if the limit on pending calls is reached.
     const place = this.pending.add(call);
     const finish = (outcome: Outcome<T>): void => {
       if (this.pending.settle(place)) call.end(outcome);

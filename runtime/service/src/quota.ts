@@ -19,7 +19,9 @@ import type { StateSize } from "./service-host.ts";
 interface LimitedState {
   /** The state's estimated memory use, excluding `values`. */
   readonly memoryBytes: number;
-  /** The size of the large values in `values`. They count as memory as long as they have no file on disk. */
+  /**
+   * Total size of the large values in `values`. They count towards the memory quota unless they are stored in a file.
+   */
   readonly storedBytes?: number;
   readonly values?: Values;
 }
@@ -35,7 +37,7 @@ export class Quota {
   private readonly own: Limits;
   private reserved = 0;
 
-  /** @param own - This member's own quotas, which apply until the group's log has recorded agreed ones. */
+  /** @param own - This member's configured quotas. They apply until the group has agreed on quotas through its log. */
   constructor(state: LimitedState, group: Limits, own: Limits) {
     this.state = state;
     this.group = group;
@@ -47,7 +49,10 @@ export class Quota {
     return this.group.quotaBytes ?? this.own.quotaBytes ?? Infinity;
   }
 
-  /** Whether the state and the pending writes together exceed a limit. The last accepted write may cross it. */
+  /**
+   * Whether the state and the pending writes together exceed a limit. One write can push the total over the limit, and
+   * only later ones are rejected.
+   */
   get exceeded(): boolean {
     const room = Math.min(this.bytes - this.usedBytes, this.maxMemoryBytes - this.memoryBytes);
     return this.reserved > room || heapBudget.isExceeded;

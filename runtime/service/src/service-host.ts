@@ -60,8 +60,8 @@ export interface ServiceHost {
     readonly settings: SettingTable<S>;
   }) => S;
   /**
-   * Returns another service of this node that this one depends on, or undefined if the node does not run it. It must
-   * have a lower `groupId`. If it fails later, this service fails too.
+   * Looks up another service on this node and declares a dependency on it: if that service fails later, so does this
+   * one. The other service must have a lower `groupId`. Returns undefined if the node does not run it.
    */
   readonly uses: (name: string) => PreparedService | undefined;
   /**
@@ -139,8 +139,8 @@ export interface PreparedService {
   /** Metrics of the service for the node's status. */
   readonly stats: () => Readonly<Record<string, number>>;
   /**
-   * For a service without a group, returns the reason why the cluster is making no progress, or "". A reason fails
-   * `/health`, but does not prevent membership changes.
+   * For a service without a consensus group, returns the reason why the cluster is making no progress, or "" if all is
+   * well. A non-empty result makes `/health` fail, but does not block membership changes.
    */
   readonly stall?: () => string;
   /**

@@ -11,12 +11,12 @@ import type { EngineName, StateMachine } from "@quorate/consensus";
 import type { PreparedService, ServiceHost } from "./service-host.ts";
 import type { SettingTable } from "./settings/setting.ts";
 
-/** A port in the block of twenty that each node has. */
+/** One of a node's ports. By default, each node's ports lie in a block of 20 consecutive numbers. */
 export interface NamedPort {
   readonly name: string;
   /** Offset from the first port of the node's block. */
   readonly offset: number;
-  /** Number of consecutive ports that it reserves. Default 1. */
+  /** How many consecutive port numbers this entry reserves. Default 1. */
   readonly count?: number;
   /** What the port is for, worded to complete the help text "port for …". */
   readonly description: string;
@@ -59,8 +59,8 @@ export interface Service<S = object> {
   /** Returns the flags that must be added before other machines may reach the service, or "" if none is missing. */
   readonly missingForExposure?: (settings: S) => string;
   /**
-   * The settings that restrict clients when they are not "". Once a node has run with one of them, it refuses to start
-   * without it.
+   * Names of the settings that restrict clients' access when they are non-empty. Once a node has run with such a
+   * setting, it refuses to start without it.
    */
   readonly accessSettings?: readonly string[];
   /**

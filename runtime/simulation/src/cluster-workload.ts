@@ -38,8 +38,8 @@ export const COMMON_MARKS: readonly Mark[] = [
 const DIGEST_EVERY = 16;
 
 /**
- * Matches the faults of a replica that cannot apply a command because a value is lost. It then needs a snapshot, or
- * waits for another member.
+ * Matches the fault messages of a replica that cannot apply a command because a stored value is lost. Such a replica
+ * has to wait for a snapshot or for another member's copy.
  */
 const LACKS_VALUE = /^the state is incomplete|^entry \d+ needs/;
 
@@ -55,8 +55,8 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   private readonly nodes: readonly NodeId[];
   private readonly connections: Connections;
   /**
-   * The first digest that any node computed at each index. `compared` has the last index at which each node was
-   * checked.
+   * For each log index, the first state checksum that any node computed there. `compared` holds the last index at which
+   * each node was checked.
    */
   private readonly digests = new BoundedMap<number, number>(1000);
   private readonly compared = new Map<NodeId, number>();
@@ -142,8 +142,9 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   }
 
   stepped(node: NodeId, { host, replica: { applied, fault } }: ServiceNode): Broken | undefined {
-    // Skip a state with lost values if damage or a restored disk explains the loss: an older copy of a log refers to
-    // values that were deleted since. Such a state is never served, and may contain half of a command.
+    // Skip a replica that has lost values, if injected damage or a restored disk explains the loss. An old copy of a
+    // log can refer to values that have since been deleted. Such a state is never served, and may contain half of a
+    // command.
     const hasLost = (host.machine.values?.damage ?? "") !== "" || LACKS_VALUE.test(fault);
     if (hasLost && (this.isDamaged || this.view.isRestored(node))) return undefined;
     this.service.stepped?.(host);

@@ -14,7 +14,7 @@ interface Connection {
   /** The instance of the node that accepted the connection. After a restart, the node is a different instance. */
   readonly process: unknown;
   readonly handler: LinkHandler<unknown>;
-  /** When the last packet arrives in each direction. Later packets must not arrive before it. */
+  /** Arrival time of the latest packet in each direction. Later packets must not overtake it. */
   readonly arrivalMs: { up: number; down: number };
   /**
    * The messages that the client sent at the same moment. The node reads them in one step, like pipelined requests in
@@ -29,7 +29,7 @@ const LATENCY_MS = 4;
 /** One in this many packets is delayed for up to `STALL_MS`, which also delays the packets behind it. */
 const STALL_ODDS = 300;
 const STALL_MS = 1500;
-/** One in this many operations resets a connection. */
+/** About one in this many client operations causes a connection reset. */
 const RESET_ODDS = 100;
 
 export class Connections {
@@ -40,8 +40,8 @@ export class Connections {
   private readonly open = new Map<number, Connection>();
   private random = new Random(0);
   /**
-   * Whether any random operation has run. Connection faults derive from those, so a run without them has no such
-   * faults.
+   * Whether any randomly generated client operation has run. Connection faults are drawn from those operations' random
+   * numbers, so a run without them has no such faults.
    */
   private hasOperations = false;
   private count = 0;

@@ -39,8 +39,8 @@ export class GroupDriver extends ForwardingContext<GroupVocabulary> {
     turn: Turn,
     onOutput: (output: ReplicaOutput) => void,
   ) {
-    // The cast is safe because the two vocabularies differ only in the effects that this class does not forward, such
-    // as responses and outputs.
+    // The cast is safe because the two context types differ only in the effects that this class handles itself, such as
+    // responses and outputs.
     super(ctx as unknown as Context<GroupVocabulary>);
     this.replica = replica;
     this.turn = turn;

@@ -55,8 +55,8 @@ export class NodeClock implements Clock {
   }
 
   /**
-   * Runs the tasks from {@link soon}. Any tasks that they add wait for another step, so that input can be handled
-   * first.
+   * Runs the tasks that were queued with {@link soon}. Tasks that they queue in turn are left for a later call, so that
+   * input can be handled first.
    */
   endTurn(): void {
     const { queued } = this;

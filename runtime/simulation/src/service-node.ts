@@ -111,8 +111,8 @@ export class ServiceNode implements Process<NodeVocabulary> {
   }
 
   /**
-   * Accepts a client's connection. What the gateway sends on it is output eagerly, because a real socket does not wait
-   * for the disk.
+   * Accepts a simulated client's connection. Data that the server sends on it leaves at once, because a real socket
+   * does not wait for the disk either.
    */
   private open(ctx: Ctx, connection: number): void {
     const link = { isClosed: false };

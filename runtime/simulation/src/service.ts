@@ -65,9 +65,11 @@ export interface ServiceWorkload<Machine extends AnyMachine, Up, Down> {
   /** Called after every step of a node, so it must be fast. */
   stepped?(host: GatewayHost<Machine>): void;
   /**
-   * Describes what still has to happen for the service to count as recovered, or returns undefined. It is called ten
-   * times a second once the faults have ended among the `core` nodes; other nodes may stay cut off forever. The run
-   * ends when nothing is missing, and fails if that takes 30 seconds.
+   * Describes what still has to happen before the service counts as recovered, or returns undefined if it has
+   * recovered.
+   *
+   * It is called ten times a second once faults have ended for the `core` nodes. Other nodes may stay cut off forever.
+   * The run fails if recovery takes more than 30 seconds.
    */
   missing?(core: readonly NodeId[]): string | undefined;
   /** Called at the end of a run without a violation, for checks of the whole history. */
@@ -99,7 +101,7 @@ export interface ServiceRun<Machine extends AnyMachine, Up, Down> {
   after(ms: number, task: () => void): () => void;
   /** Opens a connection, on which messages can be sent at once. If the node is down, `onClose` follows. */
   connect(node: NodeId, handler: LinkHandler<Down>): Link<Up>;
-  /** Returns a node for checkers to inspect, or undefined if it is down. They must not change it. */
+  /** Gives a checker read-only access to a node. Returns undefined if the node is down. */
   host(node: NodeId): GatewayHost<Machine> | undefined;
   /**
    * Reports that an operation which needs a quorum has succeeded. This must happen at least once after the faults have

@@ -54,14 +54,17 @@ const PARAMETERS: Parameters = {
   },
 };
 
-/** How much log a replica keeps after a checkpoint. It is so little that most nodes need a snapshot after a fault. */
+/**
+ * Bytes of log that a replica keeps after a checkpoint. The value is tiny, so that most nodes need a snapshot to catch
+ * up after a fault.
+ */
 const KEEP_BYTES = 200;
 const RECOVERY_MS = 30_000;
 
 /** The largest difference between the rates of clocks, in parts per thousand. */
 const DRIFT_PERMILLE = 100;
 
-/** The subject that `quorate simulate`, `replay` and `exam` run for a service. */
+/** Builds the description that the commands `quorate simulate`, `replay` and `exam` need in order to test a service. */
 export function serviceSubject<Machine extends AnyMachine, Up, Down>(
   description: SimulatedService<Machine, Up, Down>,
 ): Subject {
@@ -102,7 +105,8 @@ function openCluster(
     batchBytes: settings["batchBytes"]!,
     keepBytes: KEEP_BYTES,
   };
-  // Damage counts as one lost node, because it destroys one copy of a value.
+  // If the run damages values on disk, allow one node fewer to fail for good, because damage also destroys one copy of
+  // the data.
   const lost = Math.max(0, ((nodes.length - 1) >> 1) - Math.sign(settings["damagePermille"]!));
   let workload: ClusterWorkload;
   let starts = 0;

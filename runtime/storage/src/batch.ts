@@ -5,8 +5,11 @@ import { frameBytes, INVENTORY, MARK, RECORD, writeFrame } from "./frame.ts";
 const FIRST_BYTES = 64 * 1024;
 
 /**
- * One write to the log. It holds a mark (a frame that says that all earlier records are durable), optionally an
- * inventory (a copy of earlier records' placeholders), and then the new records.
+ * The bytes of one write to the write-ahead log, in this order:
+ * - a "mark" frame, which states that all earlier records are durable;
+ * - optionally an "inventory" frame, which repeats the placeholders that stand in for earlier records if those are
+ *   damaged;
+ * - the new records.
  */
 export class Batch {
   bytes: Uint8Array = Buffer.allocUnsafeSlow(FIRST_BYTES);
@@ -16,19 +19,24 @@ export class Batch {
   /** Number of records in the batch. `recordBytes` is the size of their frames. */
   records = 0;
   recordBytes = 0;
-  /** Sequence number of the batch's first record, which its mark also carries. */
+  /**
+   * Sequence number of the batch's first record. The marker frame at the start of the batch carries the same number.
+   */
   first = 0;
   /** Sequence number of the batch's last record, or `first - 1` if it has none. */
   last = 0;
 
-  /** Begins the batch with a mark, which states that all records before `sequence` were durable when it was written. */
+  /** Begins the batch with a marker frame, which states that all records before `sequence` were already durable. */
   begin(seed: number, sequence: number): void {
     this.first = sequence;
     this.last = sequence - 1;
     this.size = writeFrame(this.bytes, this.view, 0, seed, MARK, 0, sequence);
   }
 
-  /** Adds an inventory, a second copy of earlier records' placeholders. Call this only directly after `begin`. */
+  /**
+   * Adds an "inventory" frame, which repeats the placeholders that stand in for earlier records if those are damaged.
+   * Call this only directly after `begin`.
+   */
   addInventory(seed: number, inventory: Uint8Array): void {
     this.reserve(this.size + frameBytes(inventory.length));
     const { bytes, view, size, first } = this;

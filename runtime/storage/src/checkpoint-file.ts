@@ -43,7 +43,7 @@ export class CheckpointEncoder {
     this.size = HEADER_BYTES;
   }
 
-  /** Number of bytes in the current slice. */
+  /** Number of bytes encoded since the last `take`. */
   get sliceBytes(): number {
     return this.size;
   }
@@ -65,7 +65,7 @@ export class CheckpointEncoder {
     this.write(TRAILER, this.count, payload);
   }
 
-  /** Returns the slice, which is valid until the next `add`. */
+  /** Returns the bytes encoded since the last call. They are valid until the next `add`. */
   take(): Uint8Array {
     const slice = this.bytes.subarray(0, this.size);
     this.size = 0;

@@ -25,13 +25,14 @@ import { FLUSH_BYTES } from "./segment-writer.ts";
 import { type StartTimer, type WalStatistics } from "./wal-options.ts";
 
 /**
- * Maximum time in ms for encoding one slice of a checkpoint. The clock is read once every `RECORDS_PER_LOOK` records.
+ * A checkpoint is encoded in chunks, and each chunk may take at most this many ms. The time is checked once every
+ * `RECORDS_PER_LOOK` records.
  */
 const SLICE_MS = 3;
 const RECORDS_PER_LOOK = 32;
 /**
- * A checkpoint pauses between slices only while it has written this many times as many bytes as the log has meanwhile.
- * Otherwise it would finish too late to keep the log short.
+ * A checkpoint pauses between chunks only while it is being written at least this many times as fast as the log grows.
+ * With more pauses, it would finish too late to keep the log short.
  */
 const MIN_LEAD = 4;
 
@@ -42,14 +43,14 @@ export interface CheckpointSettings {
   /** Seed of the checksums of the log. */
   readonly seed: number;
   readonly retention: Retention;
-  /** Size of a slice in bytes. */
+  /** Size in bytes of the chunks in which a checkpoint is written. */
   readonly sliceBytes: number;
-  /** Pause between slices in ms, or 0 for one turn of the event loop. */
+  /** Pause between two chunks of a checkpoint, in ms. With 0, it only yields to the event loop once. */
   readonly slicePauseMs: number;
   readonly startTimer: StartTimer;
   /** Resolves to true when all records before `sequence` are durable, or to false after a failure. */
   durableBelow(sequence: number): Promise<boolean>;
-  /** Appends the manifest and returns its sequence number. */
+  /** Appends a manifest, the record that lists the files which recovery needs. Returns its sequence number. */
   appendManifest(): number;
   /** The log's counters. */
   readonly statistics: WalStatistics;
@@ -88,8 +89,8 @@ export class Checkpointer {
   private running: Promise<void> | undefined;
   private current: Job | undefined;
   /**
-   * Resolves when the latest checkpoint has been renamed (step 3). `collecting` does so when the replaced files are
-   * deleted (steps 4 and 5).
+   * `naming` resolves when the latest checkpoint file has its final name. `collecting` resolves when the files that it
+   * replaces are deleted.
    */
   private naming: Promise<void> | undefined;
   private collecting: Promise<void> | undefined;
@@ -127,8 +128,8 @@ export class Checkpointer {
   }
 
   /**
-   * Runs `read` without deleting any file meanwhile. It first waits for a rename in progress, so that `read` sees every
-   * checkpoint that can no longer be abandoned.
+   * Runs `read`, and deletes no files until it has finished. If a checkpoint file is just getting its final name, this
+   * waits first, so that `read` sees that checkpoint.
    */
   async keepFiles(read: () => Promise<void>): Promise<void> {
     this.readers++;
@@ -233,8 +234,8 @@ export class Checkpointer {
   }
 
   /**
-   * Pauses between slices. A request takes several turns of the event loop, and without pauses it would wait for a
-   * slice in each of them.
+   * Pauses between two chunks of a checkpoint. A client request needs several event-loop iterations, and without pauses
+   * a chunk would delay it in each one.
    */
   private pause(): Promise<void> {
     const { slicePauseMs, startTimer } = this.settings;

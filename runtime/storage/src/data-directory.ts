@@ -112,7 +112,8 @@ export class DataDirectory {
   }
 
   /**
-   * The identity of a directory, which may be in use; undefined if it has none or does not exist.
+   * Reads the identity file of a data directory, even while a node is using the directory. Returns undefined if there
+   * is no such file.
    * @throws StorageError `corruptIdentity`
    */
   static identityOf(path: string): Promise<Identity | undefined> {

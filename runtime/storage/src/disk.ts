@@ -52,7 +52,10 @@ export interface Disk {
   syncDirectory(path: string, done: Done): void;
 }
 
-/** The disk for cold paths: with promises, and with errors that contain the operation and the path. */
+/**
+ * A promise-based wrapper around `Disk`, for code that is not performance-critical. Its errors name the operation and
+ * the path.
+ */
 export class Files {
   private readonly disk: Disk;
 
@@ -132,7 +135,7 @@ export class Files {
   }
 }
 
-/** An open file with promises for cold paths; `raw` is for the hot path. */
+/** A promise-based wrapper around an open file. Performance-critical code uses the callbacks of `raw` instead. */
 export class OpenFile {
   /** The file's path, for error messages. Whoever renames the file must update it. */
   path: string;

@@ -25,7 +25,7 @@ export type StorageFault =
   /** The path holds no node's data. `nodes` lists nearby directories that do. */
   | { readonly code: "noNode"; readonly path: string; readonly nodes: readonly string[] }
   | { readonly code: "notADataDirectory"; readonly path: string; readonly found: string }
-  /** The path is the parent of the directories `nodes`, which have data. */
+  /** The path is not a data directory itself, but its subdirectories `nodes` are. */
   | { readonly code: "nodesBelow"; readonly path: string; readonly nodes: readonly string[] }
   | {
       readonly code: "unsupportedFormat";

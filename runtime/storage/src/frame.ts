@@ -24,13 +24,13 @@ import { crc32c } from "@quorate/kernel";
 
 /** Number of bytes before the placeholder. */
 export const FRAME_HEADER_BYTES = 28;
-/** Frames begin at multiples of this, so that a search can skip most bytes. */
+/** Every frame begins at a multiple of this offset, so a search for frames after damage can skip most bytes. */
 export const FRAME_ALIGNMENT = 8;
 /** Maximum length of a record's payload. A frame that claims a greater length is treated as damaged. */
 export const MAX_RECORD_BYTES: number = 64 * 1024 * 1024;
 /** Maximum length of a placeholder, the short stand-in that recovery returns if a record's payload is damaged. */
 export const MAX_PLACEHOLDER_BYTES = 0xffff;
-/** The group of the log's own records (manifests). */
+/** The group id under which the log stores its own records: the manifests, which list the files that must exist. */
 export const CONTROL_GROUP = 0xffff_ffff;
 
 /** The kind of frame that holds one of a group's records. */
@@ -41,12 +41,16 @@ export const RECORD = 1;
  */
 export const MARK = 2;
 /**
- * The kind of frame that ends a segment. It states that the next segment exists and begins with this sequence number.
+ * The kind of frame that ends a segment file. It states that the next segment exists, and carries that segment's first
+ * sequence number.
  */
 export const SEAL = 3;
 /** The kind of frame that ends a checkpoint. Its sequence number is the number of records. */
 export const TRAILER = 4;
-/** The kind of frame that repeats some earlier records' placeholders. It carries the next record's sequence number. */
+/**
+ * The kind of frame that holds a second copy of earlier records' placeholders, the stand-ins that recovery uses for
+ * damaged records. It carries the next record's sequence number.
+ */
 export const INVENTORY = 5;
 
 /** Size on disk of a record with `length` bytes and a placeholder of `placeholder` bytes. */
@@ -121,7 +125,10 @@ export class FrameCursor {
   kind = 0;
   group = 0;
   sequence = 0;
-  /** Offset of the placeholder in the buffer. The placeholder ends where the payload starts. */
+  /**
+   * Offset in the buffer of the frame's placeholder, the stand-in for a damaged payload. It ends where the payload
+   * starts.
+   */
   placeholderStart = 0;
   /** Start and end of the payload in the bytes. */
   payloadStart = 0;

@@ -14,12 +14,13 @@ export interface Next {
   readonly sequence: number;
   /** Whether the frame's payload is intact as well as its header. */
   readonly whole: boolean;
-  /** The record's group and placeholder, if this frame is a record whose payload is damaged. */
+  /** If this frame is a record with a damaged payload, the record's group and the placeholder that stands in for it. */
   readonly identity: Identity | undefined;
 }
 
 /**
- * Finds the first frame from `offset` on whose sequence number can follow record `next - 1`.
+ * Searches from `offset` for the first frame whose sequence number is plausible, given that record `next - 1` was the
+ * last intact one.
  * @param durable - All records below this sequence number are known to have been durable.
  */
 export async function findNext(
@@ -46,8 +47,8 @@ export async function findNext(
 }
 
 /**
- * Looks up the groups and placeholders of the lost records `[from, to)` in the inventories that were written after
- * them.
+ * Finds out which groups the lost records `[from, to)` belonged to, and which placeholders stand in for them. The log
+ * repeats these facts later, in "inventory" frames.
  * @param paths - The segment with the damage at `offset`, and the segments after it.
  */
 export async function identify(

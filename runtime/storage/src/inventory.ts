@@ -11,7 +11,10 @@
 
 import { copySmall, readUint53, writeUint53 } from "./frame.ts";
 
-/** Minimum number of bytes between records and the inventory with their placeholders. */
+/**
+ * Minimum distance in bytes between a record and the second copy of its placeholder, so that one bad page cannot
+ * destroy both.
+ */
 const PAGE_BYTES = 4096;
 const HEAD_BYTES = 12;
 const ENTRY_BYTES = 6;
@@ -75,8 +78,8 @@ class Page {
 /** Collects placeholders until the log has grown far enough past their records to write them again. */
 export class Inventory {
   /**
-   * The placeholders to write now, because at least a page of records has followed theirs. Placeholders move from
-   * `filling` to `ready` to here.
+   * The placeholders whose second copy can be written now, because the log has grown by at least a page since their
+   * records. They move from `filling` to `ready` to `due`.
    */
   private due: Page = new Page();
   private ready: Page = new Page();
@@ -86,7 +89,10 @@ export class Inventory {
     this.filling.add(group, sequence, placeholder, logBytes);
   }
 
-  /** Returns the inventory for the next batch, if one is due. The bytes are valid until the next call. */
+  /**
+   * Returns the placeholders that should be repeated in the next write to the log, or undefined if none are due. The
+   * bytes are valid until the next call.
+   */
   take(): Uint8Array | undefined {
     if (this.filling.logBytes < PAGE_BYTES) return undefined;
     const spare = this.due;
@@ -98,7 +104,8 @@ export class Inventory {
   }
 
   /**
-   * Called when recovery has read an inventory that ends at record `last`. Earlier records then need not be repeated.
+   * Called when recovery finds that the placeholders up to record `last` already have their second copy in the log.
+   * They need not be written again.
    */
   onRecovered(last: number): void {
     if (this.ready.last > last) return;

@@ -38,7 +38,7 @@ export async function listenIn(directory: string, name: string): Promise<() => v
   if (socket === undefined) return () => {};
   const server = net.createServer((connection) => connection.destroy()).unref();
   server.on("error", () => {});
-  // Without `exclusive`, a worker of node:cluster would let its primary process listen.
+  // Without `exclusive`, a `node:cluster` worker would have the primary process listen on its behalf.
   await once(server.listen({ path: socket.path, exclusive: true }), "listening").catch(() => {});
   let isOpen = true;
   return () => {

@@ -34,13 +34,13 @@ export interface Processes {
   alive(identity: ProcessIdentity): boolean;
 }
 
-/** A lock's socket is named like its flag file, plus this suffix. */
+/** The lock's Unix socket has the name of the lock file, plus this suffix. */
 const SOCKET = ".socket";
 
 /** Locks held by this process, for systems without start times. */
 const held = new Set<string>();
 
-/** Whether a file name in a data directory belongs to a lock's flag or socket. */
+/** Whether a file in a data directory is a lock file or a lock's socket. */
 export function isLockName(name: string): boolean {
   return parseName(name.endsWith(SOCKET) ? name.slice(0, -SOCKET.length) : name) !== undefined;
 }
@@ -66,7 +66,8 @@ async function isRunning(
   const hasStartTime = owner.started !== "0";
   if (hasStartTime && processes.alive(owner)) return true;
   const socket = await probe(directory, nameOf(owner) + SOCKET);
-  // A pid without a start time may belong to another program by now, so it decides only if there is no socket to probe.
+  // Trust the lock's socket if there is one. A pid without a start time is only the fallback, because another program
+  // may have that pid by now.
   return socket === "unknown" ? !hasStartTime && processes.alive(owner) : socket === "listening";
 }
 
@@ -81,13 +82,15 @@ export class DirectoryLock {
     const self = processes.self();
     const name = nameOf(self);
     const path = join(directory, name);
-    // Without start times, an earlier process or one in another container can have the same name.
+    // The lock file's name may not be unique. On a system without process start times, an earlier process or one in
+    // another container can have the same name.
     const namesake = await probe(directory, name + SOCKET);
     if (namesake === "listening") {
       throw new StorageError({ code: "locked", path: directory, pid: self.pid });
     }
     if (namesake === "abandoned") await removeStale(files, path + SOCKET);
-    // Listen before raising the flag. Processes in other containers would take a flag without a socket for stale.
+    // Listen on the socket before creating the lock file. A process in another container would consider a lock file
+    // without a socket stale.
     const closeSocket = await listenIn(directory, name + SOCKET);
     try {
       await raise(files, path, self);
@@ -138,8 +141,8 @@ async function raise(files: Files, path: string, self: ProcessIdentity): Promise
     await file.close();
   } catch (error) {
     if (!(error instanceof Error) || errnoOf(error.cause) !== "EEXIST") throw error;
-    // With start times, the flag can only be from this process. Without them, it can be from a dead
-    // process with the same pid.
+    // A lock file with our name already exists. If names include the start time, this process must have created it.
+    // Otherwise it may be left over from a dead process with the same pid.
     if (self.started !== "0" || held.has(path)) {
       throw new StorageError({ code: "locked", path, pid: self.pid });
     }
@@ -147,7 +150,8 @@ async function raise(files: Files, path: string, self: ProcessIdentity): Promise
 }
 
 /**
- * Removes a stale flag or socket. It may be gone already, because two processes that start together can both find it.
+ * Removes a stale lock file or socket. The file may be gone already, because two processes that start together can both
+ * try to remove it.
  */
 async function removeStale(files: Files, path: string): Promise<void> {
   try {
@@ -188,7 +192,10 @@ export const machineProcesses: Processes = {
   },
 };
 
-/** State and start time (fields 3 and 22 of /proc/pid/stat; the name before them can contain any character). */
+/**
+ * Reads a process's state and start time, which are fields 3 and 22 of `/proc/PID/stat`. The command name in field 2
+ * can contain any character, so parsing starts after it.
+ */
 function statusOf(pid: number): { state: string; started: string } | undefined {
   const text = readText(`/proc/${pid}/stat`);
   const fields = text?.slice(text.lastIndexOf(")") + 2).split(" ");

@@ -151,7 +151,10 @@ class NodeFile implements DiskFile {
     fs.write(descriptor, from, written, length - written, position + written, onWritten);
   }
 
-  /** The system may write fewer bytes than requested, so the rest is written until all is done or an error occurs. */
+  /**
+   * Continues after a partial write. The system may write fewer bytes than requested, so this repeats until all are
+   * written or an error occurs.
+   */
   private readonly onWritten = (error: Error | null, count: number): void => {
     if (error) return this.finish(error);
     this.written += count;

@@ -86,7 +86,8 @@ test("records in a lost sector are identified by a later inventory", async () =>
   const { offset: end = 0 } = frames(whole).at(-1) ?? {};
   let refused = 0;
   let bridged = 0;
-  // Skip the last sectors, which contain the last marks. Without those marks, the damage would count as a torn tail.
+  // Leave the last sectors intact. They hold the frames which prove that earlier records were durable, and without that
+  // proof the damage would look like a torn write.
   for (let sector = SECTOR_BYTES; sector + SECTOR_BYTES < end; sector += SECTOR_BYTES) {
     const zeroed = whole.slice();
     zeroed.fill(sector % (2 * SECTOR_BYTES) === 0 ? 0 : 0xee, sector, sector + SECTOR_BYTES);
@@ -102,7 +103,8 @@ test("records in a lost sector are identified by a later inventory", async () =>
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
       assert.equal(error.code, "corruptRecord");
-      // Recovery may refuse only near the end, because no inventory covers the last pages yet.
+      // Recovery may fail only for damage near the end of the log, where the records' placeholders have no second copy
+      // yet.
       assert.ok(end - sector < 3 * 4096, `${sector} of ${end}`);
       refused++;
     }

@@ -55,7 +55,7 @@ export interface Recovered {
   readonly listing: Listing;
   /** The log's last manifest, the record that lists which files must exist. Undefined if there is none. */
   readonly manifest: Manifest | undefined;
-  /** The placeholders that the log has not repeated in an inventory frame yet. */
+  /** The records' placeholders whose second copy has not been written to the log yet. */
   readonly inventory: Inventory;
   /** Number of damaged records that were replaced by their placeholders. */
   readonly lost: number;
@@ -118,11 +118,15 @@ export class Recovery {
     return { seed, next, retention, tail, listing, manifest, inventory, lost };
   }
 
-  /** Reads a log that is open, without the checkpoints of other groups. All records before `end` must be durable. */
+  /**
+   * Replays the records of `groups` from a log that is in use, up to sequence number `end`. All records before `end`
+   * must be durable.
+   */
   async replay(groups: ReadonlySet<number>, end: number): Promise<void> {
     const listing = sortNames(await this.files.list(this.directory));
     this.end = end;
-    // Register all groups' checkpoints, so that a damaged record is no error if any checkpoint replaces it.
+    // Register the checkpoints of all groups, not only the requested ones. A damaged record is harmless if its group's
+    // checkpoint replaces it.
     for (const { group, sequence } of listing.checkpoints) {
       this.retention.group(group).checkpoint = sequence;
     }
@@ -188,8 +192,8 @@ export class Recovery {
   }
 
   /**
-   * Reads a segment's header, and returns its preallocated size. Any defect is damage, because header and size were
-   * durable before the segment got its name.
+   * Reads a segment's header, and returns its preallocated size. A bad header or size cannot be a torn write, because
+   * both were synced before the file was renamed into place.
    */
   private async readHeader(window: FileWindow): Promise<number> {
     await window.load(0, HEADER_BYTES);
@@ -288,9 +292,8 @@ export class Recovery {
   }
 
   /**
-   * Handles an invalid frame at `offset`. If it was durable, visits the placeholders of the lost
-   * records and returns the offset at which the log continues; `undefined` if this segment has no
-   * further frames.
+   * Handles an invalid frame at `offset`. If the lost records were once durable, their placeholders are replayed in
+   * their place. Returns the offset at which the log continues, or undefined if this segment has no further frames.
    */
   private async bridge(
     window: FileWindow,
@@ -357,7 +360,10 @@ export class Recovery {
     return false;
   }
 
-  /** Checks that the files that the manifest lists exist. Without a manifest, the log must start at record 1. */
+  /**
+   * Checks that no file is missing, using the log's manifest, which lists the required files. Without a manifest, the
+   * log must start at record 1.
+   */
   private checkClaims(first: number): void {
     const claimed = this.manifest?.first ?? 1;
     if (first > claimed) throw this.missing(claimed);

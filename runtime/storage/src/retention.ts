@@ -12,7 +12,7 @@ export interface Segment {
   /** Sequence number of the segment's first record. */
   readonly first: number;
   /**
-   * For each group with records in this segment, an upper bound on the sequence number of its last one. Filled in when
+   * For each group with records in this segment, a sequence number that none of those records exceeds. Filled in when
    * the segment is full.
    */
   readonly lastOf: Map<number, number>;
@@ -32,7 +32,9 @@ export interface GroupState {
 export interface Manifest {
   /** All records from this sequence number on must exist. Earlier segments may have been deleted. */
   readonly first: number;
-  /** For each group, the sequence number of a checkpoint that must exist unless a later one does. */
+  /**
+   * For each group, the sequence number of its required checkpoint. Recovery must find that checkpoint or a later one.
+   */
   readonly checkpoints: ReadonlyMap<number, number>;
 }
 
@@ -75,7 +77,10 @@ export class Retention {
     return oldest === undefined || this.segments.length === 1 ? [] : this.holdersOf(oldest);
   }
 
-  /** The manifest that allows deleting `deletable` segments and all but the latest checkpoints. */
+  /**
+   * Encodes the manifest, the record that lists which files recovery needs. It omits the `deletable` segments and each
+   * group's older checkpoints, so that those can be deleted.
+   */
   encodeManifest(): Uint8Array {
     const entries = [...this.groups].filter(([, state]) => state.checkpoint > 0);
     const bytes = new Uint8Array(12 + entries.length * 12);

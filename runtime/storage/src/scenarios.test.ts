@@ -97,8 +97,8 @@ test("zeros-before-large-batches: segments for large batches are not filled firs
     await again.wal.close();
     return writes;
   };
-  // Count the writes that prepare a segment: the header, plus either 1 MiB of zeros at a time or, if it is sparse, only
-  // its last byte.
+  // Count the writes that prepare a segment. There is one for the header, and one for each MiB of zeros. A sparse
+  // segment gets a single write at its end instead of the zeros.
   assert.deepEqual([await fills(30_000), await fills(100_000)], [4, 2]);
 });
 

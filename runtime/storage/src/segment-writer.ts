@@ -92,7 +92,7 @@ export class SegmentWriter {
   private batches = 0;
   private batchBytes = 0;
   private prepared: Promise<OpenSegment> | undefined;
-  /** Resolves when the previous segment's seal, the frame that ends it, is durable. */
+  /** Resolves when the closing frame of the previous segment is durable. */
   private sealing: Promise<void> = Promise.resolve();
 
   constructor(settings: SegmentSettings, current: OpenSegment, first: number, offset: number) {
@@ -107,8 +107,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Whether a batch may go into the current segment. A segment's first batch always may, because a segment can grow
-   * beyond its preallocated size. So may a batch that has only a mark and no records.
+   * Whether a batch may be written to the current segment. A segment's first batch always fits, because the file can
+   * grow beyond its preallocated size. A batch without records always fits too.
    */
   fits(batch: Batch): boolean {
     if (batch.records === 0 || batch.first === this.first) return true;

@@ -15,9 +15,9 @@ export interface Tail {
   readonly capacity: number;
   /** Offset of the next batch. */
   readonly offset: number;
-  /** Offset of the last mark, a frame that proves that all records before it were durable. */
+  /** Offset of the last "mark" frame, which proves that all records before it were durable. */
   readonly markStart: number;
-  /** Whether no record follows that mark. */
+  /** Whether the log ends with a "mark" frame, which proves that all its records were durable. */
   readonly endsWithMark: boolean;
   /** End offset of a torn batch; at most `offset` if there is none. */
   readonly garbageEnd: number;
@@ -25,9 +25,15 @@ export interface Tail {
 
 /** What a segment contains after its last valid frame. */
 export interface Behind {
-  /** Sequence number of the last mark or seal, before which all records were durable; -1 if there is none. */
+  /**
+   * All records below this sequence number were durable, as proved by a frame found after the invalid one. -1 if there
+   * is no such frame.
+   */
   readonly marked: number;
-  /** Offset after the last byte that is not zero, or the offset that was passed in. */
+  /**
+   * End of the leftover data: the offset after the last non-zero byte. If there is no such byte, the offset of the
+   * invalid frame.
+   */
   readonly garbageEnd: number;
 }
 
@@ -49,11 +55,9 @@ export async function findTail(window: FileWindow, offset: number, seed: number)
 }
 
 /**
- * Prepares the end of the log for new records. The last records may exist only in the system's page
- * cache, if the writer was killed or its sync failed. So everything from the last mark on is
- * written again, and a torn batch is overwritten with zeros. A new mark may follow only when both
- * are durable.
- *
+ * Prepares the end of the log for new records. If the writer was killed or its sync failed, the last records may exist
+ * only in the page cache. So the records that are not known to be durable are written again, and a torn batch is
+ * overwritten with zeros. Only then may the log declare them durable.
  * @returns The offset of the next batch.
  */
 export async function repairTail(

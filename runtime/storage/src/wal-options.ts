@@ -27,11 +27,11 @@ export interface WalOptions {
   readonly batchBytes?: number;
   /** Bytes of a checkpoint written per turn of the event loop; default 1 MiB. */
   readonly sliceBytes?: number;
-  /** Pause in ms between the slices of a checkpoint; default 10. It is skipped while the log grows quickly. */
+  /** Pause in ms between two chunks of a checkpoint. It is skipped while the log grows quickly. Default 10. */
   readonly slicePauseMs?: number;
   /**
-   * After this many idle ms, the log writes a mark, a frame that confirms the last batch. Recovery can then tell damage
-   * to that batch from a torn write. Default 100.
+   * After this many idle ms, the log writes a frame which confirms that the last batch is durable. Recovery can then
+   * tell damage to that batch from a torn write. Default 100.
    */
   readonly idleMarkMs?: number;
   /** Whether a missing log is an error (`missingSegment`). Default false. */
@@ -50,7 +50,7 @@ export interface WalStatistics {
   bytes: number;
   /** Number of batches with records. */
   batches: number;
-  /** Number of durable writes to the log: batches and marks. */
+  /** Number of synced writes to the log, including those that only confirm the previous batch. */
   syncs: number;
   /** Total duration of those durable writes. */
   syncMs: number;

@@ -190,8 +190,8 @@ test("a checkpoint is written in slices, one per turn of the event loop", async 
 });
 
 /**
- * Opens a log and starts a checkpoint of 30 slices, which stops at its first pause. A pause ends only when the test
- * calls its callback.
+ * Opens a log and starts a checkpoint that takes 30 chunks. The checkpoint pauses after the first chunk, and each pause
+ * lasts until the test calls its callback.
  */
 async function pausedCheckpoint(disk: SimulatedDisk): Promise<[Wal, Set<() => void>]> {
   const slicePauseMs = 7;

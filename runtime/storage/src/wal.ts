@@ -56,7 +56,10 @@ export class Wal {
   private readonly idleMarkMs: number;
   private readonly startTimer: StartTimer;
   private readonly retention: Retention;
-  /** Placeholders that will be written a second time, further on in the log, in case a whole sector is lost. */
+  /**
+   * Collects the records' placeholders (their stand-ins after damage), to write a second copy further on in the log.
+   * That copy survives the loss of a whole sector.
+   */
   private readonly inventory: Inventory;
   private readonly segments: SegmentWriter;
   private readonly checkpointer: Checkpointer;
@@ -64,7 +67,7 @@ export class Wal {
   private next: number;
   /** Sequence number of the last durable record. */
   private durable: number;
-  /** Sequence number of the last record that is followed on disk by a mark, the frame that confirms it as durable. */
+  /** Sequence number of the last record whose durability is itself recorded on disk, by a later "mark" frame. */
   private marked: number;
   /**
    * The batch that new records go into. Full batches wait in `cut`, `writing` is on its way to the disk, and `spare`
@@ -286,7 +289,8 @@ export class Wal {
    */
   async beginSegment(): Promise<void> {
     this.segments.isAbandoned = true;
-    // The log moves to the next segment only when it writes a record, so append a manifest, which changes nothing.
+    // The log switches segments only when it writes a record. So append a harmless one: the manifest, which lists the
+    // log's files.
     // oxlint-disable-next-line typescript/no-unnecessary-condition -- The write that is awaited below resets the flag.
     while (this.segments.isAbandoned) {
       this.refuseIfOver();
@@ -294,7 +298,10 @@ export class Wal {
     }
   }
 
-  /** Writes all appended records and a mark, abandons unfinished checkpoints, and closes the files. */
+  /**
+   * Writes all appended records and a frame that confirms them as durable. Then abandons unfinished checkpoints and
+   * closes the files.
+   */
   close(): Promise<void> {
     this.closed ??= this.finish();
     return this.closed;
@@ -347,8 +354,8 @@ export class Wal {
   }
 
   private appendManifest(): number {
-    // The manifest is small and recovery depends on it, so pass a second copy as the placeholder that replaces it if it
-    // is damaged.
+    // Recovery depends on the manifest, which is small. So store it twice: as the record, and as the placeholder that
+    // stands in for a damaged record.
     const manifest = this.retention.encodeManifest();
     return this.put(CONTROL_GROUP, manifest, shortEnough(manifest));
   }
@@ -431,7 +438,7 @@ export class Wal {
     if (!this.closing) this.cancelIdle ??= this.startTimer(this.idleMarkMs, this.onIdle);
   };
 
-  /** Writes a mark after the last batch when the log is idle. */
+  /** When the log is idle, writes a frame which confirms that the last batch is durable. */
   private readonly onIdle = (): void => {
     this.cancelIdle = undefined;
     if (this.failure !== undefined || this.closing || this.marked === this.durable) return;

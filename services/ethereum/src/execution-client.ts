@@ -35,7 +35,10 @@ export interface ChainSettings {
   readonly impersonation?: boolean;
   /** Limits how many old states are kept. By default, all are kept. */
   readonly history?: HistoryOptions;
-  /** Called for each EVM call in a new block, in `eth_call`, and in a gas estimate that fails. */
+  /**
+   * Called for each contract call that the EVM makes while it executes a new block, an `eth_call`, or a failing gas
+   * estimate.
+   */
   readonly onMessage?: MachineOptions["onMessage"];
 }
 
@@ -227,8 +230,8 @@ export class ExecutionClient {
   }
 
   /**
-   * Returns a temporary block on top of the head that has executed a sender's pending transactions below `nonce`.
-   * Returns undefined if there are none.
+   * Executes a sender's pending transactions with nonces below `nonce`, in a temporary block on top of the head.
+   * Returns that block, or undefined if there are no such transactions.
    * @param nonce - Defaults to the sender's next unused nonce.
    */
   afterWaiting(sender: Address, nonce?: bigint): Promise<ExecutedBlock> | undefined {
@@ -297,8 +300,8 @@ export class ExecutionClient {
 }
 
 /**
- * Guesses the next block's proposal. Its proposer and random value are unknown, so values from the head stand in for
- * them. Zeros would make gas estimates too low, because storing a zero is cheaper.
+ * Guesses the properties of the next block. Its proposer and random value are unknown, so they are taken from the head
+ * block. Zeros would make gas estimates too low, because storing a zero is cheaper.
  */
 function proposalAfter({ block: { header } }: ExecutedBlock): Proposal {
   const now = Math.floor(Date.now() / 1000);

@@ -100,9 +100,11 @@ export const settings: SettingTable<EthereumSettings> = {
 };
 
 /**
- * Returns the kind of chain to run. By default a single node without `--validators` runs a development chain, and any
- * other cluster runs proof of authority. The check for validators protects a recovered cluster, which also has only one
- * founder, from becoming a chain on which clients can set balances.
+ * Returns the kind of chain to run. By default, a cluster founded by a single node without `--validators` runs a
+ * development chain, and any other runs proof of authority.
+ *
+ * A recovered cluster also has a single founder. The `--validators` condition keeps it from turning into a development
+ * chain, on which clients can set balances.
  */
 export function chainKindOf(
   { chain, validators }: Pick<EthereumSettings, "chain" | "validators">,

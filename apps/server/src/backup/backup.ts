@@ -35,7 +35,10 @@ export interface SavedFrom {
   readonly clusterId: string;
   readonly clusterToken: string;
   readonly services: readonly string[];
-  /** The flags that restrict clients' access. A restored node must be started with them too. */
+  /**
+   * The command-line flags that restricted clients' access in the old cluster. A restored node must be started with the
+   * same flags.
+   */
   readonly accessFlags: readonly string[];
   /** The members of the old cluster. Absent if the data was imported from another system. */
   readonly members?: readonly KnownMember[] | undefined;
@@ -100,10 +103,16 @@ export async function* writeBackup(
 /** Scans the snapshot pieces of one group, and collects the labels of the damaged values that were left out. */
 class Omissions {
   readonly labels: string[] = [];
-  /** True until the first piece that holds no value. Values come first, and later pieces have another format. */
+  /**
+   * Whether the scan is still in the first part of the snapshot, which holds the stored values. The rest of the
+   * snapshot has another format.
+   */
   private isAmongValues = true;
 
-  /** Inspects the next piece, and returns whether it stands for an omitted value. */
+  /**
+   * Inspects the next piece of the snapshot. Returns true if the piece is a placeholder for a damaged value that was
+   * left out.
+   */
   add(piece: Uint8Array): boolean {
     this.isAmongValues &&= isValuePiece(piece);
     const label = this.isAmongValues ? omittedBy(piece) : "";
@@ -113,7 +122,10 @@ class Omissions {
 
 export interface Backup {
   readonly cluster: SavedFrom;
-  /** The state of each group. All come from one pass over the file, so read them in order and consume every piece. */
+  /**
+   * The saved state of each consensus group. The file is read only once, so process the groups in order and read each
+   * one to its end.
+   */
   readonly groups: AsyncIterable<GroupState>;
 }
 

@@ -44,7 +44,7 @@ export interface RestoreOptions {
   /** The directory to restore into. It must be empty or not exist yet. */
   readonly dataDir: string;
   readonly name: string;
-  /** The initial members of the new cluster. Each of them restores the same file with the same list. */
+  /** The initial members of the new cluster. Every member must restore the same backup with the same member list. */
   readonly founders: readonly Member[];
   /** The new cluster's token. By default it is derived from the backup, so that all founders get the same token. */
   readonly clusterToken: string | undefined;
@@ -82,8 +82,8 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
     throw new ServerError({ code: "settings", reason });
   }
   const isNew = !fs.existsSync(dataDir);
-  // Write into a subdirectory, and move the data into place when it is complete. Creating the subdirectory now keeps a
-  // node from starting here, even if the long check of the backup is interrupted.
+  // Restore into a subdirectory, and move the data into place when it is complete. Create the subdirectory before the
+  // slow check of the backup, so that no node can start in `dataDir` if the restore is interrupted.
   const fresh = freshDirectory(dataDir);
   const { checked, keySpaces, clusterToken } = await planRestore(options, check).catch(
     (error: unknown) => {
@@ -117,7 +117,8 @@ async function planRestore(options: RestoreOptions, check: Check | undefined) {
   const { clusterToken: former, id, clusterId } = checked.cluster;
   const keySpaces = await keySpacesOf(checked.groups, bumpRevision);
   const token = options.clusterToken ?? `${former.slice(0, 100)}-${id}`;
-  // Founders with different revisions have different states, so they must refuse each other.
+  // Add the revision bump to the cluster token. Members that were restored with different bumps have different states,
+  // and different tokens make them reject each other.
   const clusterToken = bumpRevision === 0 ? token : `${token}+${bumpRevision}`;
   const names = founders.map((founder) => founder.name);
   if (clusterIdOf(names, clusterToken) === clusterId) {
@@ -165,7 +166,7 @@ export interface Remains {
   readonly services: readonly SurvivingService[];
   /** True if no service has a log entry or a snapshot, as happens when a node's first start never reached a leader. */
   readonly isEmpty: boolean;
-  /** Services that have data on this disk which the new cluster cannot take over. */
+  /** Services whose data is on this disk but cannot be carried over to the new cluster. */
   readonly left: readonly string[];
   /** Names of the services that are etcd key spaces. */
   readonly keySpaces: readonly string[];
@@ -186,7 +187,7 @@ export async function recover(
   refuseIncompleteRestore(dataDir);
   if (isSwapping(dataDir)) return (await confirm()) ? swap(dataDir) : undefined;
   const kept = readKept(dataDir);
-  // The survivor holds the data directory's lock until it is closed at the end of this function.
+  // `survivor` locks the data directory. The lock is released when `survivor` is closed at the end of this function.
   const survivor = await readRepaired(options);
   const saved = readSavedCluster(dataDir);
   const addressOf = (member: string) => formerAddress(member, survivor, saved?.members);
@@ -218,8 +219,7 @@ export async function recover(
     const fresh = freshDirectory(dataDir);
     await writeMember({ name, dataDir: fresh, founders: [name], clusterToken }, groups).catch(
       (error: unknown) => {
-        // Remove the incomplete copy. On a full disk it would take up the space that the node needs to run with its old
-        // data.
+        // Remove the incomplete copy. If the disk is full, the node needs that space to run again with its old data.
         fs.rmSync(fresh, { recursive: true, force: true });
         throw error;
       },
@@ -252,8 +252,8 @@ async function readRepaired({
   const kindOf = await groupKinds(readKept(dataDir));
   const donors: Survivor[] = [];
   try {
-    // A donor directory may be damaged too. That is safe, because values are matched by their content, so a bad copy is
-    // never used.
+    // The directories that supply replacement values may be damaged too. That is safe, because values are matched by
+    // their content, so a bad copy is never used.
     for (const directory of valuesFrom)
       donors.push(await readSurvivor(directory, kindOf, { omitsDamaged: true }));
     return await readSurvivor(dataDir, kindOf, { donors, omitsDamaged: omitDamaged });

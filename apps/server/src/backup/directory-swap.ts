@@ -21,7 +21,7 @@ const MOVING = "recovered";
 /** Prefix for the name of the subdirectory that keeps the old content. */
 const KEPT = "before-recovery-";
 const FORMAT = "FORMAT";
-/** This file is written last, so new content that includes it is complete. */
+/** The file that a restore or recovery writes last. If this file exists, the new data is complete. */
 const SAVED_LAST = "cluster.json";
 
 /** Whether a directory contains a node's files. Damaged files and the leftovers of an interrupted swap count too. */
@@ -31,8 +31,8 @@ export function hasNodeData(dataDir: string): boolean {
 }
 
 /**
- * Lists the entries of `dataDir` that a swap would replace. Incomplete new content from an earlier attempt is not
- * listed.
+ * Lists the files and directories in `dataDir` that a restore would replace. Incomplete data from an earlier attempt is
+ * left out.
  */
 export function occupantsOf(dataDir: string): readonly string[] {
   if (!fs.existsSync(dataDir)) return [];
@@ -44,8 +44,8 @@ function contentOf(directory: string): readonly string[] {
 }
 
 /**
- * Creates an empty subdirectory for the new content. The content counts as complete once `saveCluster` has been called
- * for it.
+ * Creates an empty subdirectory into which a restore or recovery writes the new data. The data counts as complete once
+ * `saveCluster` has been called on that subdirectory.
  */
 export function freshDirectory(dataDir: string): string {
   const fresh = path.join(dataDir, WRITTEN);
@@ -66,7 +66,10 @@ function makeDirectory(directory: string): void {
   syncDirectorySync(parent);
 }
 
-/** Whether a swap was interrupted, and has to be continued. */
+/**
+ * Whether a restore or recovery was interrupted while it was replacing the old data with the new, and has to be
+ * continued.
+ */
 export function isSwapping(dataDir: string): boolean {
   const has = (...names: readonly string[]): boolean => fs.existsSync(path.join(dataDir, ...names));
   return !has(FORMAT) && (has(WRITTEN, SAVED_LAST) || has(MOVING));

@@ -31,8 +31,8 @@ export interface HttpPortsOptions extends NodeRoutes {
 }
 
 /**
- * Maximum number of connections to an HTTP port; one address may hold half of them. The limit is high because each
- * session of the lock service needs a connection.
+ * Maximum number of connections to an HTTP port. A single client address may use half of them. The limit is high
+ * because each session of the lock service needs a connection.
  */
 const CONNECTIONS = 24_000;
 /** Time limit for a request. It is long enough to upload a snapshot of several gigabytes. */
@@ -57,7 +57,8 @@ export class HttpPorts {
     const { settings, tls, operations } = this.options;
     const { host, portOf, listeners } = settings;
     // `listeners` is set when the node runs with another product's flags, such as etcd's. The client ports then have
-    // their own addresses and certificates, so this port must not show the services' data to everyone.
+    // their own addresses and certificates. This port could bypass those checks, so it shows the services' data only to
+    // operators.
     const areViewsOpen = listeners === undefined;
     const port = this.create({ operations, areViewsOpen }, this.hostTls ?? tls);
     const bound: Record<string, Address> = {};
@@ -68,7 +69,10 @@ export class HttpPorts {
     return bound;
   }
 
-  /** Opens the socket in the data directory, which the node must have locked. @throws ListenError */
+  /**
+   * Opens the operators' Unix socket in the data directory. The node must already hold the directory's lock.
+   * @throws ListenError
+   */
   async listenForOperators(): Promise<Address> {
     const { settings, operations } = this.options;
     const port = this.create({ operations: () => operations().map(opened), areViewsOpen: true });

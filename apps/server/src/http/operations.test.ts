@@ -27,7 +27,9 @@ const table = [
   }),
 ];
 
-/** An operation that operators may call, and also the node at 127.0.0.1 whose name is in the request body. */
+/**
+ * An operation with two kinds of permitted callers: operators, and the node at 127.0.0.1 that the request body names.
+ */
 const own: Operation = {
   ...operation("/own", v.strictObject({ name: v.string() }), async ({ name }) => done({ name })),
   ownerIn: (body) => [(body as { readonly name: string }).name, "127.0.0.1"],

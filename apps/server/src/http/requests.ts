@@ -162,8 +162,8 @@ async function exchange(
 }
 
 /**
- * Creates a client once the endpoint's host name has been resolved. A command makes only one request, and a slow DNS
- * lookup should not use up the timeout that is meant for the node.
+ * Resolves the endpoint's host name, and then creates an HTTP client. The lookup comes first so that slow DNS does not
+ * count against the request's timeout.
  */
 async function clientFor(endpoint: string, { tls }: RequestOptions): Promise<JsonClient> {
   const host = parseAddress(endpoint)?.host;

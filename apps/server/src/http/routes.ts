@@ -26,8 +26,8 @@ export interface RoutesOptions {
   readonly operations: () => readonly Operation[];
   readonly views: () => readonly View[];
   /**
-   * Whether views are available without an operator's credentials. False if this port admits clients that the services'
-   * own ports might reject.
+   * Whether a client without operator credentials may call the views, the read-only routes that show a service's data.
+   * False if this port admits clients that the services' own ports might reject.
    */
   readonly areViewsOpen: boolean;
   readonly rules: OperatorRules;
@@ -75,8 +75,8 @@ export function routes(options: RoutesOptions): HttpHandler {
 function viewRoutes(options: RoutesOptions): readonly (readonly [string, Route])[] {
   const { reporter, views, areViewsOpen: isOpen, rules } = options;
   return views().map(({ path, run: answer }) => {
-    // Refuse views until the node is serving, because the HTTP port opens before the services have loaded their users
-    // from disk.
+    // Refuse to show a service's data until the node is serving. The HTTP port opens early, before the services have
+    // loaded their user accounts from disk.
     const run: View["run"] = async (body, client) =>
       reporter.phase === "serving" ? answer(body, client) : notServing();
     return [path, operationRoute({ path, run, isOpen }, rules)];
@@ -86,8 +86,8 @@ function viewRoutes(options: RoutesOptions): readonly (readonly [string, Route])
 /**
  * The routes that other members call on the peer port. None of them reveals a service's data.
  *
- * Anyone who can connect to the peer port can already act as a member. So `/members/claim`, which takes over the slot
- * of an unstarted member, needs no further credential here.
+ * With `/members/claim`, a starting node takes over a member slot that an operator has reserved. The route needs no
+ * further credential here, because anyone who can connect to the peer port can already act as a member.
  */
 export function memberRoutes(options: NodeRoutes): HttpHandler {
   const { operations, rules, hostNames } = options;

@@ -19,7 +19,7 @@ import { memberOperations } from "./operations.ts";
 class FakeGroup {
   readonly name: string;
   readonly asked: string[] = [];
-  /** Errors of the next changes, in order; later ones succeed. */
+  /** The errors with which the next membership changes fail, in order. Once the list is empty, changes succeed. */
   readonly failures: HostErrorData[] = [];
   members: Part[];
   leader: string | undefined = "n1";

@@ -36,7 +36,8 @@ export interface ClusterMembersOptions {
   readonly self: string;
   readonly groups: () => readonly AnyGroup[];
   /**
-   * Lets a group's service make the membership change. Returns undefined if the group should be reconfigured directly.
+   * Lets the service that owns a consensus group carry out a membership change itself. Returns undefined if the caller
+   * should reconfigure the group directly.
    */
   readonly reconfigure?: (
     group: string,
@@ -45,11 +46,11 @@ export interface ClusterMembersOptions {
   /** Whether this node can serve. */
   readonly isHealthy: () => boolean;
   /**
-   * The members from the node's settings. They supply the addresses that the log lacks, and the whole list until the
-   * log has one.
+   * The member list from the node's settings. It is used until the replicated log contains a member list, and
+   * afterwards for any address that is missing from the log.
    */
   readonly configured: readonly Member[];
-  /** The ports that a member has announced. */
+  /** Returns the port numbers that a member has told this node about. */
   readonly announced: (name: string) => Ports | undefined;
   readonly request: RequestOptions;
   /** Whether the members answer status requests on their peer ports instead of their HTTP ports. */
@@ -58,13 +59,13 @@ export interface ClusterMembersOptions {
   readonly checksRemovals?: boolean | undefined;
 }
 
-/** Maximum time to retry after temporary errors, such as an election or an earlier change. */
+/** How long to keep retrying after a temporary error, such as an election or another membership change in progress. */
 const PASSING_MS = 3000;
 const RETRY_MS = 100;
 const TRANSFER_MS = 2000;
 
 const PASSING: ReadonlySet<ChangeProblem> = new Set(["pending", "notReady", "outdated"]);
-/** Errors that mean that a group already has the change. */
+/** Errors which show that a consensus group has already applied the requested membership change. */
 const MADE: ReadonlySet<MemberProblem> = new Set(["alreadyMember", "unknownMember", "wrongRole"]);
 
 export class ClusterMembers {
@@ -84,7 +85,8 @@ export class ClusterMembers {
       const member = memberAt(name, address) ?? configured.find((each) => each.name === name);
       if (member !== undefined) known.set(name, member);
     }
-    // Created on first use, since it takes as long as loading dozens of modules, and nodes start without it.
+    // Create the collator on first use. Creating one is as slow as loading dozens of modules, and a node does not need
+    // it to start.
     byName ??= new Intl.Collator("en", { numeric: true });
     return [...known.values()].toSorted((a, b) => byName!.compare(a.name, b.name));
   }
@@ -96,7 +98,7 @@ export class ClusterMembers {
     return addressOf(member, used, announced(member.name));
   }
 
-  /** The members with the addresses at which an operator's command can ask them. */
+  /** Lists the members with their peer and HTTP addresses, so that command-line tools can contact them. */
   known(): readonly KnownMember[] {
     return this.list().map((member) => {
       const [peer, http] = [this.addressOf(member, PEER), this.addressOf(member, HTTP)];
@@ -104,7 +106,7 @@ export class ClusterMembers {
     });
   }
 
-  /** A member with its role and address in the log. */
+  /** Looks up a member's role and address in the replicated configuration. */
   find(name: string): GroupMember | undefined {
     const { groups } = this.options;
     return groups()
@@ -113,12 +115,13 @@ export class ClusterMembers {
   }
 
   /**
-   * Makes `changes`, which concern one member, in every group, atomically in each.
+   * Applies `changes` to every consensus group. All the changes concern the same member, and each group applies them
+   * atomically.
    * @returns The reason if they were rejected; undefined if they were made.
    * @throws HostError if the outcome is unknown or the cluster is unavailable.
    */
   async change(changes: readonly MembershipChange[]): Promise<Refusal | undefined> {
-    // A removal cannot be undone, so no group makes it if another one would refuse it.
+    // A removal cannot be undone, so first check that no consensus group would refuse it.
     const removal = changes.find(({ type }) => type === "remove");
     const danger = removal?.type === "remove" ? await this.dangerOf(removal.node) : undefined;
     if (danger !== undefined) return danger;
@@ -185,7 +188,10 @@ export class ClusterMembers {
     }
   }
 
-  /** Before a voter is removed: checks that the others have a quorum, and transfers leadership to them. */
+  /**
+   * Prepares the removal of a voter: checks that the remaining voters have a quorum, and moves the leadership to one of
+   * them.
+   */
   private async prepare(
     group: AnyGroup,
     changes: readonly MembershipChange[],
@@ -228,7 +234,7 @@ export class ClusterMembers {
       : this.checkQuorum(group, node, others);
   }
 
-  /** Returns the reason if too few of `others` are running to form a quorum without `node`. */
+  /** Checks that enough of `others` are running to form a quorum without `node`. Returns a refusal if not. */
   private async checkQuorum(
     group: AnyGroup,
     node: string,

@@ -55,7 +55,7 @@ async function attempt(options: JoinOptions): Promise<Step> {
   for (const contact of contacts) {
     const http = httpOf(contact);
     const asked = await fetchStatus(http, request);
-    // The report of a member that is starting may lack some of its groups.
+    // Ignore the status report of a member that is still starting, because it may not list all consensus groups yet.
     if (asked.type === "report" && asked.report.reason !== STARTING) {
       return proceed(asked.report, http, options);
     }
@@ -103,7 +103,7 @@ async function proceed(
     { name: inLog, unstarted },
     { ...request, timeoutMs: CLAIM_MS },
   );
-  // Wait in either case. The next status report shows whether the claim succeeded.
+  // Wait, whether or not the request to claim the member slot succeeded. The next status report shows the outcome.
   return waiting(
     claimed.type === "done"
       ? "the cluster to accept it"
@@ -112,7 +112,8 @@ async function proceed(
 }
 
 /**
- * Returns the name of the unstarted member (one that was added by address only) that has this node's address, if any.
+ * An operator can add a member by address only, before the node has started. Returns the name of such a placeholder
+ * member if one has this node's address.
  */
 async function unstartedMemberFor(
   self: Member,
@@ -126,7 +127,7 @@ async function unstartedMemberFor(
   return undefined;
 }
 
-/** Whether `host` refers to the address `listen` of this machine. */
+/** Whether connecting to `host` reaches this machine's listen address, `listen`. */
 async function reaches(host: string, listen: string): Promise<boolean> {
   const addresses = await resolver.addressesOf(host).catch((): readonly string[] => []);
   if (addresses.includes(listen)) return true;
@@ -152,7 +153,7 @@ function clusterOf(report: NodeReport, self: Member): JoinedCluster {
     throw new ServerError({ code: "node", node: self.name, reason });
   }
   const own = report.members.find(({ name }) => givenName(name) === self.name);
-  // A service shows in the report by its group, by its ports, or by both.
+  // The cluster runs a service if the status report lists the service's consensus group or one of its ports.
   const services = catalogue.filter(({ name, ports }) => {
     const hasGroup = report.groups.some((group) => group.name === name);
     return hasGroup || ports.some((port) => own?.services[port.name] !== undefined);

@@ -15,8 +15,8 @@ export function isAnyAddress(host: string): boolean {
 export const NODE_NAME: RegExp = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/;
 
 /**
- * Returns `host:port` for one of a member's ports. A port that the member has announced takes precedence over the
- * default one in its block.
+ * Returns `host:port` for one of a member's ports. If the member has announced a number for the port, that number is
+ * used. Otherwise the number is derived from the member's peer port.
  */
 export function addressOf(member: Member, port: NamedPort, announced: Ports = {}): string {
   const { host, port: peer } = member;

@@ -15,7 +15,8 @@ import { isAnyAddress, NODE_NAME } from "./members.ts";
 
 const name = v.pipe(v.string(), v.regex(NODE_NAME, "must be a node's name"));
 /**
- * Validates a node's name as the log records it. That name has a suffix if a removed member used the same name before.
+ * Validates a node's name as it appears in the replicated log. The log adds a suffix to a name that a removed member
+ * has used before.
  */
 const nameInLog = v.pipe(
   v.string(),
@@ -107,8 +108,8 @@ export function memberOperations(
 }
 
 /**
- * Creates the operation with which a node takes over the slot of the unstarted member at its address. Besides
- * operators, the node itself may call it.
+ * Creates the `claim` operation. An operator can reserve a member slot for an address, and the node that starts at that
+ * address calls `claim` to take the slot. Operators may call it too.
  */
 function claimOperation(
   members: ClusterMembers,

@@ -3,7 +3,7 @@
 import { pause } from "@quorate/calls";
 
 export interface WaitOptions {
-  /** Called with a description of what the node waits for, whenever that changes. */
+  /** Tells the user what the joining node is waiting for. Called whenever the description changes. */
   readonly onWait: (waitingFor: string) => void;
   readonly signal: AbortSignal;
 }

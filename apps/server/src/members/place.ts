@@ -15,7 +15,10 @@ import { membersOfOtherCluster } from "./rejoin.ts";
 
 /** Timeout for a member's answer. */
 const ASK_MS = 1500;
-/** Files that describe the cluster instead of the node's data, so that they stay valid when the data is set aside. */
+/**
+ * Files that describe the cluster, not this node's data. They remain valid when the node's data is moved aside for a
+ * rejoin.
+ */
 const CLUSTER_FILES = ["cluster.json", "kept-settings.json", "addresses.json"];
 
 /**
@@ -46,14 +49,19 @@ export async function findPlace(
   };
 }
 
-/** Whether the node may replace a lost disk, which only the log of a replicated service can record. */
+/**
+ * Whether the node may rejoin its cluster after losing its disk. This needs `--rejoin` and a replicated service,
+ * because the replacement of a disk is recorded in a replicated log.
+ */
 function canRejoin({ rejoin, services }: CompleteSettings): boolean {
   return rejoin && servicesNamed(services).some(({ groupId }) => groupId > 0);
 }
 
 /**
- * Prepares a start with `--rejoin`, and moves a rejected data directory aside. If the node then has no data, and the
- * other members belong to a different cluster than its settings describe, the returned settings make it join theirs.
+ * Prepares a start with `--rejoin`. If the cluster has rejected the data directory, the directory is moved aside.
+ *
+ * A node without data then asks the other members for their cluster id. If the id does not match this node's settings,
+ * the returned settings make the node join the other members' cluster.
  */
 async function readyToRejoin(
   settings: CompleteSettings,
@@ -63,8 +71,8 @@ async function readyToRejoin(
   const { dataDir, membership } = settings;
   const aside = await setAsideIfRejected(dataDir, CLUSTER_FILES);
   if (aside !== undefined) onWait(`a new copy of its data; the rejected one is now in ${aside}`);
-  // A node that runs with etcd's or ZooKeeper's flags cannot ask the others' HTTP ports, and its command has already
-  // found the cluster.
+  // Skip the search for the cluster if the node runs with etcd's or ZooKeeper's flags. Such a node cannot query the
+  // other members' HTTP ports, and its start command has already found the cluster.
   if (membership === "joining" || settings.listeners !== undefined) return settings;
   if ((await DataDirectory.identityOf(dataDir)) !== undefined) return settings;
   const contacts = await membersOfOtherCluster(settings, request);

@@ -16,12 +16,12 @@ import { fetchStatus, type RequestOptions } from "../http/requests.ts";
 import type { CompleteSettings } from "../settings/node-settings.ts";
 import { httpOf } from "./join.ts";
 
-/** How often a running node without log entries asks the other members again. */
+/** While a running node has no log entries, it asks the other members for their cluster id at this interval. */
 const WATCH_MS = 2000;
 
 /**
- * Returns the addresses of the members that hold data under a cluster id other than the one that follows from this
- * node's settings.
+ * Computes the cluster id from this node's settings, and returns the addresses of the members whose data has a
+ * different cluster id.
  */
 export async function membersOfOtherCluster(
   { name, cluster, founders, clusterToken }: CompleteSettings,
@@ -45,8 +45,8 @@ export async function membersOfOtherCluster(
 }
 
 /**
- * Keeps asking the other members for their cluster id while this node has no log entries, because they may have been
- * unreachable when it started.
+ * Polls the other members for their cluster id until this node has log entries. One check at startup is not enough,
+ * because the members may have been unreachable then.
  * @throws HostError `directoryRejected` if they belong to another cluster. The next start then joins that cluster.
  */
 export async function watchForOtherCluster(

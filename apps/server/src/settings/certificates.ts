@@ -75,7 +75,8 @@ export function readIdentity(
   } catch (error) {
     throw wrong(certFile, `cannot be used: ${reasonOf(error)}`);
   }
-  // The other nodes make this same check on the name, so fail early.
+  // The other nodes will reject a certificate that is not issued to this node's name, so check the name now and fail
+  // early.
   if (name !== undefined && !isIssuedTo(own, name)) {
     const names = own.subjectAltName ?? "no name";
     throw wrong(certFile, `is for ${names}, but must be for DNS:${name} (subjectAltName)`);

@@ -67,7 +67,10 @@ function needsPeerTls({ peerTls, listeners, membership, cluster }: Exposure): bo
   return !isChecked && (membership !== "founder" || cluster.length > 1);
 }
 
-/** Describes what any host that can reach the node is allowed to do. The node logs these as warnings at each start. */
+/**
+ * Returns one warning for each thing that any host on the network is allowed to do at this node. The node logs the
+ * warnings at each start.
+ */
 export function openDoors(exposure: Exposure): readonly string[] {
   const { host, clientTls, hostTls, listeners } = exposure;
   const isForMembers = hostTls !== undefined && listeners?.sharesPeerPort !== true;

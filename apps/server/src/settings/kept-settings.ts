@@ -18,8 +18,8 @@ import { kebab } from "./table.ts";
 
 export interface KeptSettings {
   /**
-   * For each setting that lists named groups, the list of names. A name's position in the list determines which group
-   * holds its data.
+   * The value of each setting that lists consensus groups by name, such as etcd's key spaces. The order matters,
+   * because a name's position determines the group that holds its data.
    */
   readonly [setting: string]: readonly string[];
   /** The flags that restrict clients' access to a service. */
@@ -37,7 +37,10 @@ interface ServiceSettings {
 const FILE = "kept-settings.json";
 const schema = v.objectWithRest({ accessFlags: v.array(v.string()) }, v.array(v.string()));
 
-/** Derives the kept settings from a node's groups, which must be sorted by id. */
+/**
+ * Computes the settings that are stored with a node's data: the names of its consensus groups and its access flags.
+ * `groups` must be sorted by id.
+ */
 export function keptOf(
   groups: readonly { readonly name: string }[],
   accessFlags: readonly string[],
@@ -56,7 +59,8 @@ export function keptFile(dataDir: string): string {
 }
 
 /**
- * Reads the kept settings, which are empty if the file does not exist.
+ * Reads `kept-settings.json`, the settings that are stored with a node's data. Returns empty settings if the file does
+ * not exist.
  * @throws ServerError if the file is damaged.
  */
 export function readKept(dataDir: string): KeptSettings {
@@ -64,14 +68,14 @@ export function readKept(dataDir: string): KeptSettings {
   return readJsonFile(keptFile(dataDir), schema, remedy) ?? NOTHING_KEPT;
 }
 
-/** Saves the kept settings durably if they have changed. The directory must exist. */
+/** Writes `kept-settings.json` durably, unless it already has this content. The directory must exist. */
 export function saveKept(dataDir: string, kept: KeptSettings): void {
   if (!isDeepStrictEqual(kept, readKept(dataDir))) writeJsonFile(keptFile(dataDir), kept);
 }
 
 /**
- * Merges a node's settings with the kept ones. The node's settings may append named groups and add access flags, but
- * may not remove any.
+ * Merges a node's current settings with `kept`, the settings that were stored with the data. The current settings may
+ * append group names and add access flags, but may not remove any.
  * @param source - Where `kept` came from, for error messages.
  * @throws ServerError if the two contradict each other.
  */
@@ -87,9 +91,10 @@ export function withKept<S extends ServiceSettings>(
     if (namedGroups === undefined) continue;
     const { setting } = namedGroups;
     const former = kept[setting] ?? [];
-    // The cast is safe because a setting for named groups is always a list of names.
+    // The cast is safe because a setting that names consensus groups is always a list of strings.
     const own = Reflect.get(ofService.get(name)!, setting) as readonly string[];
-    // If the node does not run the service, its own list creates no groups, so keep the saved list.
+    // Keep the saved list of group names if the node does not run the service, because the configured list then has no
+    // effect.
     const list = settings.services.includes(name) && own.length > 0 ? own : former;
     if (former.some((each, index) => list[index] !== each)) {
       const reason = `--${kebab(setting)} is ${list.join(",")}, but must begin with those of ${source}: ${former.join(",")}`;
@@ -102,7 +107,8 @@ export function withKept<S extends ServiceSettings>(
 }
 
 /**
- * Returns the kept access flags together with those in the node's settings.
+ * Returns all flags that restrict clients' access: those stored with the data, and those in the node's current
+ * settings.
  * @throws ServerError if a kept flag is missing for a service that the node runs.
  */
 function accessFlagsOf(

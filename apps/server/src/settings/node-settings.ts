@@ -45,15 +45,24 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   readonly kept: KeptSettings;
   /** The cluster that has just accepted this node. The node saves it to disk when it starts. */
   readonly joinedCluster?: SavedCluster;
-  /** The files with certificates, keys and revocation lists. A running node reads its settings again when one changes. */
+  /**
+   * The files with certificates, keys and revocation lists. When one of these files changes, a running node reloads its
+   * settings.
+   */
   readonly certificateFiles: readonly string[];
-  /** Further settings that members compare with each other, in addition to those of their services. */
+  /**
+   * Extra settings that members compare with each other to detect mismatches. The services' settings are compared
+   * anyway.
+   */
   readonly compared?: readonly SharedSetting[];
   /** Passed on to the host as the `addressOf` option of `NodeOptions`. */
   readonly addressOf?: NodeOptions["addressOf"];
   /** If false, a voter may be removed even if too few others are running. See `ClusterMembersOptions`. */
   readonly checksRemovals?: boolean;
-  /** The names of removed members. A node that runs before it has been added shows them in its status. */
+  /**
+   * The names of removed members. A node that is running but has not yet been added to the cluster lists these names in
+   * its status.
+   */
   readonly removed?: readonly string[] | undefined;
 }
 
@@ -126,7 +135,8 @@ export function nodeSettings(
   checkExposure(settings, sourceOf("host"));
   const complete = saved === undefined ? settings : joined(settings, saved);
   if (complete.listeners === undefined) {
-    // A restored node's data may lack the founders' addresses, so check those too.
+    // If the cluster was restored from a backup, its data may lack the initial members' addresses. So check their
+    // configured addresses too.
     const founders = continues(saved, name) ? complete.cluster : [];
     checkAddresses(isFounder ? cluster : founders, alone);
     if (!given("host")) checkReach(complete);
@@ -141,8 +151,8 @@ function checkAddresses(members: readonly Member[], { name, host, port }: Member
 }
 
 /**
- * Fails if the node is listed at an external IP address but would listen only on the default host, where the others
- * cannot reach it. A node behind a proxy can confirm this setup with `--host 127.0.0.1`.
+ * Catches a node that other members could not reach: `--cluster` lists it at an external IP address, but it would
+ * listen only on loopback, the default. For a node behind a proxy, an explicit `--host 127.0.0.1` skips this check.
  */
 function checkReach({ name, cluster, host }: CompleteSettings): void {
   const own = cluster.find((member) => member.name === name)?.host ?? "";
@@ -160,16 +170,16 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
   const name = nameIn(saved, settings.name);
   const { clusterToken, consensus } = saved;
   const isFounder = continues(saved, name);
-  // `--consensus` is not checked, because each group's data records its current protocol and the flag has no effect. A
-  // founder may have a different token, because its settings may still describe the old cluster from which the data
-  // came.
+  // Check `--cluster-token`, except on an initial member of a restored cluster, whose settings may still have the old
+  // cluster's token. `--consensus` needs no check: the protocol is recorded in each group's data, and the flag is
+  // ignored.
   if (given.clusterToken !== undefined && given.clusterToken !== clusterToken && !isFounder) {
     const reason = `--cluster-token is ${given.clusterToken}, but the cluster's is ${clusterToken}: leave it out`;
     throw new ServerError({ code: "settings", reason });
   }
   const alone = { name, host, port: portOf(PEER) };
-  // The founder of a restored or recovered cluster takes the addresses from `--cluster` if that is given, like any
-  // other founder.
+  // An initial member of a restored or recovered cluster takes the members' addresses from `--cluster`, if given, as in
+  // a new cluster.
   const told = isFounder ? (given.cluster ?? []) : [];
   const present = (member: Member): Member => {
     const unset = member.name === name && member.port === 0 ? alone : member;
@@ -204,8 +214,8 @@ function nameIn({ members }: SavedCluster, name: string): string {
 }
 
 /**
- * Returns a function that gives each port's number. An explicit setting wins. Otherwise the port lies in the block that
- * follows from `--port-base` or from the node's peer address.
+ * Returns a function that gives the number of each port. A port's own setting, such as `--http-port`, wins. Otherwise
+ * the number is derived from `--port-base` or from the node's peer address.
  */
 function readPorts({ values, given }: ResolvedNode, sources: Sources): (port: NamedPort) => number {
   const { values: own } = resolveSettings(portTable, sources);
@@ -216,7 +226,7 @@ function readPorts({ values, given }: ResolvedNode, sources: Sources): (port: Na
   return (port) => own[portSetting(port.name)] ?? portIn(portBase, port);
 }
 
-/** Returns the services among `names` that, with the given settings, can only run on a single node. */
+/** Returns the services in `names` whose current settings restrict them to a single node. */
 export function servicesForOneNode(names: readonly string[], sources: Sources): readonly string[] {
   return servicesNamed(names)
     .filter(
@@ -274,7 +284,7 @@ function readPeerTls(resolved: ResolvedNode, name: string): PeerTls | undefined 
 
 type FileSetting = Extract<keyof NodeSettings, `${string}File`>;
 
-/** A file, with the name of the setting that contains its path. */
+/** Returns a function that pairs a file's path with the setting that supplied it, for error messages. */
 function namedBy({ values, sourceOf }: ResolvedNode) {
   return (name: FileSetting): NamedFile => ({ path: values[name], source: sourceOf(name) });
 }

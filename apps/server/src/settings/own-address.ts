@@ -11,7 +11,10 @@ import { type Address, isLoopback, isName, resolver } from "@quorate/net";
 import { isAnyAddress } from "../members/members.ts";
 import type { CompleteSettings } from "./node-settings.ts";
 
-/** Returns one sentence for each mistake. It never rejects: a name that does not resolve is reported where it is used. */
+/**
+ * Returns a warning for each mistake in the node's own address. Never rejects, because DNS failures are reported by the
+ * code that uses the host name.
+ */
 export async function addressWarnings({
   name,
   host,
@@ -35,7 +38,7 @@ export async function addressWarnings({
  */
 async function loopbackName(host: string): Promise<string | undefined> {
   if (isLoopback(host) || !isName(host)) return undefined;
-  // A server listens on the first address of a name.
+  // If a host name resolves to several addresses, a server listens on the first.
   const [ip] = await addressesOf(host);
   if (ip === undefined || !isLoopback(ip)) return undefined;
   return `${host} resolves to ${ip} on this machine, so the node listens on loopback and other machines cannot reach it: listen on an IP address, or correct /etc/hosts`;
@@ -45,7 +48,8 @@ async function loopbackName(host: string): Promise<string | undefined> {
 async function leadsHere(listed: string, host: string): Promise<boolean> {
   if (listed === host) return true;
   if (isAnyAddress(host)) {
-    // In a container, the node's own name often resolves only after its start, or to a service's address.
+    // Do not check a host name. In a container, the node's own name often resolves only after the start, or resolves to
+    // a service address in front of the node.
     if (isIP(listed) === 0 || isLoopback(listed)) return true;
     const interfaces = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
     return interfaces.some(({ address }) => address === listed);

@@ -176,7 +176,8 @@ test("a node that has joined keeps the settings of the cluster, whatever its fla
     consensus,
   };
   saveCluster(dataDir, book);
-  // `--consensus` is ignored, because the group may have moved to another protocol since, and its data records which.
+  // `--consensus` is ignored on a restart. A group may have switched protocols in the meantime, so the protocol
+  // recorded in its data wins.
   for (const more of [{}, { join: "127.0.0.1:7001" }, { consensus: "etcd=raft" }]) {
     const settings = read(more);
     assert.equal(settings.membership, "joined");

@@ -17,7 +17,10 @@ export interface Sources {
   readonly environment?: Readonly<Partial<Record<string, string>>>;
   /** Path of the configuration file. */
   readonly file?: string | undefined;
-  /** Flags that are implied by the way in which the node is started. Every other source overrides them. */
+  /**
+   * Default flags supplied by the code that starts the node. Explicit flags, environment variables and the
+   * configuration file all override them.
+   */
   readonly presets?: Readonly<Record<string, unknown>>;
 }
 

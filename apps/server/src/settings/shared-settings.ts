@@ -12,7 +12,7 @@ import { kebab } from "./table.ts";
 /** Values longer than this are replaced by a hash, because all settings must fit into one handshake. */
 const VALUE_LENGTH = 64;
 
-/** The settings of the node itself that restrict its clients. */
+/** The node-level settings that restrict which clients may connect. */
 type AccessSettings = Pick<
   CompleteSettings,
   "clientTls" | "trustedCaFile" | "clientCrlFile" | "operators"
@@ -44,8 +44,8 @@ export function sharedSettings(
 }
 
 /**
- * Lists the settings that restrict clients, because a member that lacks one would admit clients that the others reject.
- * File paths may differ between members, so only their presence is compared.
+ * Lists the access restrictions that members compare, because a member with weaker restrictions would admit clients
+ * that the others reject. File paths may differ between members, so only whether a path is set is compared.
  */
 function accessOf(settings: Partial<AccessSettings>): readonly SharedSetting[] {
   const { clientTls, trustedCaFile, clientCrlFile, operators = [] } = settings;

@@ -14,7 +14,7 @@ export function suggestion(word: string, candidates: Iterable<string>): string |
   return best;
 }
 
-/** ` (did you mean x?)`, or "" without a suggestion. */
+/** Returns ` (did you mean x?)` with the most similar candidate, or "" if no candidate is similar to `word`. */
 export function didYouMean(word: string, candidates: Iterable<string>): string {
   const guess = suggestion(word, candidates);
   return guess === undefined ? "" : ` (did you mean ${guess}?)`;

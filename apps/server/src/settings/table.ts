@@ -94,7 +94,7 @@ export const nodeTable: SettingTable<NodeSettings> = {
   host: {
     argument: "<host>",
     description: "address to listen on",
-    // A single colon means that a port was given, which is not allowed. Several colons mean an IPv6 address.
+    // Reject a value with exactly one colon, because that is `host:port`. Several colons mean an IPv6 address.
     ...text(
       "a host name or an IP address, without a port",
       (host) => /^[A-Za-z0-9.:_%-]+$/.test(host) && host.split(":").length !== 2,

@@ -23,9 +23,9 @@ const WARNING_SHARE = 0.2;
 
 export class CertificateEnds {
   private readonly node: Pick<Node, "logger">;
-  /** The certificate that expires first for each use: `clients` or `peers`. */
+  /** The certificate that expires first, keyed by its purpose: `clients` or `peers`. */
   private readonly first = new Map<string, X509Certificate>();
-  /** Monotonic time of the last warning for each use. */
+  /** Monotonic time of the last expiry warning, keyed by the certificate's purpose: `clients` or `peers`. */
   private readonly warnedMs = new Map<string, number>();
 
   constructor(node: Pick<Node, "logger" | "metrics">) {
@@ -46,8 +46,8 @@ export class CertificateEnds {
   }
 
   /**
-   * Starts to watch the given certificates in place of the previous ones. A use without a new certificate keeps its old
-   * one.
+   * Replaces the certificates whose expiry is monitored. If no new client or peer certificate is given, the old one is
+   * still monitored.
    */
   set({ clientTls, peerTls, hostTls }: Partial<Certificates>): void {
     for (const [use, tls] of Object.entries({ clients: clientTls, peers: hostTls ?? peerTls })) {
@@ -68,7 +68,7 @@ export class CertificateEnds {
       const leftMs = Date.parse(validTo) - Date.now();
       const lifeMs = Date.parse(validTo) - Date.parse(validFrom);
       const isNearEnd = leftMs < Math.min(WARNING_MS, lifeMs * WARNING_SHARE);
-      // Node gives no subject for a certificate that has only alternative names.
+      // Node.js leaves `subject` undefined if a certificate has only subject alternative names.
       const name = (subject as string | undefined)?.replaceAll("\n", ", ").slice(0, 200) ?? "";
       return { use, subject: name, leftMs, isNearEnd };
     });

@@ -4,7 +4,7 @@
 
 import type { NodeEvent } from "@quorate/host";
 
-/** The union of the fields that the sentences below read from the protocols' notes (their log events). */
+/** All the fields of protocol log events that the status page's messages use. */
 interface Note {
   readonly term: number;
   readonly reason: string;
@@ -48,6 +48,6 @@ const SENTENCES: Readonly<Record<string, (note: Note) => string>> = {
 
 /** Returns the sentence for an event, or undefined if the event is not worth showing. */
 export function describe({ note }: NodeEvent): string | undefined {
-  // The cast is safe because each type of note has the fields that its sentence uses.
+  // The cast is safe because each formatter reads only the fields of its own event type.
   return SENTENCES[note.type]?.(note as unknown as Note);
 }

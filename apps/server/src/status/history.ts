@@ -104,7 +104,7 @@ export class History {
     clearInterval(this.timer);
   }
 
-  /** Records a protocol event, if the status page has a sentence for it. */
+  /** Adds a protocol event to the history, unless it is of a type that the status page does not show. */
   note(event: NodeEvent): void {
     // Installing a snapshot makes the applied index jump. Start a new measurement, so that the jump does not show as
     // throughput.

@@ -33,8 +33,8 @@ const groupSchema = v.object({
   /** Bytes received so far, while a snapshot is arriving. */
   receivedBytes: v.optional(count),
   /**
-   * Counts of the group's damaged values: those found and repaired since the start, and those of which no member has a
-   * good copy.
+   * Counts of corrupt values on this node's disk: how many were found and repaired since the start, and how many have
+   * no good copy on any member.
    */
   damage: v.optional(
     v.object({ found: count, repaired: count, unavailable: count, labels: v.array(text) }),
@@ -85,11 +85,11 @@ const reportSchema = v.object({
   peers: v.record(v.string(), v.boolean()),
   /** The last error for each peer connection that is down. */
   linkErrors: v.optional(v.record(v.string(), text), {}),
-  /** The members that the node has ever been connected to. */
+  /** The members to which this node has connected at least once. */
   met: v.optional(v.array(text), []),
-  /** The settings that members compare: flag → value. */
+  /** The settings that members compare with each other to detect mismatches, keyed by flag name. */
   settings: v.optional(v.record(v.string(), text), {}),
-  /** One sentence for each compared setting in which a peer differs from this node. */
+  /** Messages about settings that differ between a peer and this node, one per setting. */
   differences: v.optional(v.array(text), []),
   /** Median of the recent round-trip times to each connected member. */
   roundTripsMs: v.optional(v.record(v.string(), count), {}),
@@ -160,7 +160,7 @@ export interface MemberReport {
   readonly services: Readonly<Record<string, string>>;
 }
 
-/** Describes the certificate that expires first among a node's own certificate and its issuers. */
+/** Describes whichever expires first: the node's own certificate or one of its issuers' certificates. */
 export interface CertificateReport {
   /** What the certificate is used for: `clients` or `peers`. */
   readonly use: string;

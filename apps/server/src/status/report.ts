@@ -135,8 +135,8 @@ export class Reporter {
       uptimeMs: Math.round(performance.now() - this.startedMs),
       members: members.list().map((member) => this.memberReport(member)),
       peers: Object.fromEntries(node.peers),
-      // Truncate each error, because it can quote a peer or list many addresses, and readers reject a report with a
-      // longer text.
+      // Truncate each error, because a status report with a text over 1,000 characters fails validation. Errors get
+      // long when they quote a peer or list many addresses.
       linkErrors: Object.fromEntries(
         Array.from(node.linkProblems, ([peer, error]) => [peer, error.slice(0, 1000)]),
       ),

@@ -77,8 +77,8 @@ export class Resources {
   }
 
   /**
-   * The free disk space that the node needs. The file of values counts because it can be much larger than the state,
-   * and `defrag` or a snapshot writes a second one.
+   * The free disk space that the node needs. This includes the size of the file that stores large values, because
+   * `defrag` or a snapshot writes a second such file, and it can be much larger than the state.
    */
   private get neededBytes(): number {
     let needed = BASE_BYTES;
@@ -98,8 +98,8 @@ export class Resources {
 }
 
 /**
- * Returns the memory that the operating system cannot reclaim. The resident size would be misleading, because it
- * includes cached pages of the value file, which the system frees on demand.
+ * Returns how much of the process's memory the operating system cannot reclaim. The resident size would overstate this,
+ * because it includes cached file pages, which the system frees on demand.
  */
 function usedMemoryBytes(): number {
   try {

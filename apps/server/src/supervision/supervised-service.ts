@@ -28,7 +28,7 @@ export interface SupervisedOptions {
 
 const FIRST_PAUSE_MS = 250;
 /**
- * The longest pause before a restart. If the service then runs for this long, the pause is reset to the shortest one.
+ * The longest pause before a failed service is restarted. A service that stays up for this long has its backoff reset.
  */
 const MAX_PAUSE_MS = 60_000;
 
@@ -113,8 +113,8 @@ export class SupervisedService {
   async close(graceMs: number, usersClosed: Promise<unknown>): Promise<void> {
     this.stopping.abort();
     await usersClosed;
-    // Close the service before awaiting the restart. A restart that is waiting for the service to serve only ends when
-    // the service is closed.
+    // Close the service first. A restart in progress may be waiting for the service to become ready, and only `close`
+    // ends that wait.
     await this.service?.close(graceMs);
     await this.restarting;
   }
@@ -152,7 +152,8 @@ export class SupervisedService {
     await this.prepare();
     if (!signal.aborted) await this.options.node.resume(this.ids);
     if (!signal.aborted) await this.serve();
-    // Close the service again, because it may have opened a port after the node closed it.
+    // If the node stopped during the restart, close the service again. It may have opened a port after the first
+    // `close`.
     if (signal.aborted) await this.run.service?.close(0);
   }
 }

@@ -139,8 +139,8 @@ export class Supervisor {
 
   async close(graceMs: number): Promise<void> {
     const closed = new Map<SupervisedService, Promise<void>>();
-    // Go through the services in reverse start order. A service keeps serving until the services that depend on it,
-    // which started later, have finished their calls.
+    // Close the services in reverse start order. Each service keeps serving until the services that depend on it have
+    // finished their calls.
     for (const [name, service] of [...this.all].toReversed()) {
       const users = [...this.users.get(name)!].map((user) => closed.get(user) ?? Promise.resolve());
       closed.set(service, service.close(graceMs, Promise.allSettled(users)));
@@ -174,8 +174,8 @@ export class Supervisor {
         this.update();
         const next = pauseMs === undefined ? "stays stopped" : `starts again in ${pauseMs} ms`;
         const text = `${name} has failed and ${next}: ${reasonOf(error)}`;
-        // If the only service fails during startup, the node's start throws this error, so logging it would report it
-        // twice.
+        // Do not log a startup failure of the node's only service. `start` throws the same error, so it would be
+        // reported twice.
         if (this.hasStarted || this.all.size > 1) logger.error({ err: error }, text);
         onEvent(name, `has failed: ${this.failures[name]}`);
         for (const user of this.users.get(name)!) user.fail(usedHasFailed(name));

@@ -49,7 +49,7 @@ export interface ThreadStats {
 interface Request {
   /** The path of the route that matched the request. */
   readonly path: string;
-  /** The id of the tunnel stream that carries the request's bytes. */
+  /** The id of the byte stream that carries the request's data between the two threads. */
   readonly id: number;
   readonly request: Pick<IncomingMessage, "method" | "url" | "headers">;
 }

@@ -33,7 +33,7 @@ import { Tunnel } from "./tunnel.ts";
 const HEAP_SHARE = 1 / 4;
 /** Size of the heap's young generation. A larger one makes a busy thread use more memory without saving CPU time. */
 const YOUNG_MB = 24;
-/** How long to wait for a busy thread to send its stats. After that, the previous ones are reported. */
+/** How long to wait for a busy thread to send its stats. After this time, the thread's previous stats are reported. */
 const STATS_MS = 250;
 /** Extra time that a busy thread gets to close its service, on top of the grace period for running calls. */
 const CLOSE_MS = 3000;
@@ -215,8 +215,8 @@ class ServiceThread {
   }
 
   /**
-   * Terminates the thread once the service is closed and the node has stopped the thread's processes. Those processes
-   * outlive the service, because they first transfer their leadership.
+   * Terminates the worker thread once the service is closed and its protocol processes have stopped. The processes stop
+   * later than the service, because they first transfer their leadership.
    */
   private async end(): Promise<void> {
     if (this.isClosed && this.processes.size === 0) await this.terminate();

@@ -106,7 +106,7 @@ export class Tunnel {
     const stream = this.open(id);
     socket.pipe(stream).pipe(socket);
     stream.once("close", () => stream.readableEnded || socket.destroy());
-    // The last bytes of a client that has closed its connection are still delivered.
+    // If the client closed its connection normally, keep the stream open so that the client's last bytes are delivered.
     socket.once("close", () => (socket.readableEnded ? stream.resume() : stream.destroy()));
   }
 

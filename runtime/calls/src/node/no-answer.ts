@@ -49,8 +49,8 @@ export function noAnswer(error: unknown, { timeoutMs, tls }: Attempt): NoAnswer 
   if (code === "ECONNREFUSED") return because("connection refused", true);
   if (code === "ENOENT") return because("no such socket", true);
   if (code === "ENOTFOUND") return because("unknown host", true);
-  // The server closed the connection during the TLS handshake. It only checks the client's certificate after that, so
-  // the certificate cannot be the cause.
+  // The server closed the connection during the TLS handshake. The client's certificate cannot be the cause, because
+  // the server checks it only after the handshake.
   if (hasLeftHandshake(error)) return because(LEFT_HANDSHAKE, false);
   if (code === "ECONNRESET")
     return because(CLOSED_WITHOUT_ANSWER[tls === undefined ? "plain" : "tls"], false);
@@ -66,8 +66,8 @@ export function mayBeSent(error: unknown): boolean {
 }
 
 /**
- * Converts an error from connecting into a `NodeFailure`. If the server speaks another protocol, the failure is always
- * final.
+ * Converts a connection error into a `NodeFailure`. If the server speaks another protocol, the failure is marked
+ * `isFinal`, because a retry cannot help.
  */
 export function notConnected(
   endpoint: string,
@@ -78,7 +78,7 @@ export function notConnected(
   const { reason, absent } = noAnswer(error, attempt);
   if (codeOf(error) === "EPROTONOSUPPORT")
     return new NodeFailure("absent", reason, { isFinal: true });
-  // A slow DNS lookup is never final, because its answer may arrive in time for a later attempt.
+  // Always allow a retry after a slow DNS lookup, because the answer may arrive in time for the next attempt.
   if (codeOf(error) === SLOW_LOOKUP) return new NodeFailure("absent", reason);
   if (absent) return new NodeFailure("absent", reason, { isFinal });
   return new NodeFailure("rejected", `no node answers at ${endpoint} (${reason})`, { isFinal });

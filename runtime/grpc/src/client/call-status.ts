@@ -46,7 +46,7 @@ export function statusOf(stream: ClientHttp2Stream): Promise<CallStatus> {
       const message = decoded(String(headers["grpc-message"] ?? ""));
       status = { code, message, isUnknown: AMBIGUOUS.has(code) };
     };
-    // For an error without a response, the status is in the headers.
+    // If a call fails before any response message, gRPC sends the status in the headers instead of the trailers.
     stream.on("response", onHeaders);
     stream.on("trailers", onHeaders);
     stream.on("error", () => {});

@@ -46,9 +46,7 @@ export interface CallOptions {
 
 export interface UnaryOptions extends CallOptions {
   readonly timeoutMs: number;
-  /**
-   * Whether the call is extended by another `timeoutMs` as long as parts of its response keep arriving. Default false.
-   */
+  /** If true, the timeout is extended for as long as parts of the response keep arriving. Default false. */
   readonly isOfAnySize?: boolean;
 }
 
@@ -73,13 +71,13 @@ const CONNECTION_WINDOW = 8 << 20;
 export class GrpcConnection {
   private readonly session: ClientHttp2Session;
   /**
-   * Aborting this controller destroys the socket. The session alone would only call `end` on it, which waits for the
-   * handshake and for unsent bytes.
+   * Aborting this controller destroys the socket at once. Closing only the HTTP/2 session would wait for the handshake
+   * and for unsent bytes.
    */
   private readonly dropping: AbortController;
   /** Number of running calls. */
   private calls = 0;
-  /** Number of calls that keep the process alive. */
+  /** Number of running calls that keep the Node.js process from exiting, that is, all except background calls. */
   private awaited = 0;
   /** Number of open streaming calls. While there are any, PINGs check that the connection is alive. */
   private streams = 0;

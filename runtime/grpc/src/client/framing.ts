@@ -38,8 +38,8 @@ export class MessageReader {
   }
 
   /**
-   * Length of the first buffered message including its prefix. While the prefix is incomplete, the length of the prefix
-   * alone.
+   * Returns how many bytes must be buffered to read the next message, including its 5-byte prefix. Returns 5 while the
+   * prefix itself is incomplete.
    */
   private needed(): number {
     if (this.length < HEAD_BYTES) return HEAD_BYTES;

@@ -41,7 +41,7 @@ async function converse(talk: (client: RawClient) => Promise<void>): Promise<voi
   }
 }
 
-/** A test that must end in a GOAWAY with this code. */
+/** Defines a test in which the server must send a GOAWAY with this error code. */
 function goaway(name: string, code: number, talk: (client: RawClient) => void): void {
   test(name, () =>
     converse(async (client) => {
@@ -51,7 +51,7 @@ function goaway(name: string, code: number, talk: (client: RawClient) => void): 
   );
 }
 
-/** A test in which stream 1 must be reset with this code, and the connection remain open. */
+/** Defines a test in which the server must reset stream 1 with this error code and keep the connection open. */
 function reset(name: string, code: number, talk: (client: RawClient) => void): void {
   test(name, () =>
     converse(async (client) => {

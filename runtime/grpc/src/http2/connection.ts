@@ -50,7 +50,10 @@ export interface ConnectionHost extends OutboundHost {
 
 const headerTableBytes = 4096;
 const rememberedResets = 64;
-/** How long the socket stays open after a failure and after a shutdown, so that the peer can read the last frames. */
+/**
+ * How long the socket stays open so that the peer can read the last frames. There is one time for failures and one for
+ * graceful shutdowns.
+ */
 const failureLingerMs = 1_000;
 const shutdownLingerMs = 30_000;
 /** The payloads of the server's PINGs. An acknowledgement repeats the payload, which shows which PING it answers. */
@@ -72,7 +75,7 @@ export class Http2Connection implements FrameSink, StreamOwner {
   private readonly streams: OpenStreams;
   /** The highest stream id that the client has opened. */
   private lastId = 0;
-  /** The value that `lastId` had before the current chunk was read. */
+  /** The highest stream id that the client had opened before the current chunk of input arrived. */
   private earlierId = 0;
   /** Whether the client's first SETTINGS frame has arrived. No other frame may precede it. */
   private settled = false;
@@ -161,8 +164,8 @@ export class Http2Connection implements FrameSink, StreamOwner {
   }
 
   /**
-   * Sends PINGs to idle clients, and closes the connections of those that do not respond; called periodically with the
-   * current time.
+   * Pings the client if the connection is idle, and closes the connection if the client does not respond. Called
+   * periodically.
    */
   keepAlive(now: number): void {
     if (!this.reading) return;
@@ -470,7 +473,8 @@ export class Http2Connection implements FrameSink, StreamOwner {
   }
 
   private finish(lingerMs: number): void {
-    // Further input must be read, or the peer may never read the last frames (RFC 9113 §5.4.1).
+    // Keep reading input. Closing a socket with unread input can keep the peer from receiving our last frames (RFC 9113
+    // §5.4.1).
     this.socket.resume();
     this.outbound.finish();
     this.lingering = setTimeout(() => this.socket.destroy(), lingerMs);

@@ -8,12 +8,14 @@
 
 import type { Turn } from "@quorate/net";
 
-/** An object with output to write at the end of the turn. */
+/** An object whose buffered output is written at the end of the current event-loop iteration. */
 export interface Flushable {
   flush(): void;
 }
 
-/** Size of a pooled output buffer; a connection that needs more in one turn allocates its own. */
+/**
+ * Size of a pooled output buffer. A connection with more output in one event-loop iteration allocates its own buffer.
+ */
 const outputBufferBytes = 65_536;
 
 const maxPooledBuffers = 64;
@@ -22,7 +24,7 @@ const maxPooledBuffers = 64;
 export class FlushQueue {
   private readonly turn: Pick<Turn, "atEnd">;
   private waiting: Flushable[] = [];
-  /** The emptied list from the previous turn, which is reused to save an allocation. */
+  /** An empty array that is swapped with `waiting` at each flush, to save an allocation. */
   private spare: Flushable[] = [];
   private readonly pool: Buffer[] = [];
   private readonly flush: () => void;
@@ -32,7 +34,7 @@ export class FlushQueue {
     this.flush = () => this.flushAll();
   }
 
-  /** Schedules a flush at the end of this turn. */
+  /** Schedules a flush at the end of the current event-loop iteration. */
   add(flushable: Flushable): void {
     if (this.waiting.push(flushable) === 1) this.turn.atEnd(this.flush);
   }

@@ -19,7 +19,8 @@ export class FrameReader {
   private readonly sink: FrameSink;
   private readonly maxFrame: number;
   /**
-   * Buffer for a frame that spans chunks. It has room for the header only, until the header reveals the frame's length.
+   * Buffer for a frame that spans several chunks. At first it only fits the frame header. It is enlarged once the
+   * header gives the frame's length.
    */
   private frame: Buffer | undefined;
   private filled = 0;

@@ -45,7 +45,7 @@ test("RFC 7541 C.4: requests with Huffman coding fill the dynamic table", () => 
 
 test("RFC 7541 4.4: the oldest fields are evicted when a new one needs room", () => {
   const decoder = new HpackDecoder(4096, 65_536);
-  // The table is reduced to 64 bytes, then a: 1 and b: 2, of 34 bytes each, are inserted.
+  // Shrink the dynamic table to 64 bytes, and then insert the fields `a: 1` and `b: 2`, which take 34 bytes each.
   decode(decoder, "3f21 4001 61 01 31 4001 62 01 32");
   assert.deepEqual(summary(decode(decoder, "be")).slice(4), ["b: 2"]);
   assert.throws(() => decode(decoder, "bf"), ConnectionError);

@@ -29,7 +29,10 @@ export class HpackDecoder {
   private readonly listLimit: number;
   /** The current capacity of the dynamic table, which is at most `capacityLimit`. */
   private capacity: number;
-  /** The dynamic table as a ring; `newest` is the position of entry 62. */
+  /**
+   * HPACK's dynamic table, as a ring buffer. `newest` is the position of the latest entry, which has the HPACK index
+   * 62.
+   */
   private readonly ring: (Field | undefined)[];
   private newest = 0;
   private count = 0;
@@ -51,10 +54,7 @@ export class HpackDecoder {
     this.ring = Array.from({ length: slots });
   }
 
-  /**
-   * Decodes the block in `source[start, end)`, all its fragments joined. The result is cached and must not be
-   * modified.
-   */
+  /** Decodes the complete header block in `source[start, end)`. The result is cached and must not be modified. */
   decode(source: Buffer, start: number, end: number): HeaderBlock {
     const length = end - start;
     if (length > maxCachedBytes) return this.decodeFields(source, start, end);

@@ -9,7 +9,10 @@ import { staticTable } from "./static-table.ts";
 /** A header to send: a lower-case name and a value of bytes 32 to 126. */
 export type HeaderPair = readonly [name: string, value: string];
 
-/** Encodes a header list. Only the exact entries of the static table are indexed. */
+/**
+ * Encodes a header list. A header is sent as an index only if both its name and its value match an entry of HPACK's
+ * static table.
+ */
 export function encodeHeaders(headers: readonly HeaderPair[]): Buffer {
   const parts: Buffer[] = [];
   for (const [name, value] of headers) {
@@ -26,7 +29,10 @@ export function encodeHeaders(headers: readonly HeaderPair[]): Buffer {
   return Buffer.concat(parts);
 }
 
-/** A HEADERS frame with stream id 0, to be filled in later. Its block must be smaller than any MAX_FRAME_SIZE. */
+/**
+ * Builds a HEADERS frame with stream id 0, which the sender replaces later. The encoded headers must fit into the
+ * smallest allowed frame size.
+ */
 export function headersFrame(headers: readonly HeaderPair[], endStream: number): Buffer {
   const block = encodeHeaders(headers);
   const frame = Buffer.alloc(frameHeaderBytes + block.length);

@@ -32,7 +32,8 @@ test("RFC 7541 C.4 and C.6: the examples are decoded", () => {
 });
 
 test("RFC 7541 B: code words of every length are decoded", () => {
-  // '!' |11111110|00, '\n' 30 bits, NUL 13 bits, 0xff 26 bits, each padded with ones.
+  // The Huffman code of '!' is 1111111000. The codes of a newline, NUL and 0xff have 30, 13 and 26 bits. Each input is
+  // padded with one-bits.
   assert.equal(decode("fe3f"), "!");
   assert.equal(decode("fffffff3"), "\n");
   assert.equal(decode("ffc7"), "\0");

@@ -25,9 +25,12 @@ const codeLengths: readonly number[] = [
 const eos = 256;
 const noSymbol = -1;
 
-/** `next[state * 16 + nibble]`: the state after four more bits. */
+/** The decoder's transition table. `next[state * 16 + nibble]` is the state after reading four more bits. */
 const next = new Uint16Array(256 * 16);
-/** `symbol[state * 16 + nibble]`: the symbol that those four bits completed, or {@link noSymbol}, or {@link eos}. */
+/**
+ * The decoder's output table. `symbol[state * 16 + nibble]` is the symbol completed by reading four more bits, or
+ * {@link noSymbol}, or {@link eos}.
+ */
 const symbol = new Int16Array(256 * 16).fill(noSymbol);
 /** States in which a string may end: at most seven one-bits since the last symbol (RFC 7541 §5.2). */
 const mayEnd = new Uint8Array(256);

@@ -8,7 +8,10 @@ import type { Http2Limits } from "./limits.ts";
 const strikesAllowed = 2;
 const idlePingMs = 7_200_000;
 
-/** Counts a client's pings that arrive too soon, unless the server has sent something in between. */
+/**
+ * Counts the PINGs that a client sends too soon after its previous one. A PING does not count if the server has sent
+ * headers or data in between.
+ */
 export class PingPolicy {
   private readonly limits: Http2Limits;
   private strikes = 0;
@@ -40,7 +43,7 @@ export class PingPolicy {
 export class IdlePolicy {
   private readonly limits: Http2Limits;
   private lastInputAt: number = performance.now();
-  /** When the unanswered PING was sent, or 0. */
+  /** When the server sent the PING that is still unanswered, or 0 if there is none. */
   private pingedAt = 0;
 
   constructor(limits: Http2Limits) {
@@ -53,7 +56,7 @@ export class IdlePolicy {
     this.pingedAt = 0;
   }
 
-  /** The action to take at the time `now`. */
+  /** Decides whether to wait, to ping the client, or to give up on the connection at the time `now`. */
   verdict(now: number): "wait" | "ping" | "give up" {
     const { keepaliveMs, keepaliveTimeoutMs } = this.limits;
     if (this.pingedAt > 0) return now - this.pingedAt < keepaliveTimeoutMs ? "wait" : "give up";

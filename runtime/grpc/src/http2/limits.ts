@@ -1,4 +1,4 @@
-/** Limits for the peer of a connection. */
+/** The limits that the server imposes on the client of an HTTP/2 connection. */
 
 import { ConnectionError, Http2Code } from "./protocol.ts";
 
@@ -20,8 +20,8 @@ export interface Http2Limits {
    */
   readonly transportBytes: number;
   /**
-   * Limit for the responses that wait for the peer's flow-control windows. Beyond it, new streams are refused. Beyond a
-   * quarter of it, large responses are delayed. Default 256 MiB.
+   * Maximum bytes of responses that may wait for the client's flow-control windows. Above this limit, new streams are
+   * refused. Above a quarter of the limit, large responses are delayed. Default 256 MiB.
    */
   readonly queuedBytes: number;
   /** Shortest interval between a client's PINGs. Default 5 s. */
@@ -36,8 +36,8 @@ export interface Http2Limits {
   /** How long the server waits for the answer to a PING before it closes the connection. Default 20 s. */
   readonly keepaliveTimeoutMs: number;
   /**
-   * How many streams a client may reset right after opening them, or cause the server to reset, in one burst. Default
-   * 2000. A tenth of this allowance is refilled per second.
+   * Maximum burst of stream resets. It counts streams that the client resets right after opening them, and streams that
+   * the server resets because of a client error. Default 2000. A tenth of the allowance is refilled per second.
    */
   readonly resetBurst: number;
   /**

@@ -32,7 +32,7 @@ export interface SendingStream {
   /** Output that waits for a flow-control window, in sending order. */
   queue: Buffer[] | undefined;
   queuedBytes: number;
-  /** Whether the stream waits for the connection's window. */
+  /** Whether the stream is queued up for the connection-level flow-control window. */
   inLine: boolean;
   /** The frame that ends the stream. It is sent once the queue is empty. */
   trailers: Uint8Array | undefined;
@@ -49,16 +49,16 @@ export interface OutboundHost {
   readonly queuedResponses: SharedBudget;
 }
 
-/** Up to this many bytes, a loop copies faster than a call of `set`. */
+/** Up to this many bytes, a plain loop copies faster than `Uint8Array.set`. */
 const loopBytes = 32;
 
-/** Writes frames to the output buffer and flushes it once per turn. */
+/** Writes frames to an output buffer, and flushes the buffer once per event-loop iteration. */
 export class Outbound implements Flushable {
   private readonly socket: Socket;
   private readonly turn: FlushQueue;
   private readonly transportLimit: number;
   private readonly queuedLimit: number;
-  /** Memory for the queues of all connections. */
+  /** The memory budget that the send queues of all connections share. */
   private readonly memory: SharedBudget;
   /** The output buffer with the frames that have not been flushed yet, if there are any. */
   private buffer: Buffer | undefined;
@@ -66,7 +66,7 @@ export class Outbound implements Flushable {
   /** The buffer that the socket is writing; there is one write at a time. */
   private writing: Buffer | undefined;
   private writingBytes = 0;
-  /** Whether a flush is scheduled for the end of the turn. */
+  /** Whether a flush is scheduled for the end of this event-loop iteration. */
   private scheduled = false;
   /** The peer's window for the connection. */
   private window = defaultWindow;
@@ -77,25 +77,25 @@ export class Outbound implements Flushable {
   /** Number of bytes in the queues of all streams. */
   queuedBytes = 0;
   /**
-   * Streams that have queued bytes and an open window, in the order of their arrival. Entries before `head` have
-   * already been served.
+   * The streams that are waiting to send, in arrival order. Each has queued bytes and room in its own flow-control
+   * window. Entries before `head` have already been served.
    */
   private line: SendingStream[] = [];
   /** Index of the first waiting stream in `line`. */
   private head = 0;
   private pumping = false;
   /**
-   * Whether we have told the peer that our HPACK table is empty. If this is "due", the next header block must begin
-   * with a table size update (RFC 7541 §4.2).
+   * Whether we have told the peer that our HPACK dynamic table has size 0. "due" means that the next header block must
+   * begin with that size update (RFC 7541 §4.2).
    */
   private emptyTable: "unannounced" | "due" | "announced" = "unannounced";
   /**
-   * Whether HEADERS or DATA have been sent since the client's last PING. The ping policy does not count a PING that
-   * follows such output.
+   * Whether HEADERS or DATA have been sent since the client's last PING. If so, the client's next PING does not count
+   * against its limit.
    */
   sentContent = false;
   private finished = false;
-  /** Callbacks that send large responses. They are delayed until the queues are shorter. */
+  /** Callbacks that will send large responses once the send queues have shrunk. */
   private readonly delayed: (() => void)[] = [];
   private isReleasing = false;
   private readonly written: (error?: Error | null) => void;
@@ -124,7 +124,7 @@ export class Outbound implements Flushable {
     return this.queuedBytes * 4 > this.queuedLimit || (this.queuedBytes > 0 && this.isFull);
   }
 
-  /** Calls `respond`, now or in a later turn when the queues are shorter. */
+  /** Calls `respond` now if there is no backlog of output. Otherwise calls it once the send queues have shrunk. */
   whenRoom(respond: () => void): void {
     if (this.isBackedUp || this.delayed.length > 0) this.delayed.push(respond);
     else respond();
@@ -136,8 +136,8 @@ export class Outbound implements Flushable {
   }
 
   /**
-   * Sends a whole unary response: `head` and `tail` are complete HEADERS frames without a stream id, with a
-   * gRPC message between them. Returns false, and sends nothing, if a window does not allow it.
+   * Sends a whole unary response: headers, one gRPC message and trailers. `head` and `tail` are pre-encoded HEADERS
+   * frames, whose stream id is filled in here. Returns false and sends nothing if flow control does not allow it.
    */
   unary(
     stream: SendingStream,
@@ -163,7 +163,7 @@ export class Outbound implements Flushable {
     return true;
   }
 
-  /** Sends a complete HEADERS frame after filling in the stream id, such as the pre-encoded response headers. */
+  /** Sends a pre-encoded HEADERS frame, such as the standard response headers, after filling in the stream id. */
   headersFrame(stream: SendingStream, frame: Uint8Array): void {
     this.sentContent = true;
     if (this.emptyTable === "due") {
@@ -220,7 +220,10 @@ export class Outbound implements Flushable {
     if (bytes.length > 0) this.enqueue(stream, bytes);
   }
 
-  /** Ends a stream after its queue, with a complete HEADERS or empty DATA frame without a stream id. */
+  /**
+   * Ends a stream once its queued data has been sent. `trailers` is a pre-encoded HEADERS frame or an empty DATA frame,
+   * whose stream id is filled in here.
+   */
   end(stream: SendingStream, trailers: Uint8Array): void {
     if (stream.queuedBytes > 0) {
       stream.trailers = trailers;
@@ -284,7 +287,7 @@ export class Outbound implements Flushable {
     this.pump();
   }
 
-  /** Writes the frames of this turn, after the socket has completed earlier writes. */
+  /** Writes the buffered frames to the socket. If an earlier write is still in progress, they wait for it. */
   flush(): void {
     this.scheduled = false;
     const buffer = this.buffer;
@@ -302,7 +305,7 @@ export class Outbound implements Flushable {
     this.socket.write(buffer.subarray(0, length), this.written);
   }
 
-  /** Ends the socket after all output was written, at the end of the turn. */
+  /** Closes the socket's sending side once all buffered output has been written. */
   finish(): void {
     this.finished = true;
     if (this.buffer === undefined && this.writing === undefined) this.socket.end();
@@ -313,7 +316,7 @@ export class Outbound implements Flushable {
     if (buffer === undefined) return;
     this.writing = undefined;
     this.writingBytes = 0;
-    // After an error the operating system may still use the buffer.
+    // Do not return the buffer to the pool after an error, because the operating system may still be using it.
     if (error) return;
     this.turn.give(buffer);
     this.pump();

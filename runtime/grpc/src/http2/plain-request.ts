@@ -27,7 +27,10 @@ export interface HttpRequest extends Readable {
  */
 export interface HttpResponse extends Writable {
   readonly headersSent: boolean;
-  /** The connection's socket. It is null while the client has not read the connection's earlier responses. */
+  /**
+   * The connection's socket, or null while earlier responses on the connection are still waiting for the client to read
+   * them.
+   */
   readonly socket: Socket | null;
   /** Sends the status and the headers, whose names must be in lower case. Call it once, before the body. */
   writeHead(status: number, headers: OutgoingHttpHeaders): this;
@@ -74,7 +77,7 @@ export class PlainRequest extends Http2Stream {
 class PlainResponse extends Writable implements HttpResponse {
   headersSent = false;
   private readonly stream: PlainRequest;
-  /** Completes the write that waits for the client's window. */
+  /** The callback of a write that is blocked by the client's flow-control window. */
   private onSent: (() => void) | undefined;
 
   constructor(stream: PlainRequest) {

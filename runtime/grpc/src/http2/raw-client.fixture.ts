@@ -109,7 +109,10 @@ export class RawClient {
     this.frame(frameType.data, flag.endStream, id, prefixed(message));
   }
 
-  /** The next frame of this type, on this stream if one is given; others in between are dropped. */
+  /**
+   * Waits for the next frame of this type, on stream `id` if that is given. Any frames that arrive before it are
+   * dropped.
+   */
   async expect(type: number, id?: number): Promise<Frame> {
     for (;;) {
       const frame = this.frames.shift();
@@ -188,7 +191,10 @@ export class RawClient {
   }
 }
 
-/** Decodes the output of the encoder: single-byte indexes, and literals with short plain strings. */
+/**
+ * Decodes a header block from our own HPACK encoder, which emits only single-byte indexes and short, uncompressed
+ * literals.
+ */
 function decodeLiterals(block: Buffer, into: Map<string, string>): void {
   let at = block[0] === 0x20 ? 1 : 0;
   const integer = (mask: number): number => {

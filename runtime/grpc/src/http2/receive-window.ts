@@ -6,7 +6,7 @@ import { ConnectionError, Http2Code } from "./protocol.ts";
 export class ReceiveWindow {
   private readonly size: number;
   private left: number;
-  /** Received bytes for which the window was not increased yet. */
+  /** Bytes received since the last WINDOW_UPDATE was sent. */
   private unacknowledged = 0;
 
   constructor(size: number) {
@@ -14,7 +14,10 @@ export class ReceiveWindow {
     this.left = size;
   }
 
-  /** Subtracts bytes from the window; returns the increase to send now, or 0. */
+  /**
+   * Subtracts received bytes from the flow-control window. Returns the increment to send in a WINDOW_UPDATE now, or 0
+   * if none is due.
+   */
   take(bytes: number): number {
     this.left -= bytes;
     if (this.left < 0) {

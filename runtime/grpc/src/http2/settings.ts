@@ -20,7 +20,10 @@ export function encodeSettings(limits: Http2Limits): Buffer {
   return payload;
 }
 
-/** Applies the peer's settings to the sender; returns by how much the windows of open streams change. */
+/**
+ * Applies the peer's SETTINGS to the sending side. Returns the amount by which every open stream's flow-control window
+ * must be adjusted.
+ */
 export function applySettings(
   outbound: Outbound,
   chunk: Buffer,
@@ -48,7 +51,7 @@ export function applySettings(
         if (value < defaultFrameBytes || value > 0xffffff) {
           throw new ConnectionError(Http2Code.protocolError, "MAX_FRAME_SIZE is out of range");
         }
-        // Larger frames have no advantage, and smaller ones let streams take turns.
+        // Cap the frame size at 64 KiB. Larger frames gain nothing, and would keep other streams waiting longer.
         outbound.maxFrame = Math.min(value, 65_536);
         break;
       default:

@@ -17,7 +17,7 @@ export interface StreamOwner {
   readonly socket: Socket;
   /** The remote address, `host:port`. */
   readonly peer: string;
-  /** Number of bytes in incomplete messages of this connection. */
+  /** Bytes held for this connection's partly received gRPC messages. */
   partialBytes: number;
   /** Removes a stream that has closed from the connection's open streams. */
   onStreamClosed(stream: Http2Stream): void;
@@ -36,7 +36,7 @@ export abstract class Http2Stream implements SendingStream {
   receiveWindow: number;
   /** Bytes received since the window was last increased. */
   unacknowledged = 0;
-  /** While set, the stream's window is not increased. */
+  /** While true, no WINDOW_UPDATE is sent for this stream, so the client has to pause. */
   held = false;
   /** Remaining body bytes if content-length was declared, otherwise -1. */
   expectedBytes: number;
@@ -100,7 +100,7 @@ export abstract class Http2Stream implements SendingStream {
     this.owner.onStreamClosed(this);
   }
 
-  /** Stops increasing the client's window: it may send the rest of the window, then has to wait. */
+  /** Stops sending WINDOW_UPDATE for this stream. The client can use up its remaining window, and then has to wait. */
   hold(): void {
     this.held = true;
   }

@@ -78,7 +78,7 @@ function listItems(
     const source = field.codec;
     let codec = -1;
     if (source !== undefined) {
-      // The cast is safe because all codecs of this package are compiled.
+      // The cast is safe because every codec of this package also has the `Compiled` functions.
       const thunk = typeof source === "function" ? source : () => source;
       codec = environment.codecs.push(thunk as () => Compiled) - 1;
     }

@@ -31,7 +31,7 @@ export interface Field<T> {
   readonly members: Readonly<Record<string, Field<unknown>>> | undefined;
 }
 
-/** The codec of a nested message, or a function that returns it, for messages that contain themselves. */
+/** The codec of a nested message. For a recursive message, this is a function that returns the codec. */
 // `object` is precise enough, because the message's type is only needed where the field is created.
 type CodecSource = object;
 
@@ -85,7 +85,10 @@ export function id64(number: number): Field<string> {
   return scalar(number, "id64", "");
 }
 
-/** An enum as its number. T may be a union of the known numbers; unknown ones are accepted, as in proto3. */
+/**
+ * An enum field, represented by its number. `T` may be a union of the known numbers. As in proto3, unknown numbers are
+ * accepted too.
+ */
 export function enumeration<T extends number = number>(number: number): Field<T> {
   return scalar(number, "int32", 0 as T);
 }
@@ -144,8 +147,8 @@ export interface MessageCodec<T> {
   /** Decodes `bytes[start, end)`; bytes fields are views of it. Throws {@link ProtobufError}. */
   readonly decode: (bytes: Uint8Array, start?: number, end?: number) => T;
   /**
-   * Writes `message` in front of the writer's content. Reset the writer first, and afterwards read its `buffer` from
-   * `start` to `end`.
+   * Encodes `message` into the writer, which fills its buffer backwards. Reset the writer first. The result is in
+   * `writer.buffer`, from `writer.start` to `writer.end`.
    */
   readonly encode: (message: T, writer: Writer) => void;
   /** Encodes into a new buffer. */

@@ -97,8 +97,8 @@ function beginMember(message: Open, name: string, isList: boolean): string {
 }
 
 /**
- * Returns the end of the run of fields with this tag that begins at `start`. Only fields that are complete before
- * `limit` count.
+ * Skips the consecutive fields with this tag, beginning at `start`, and returns the position after them. A field that
+ * extends beyond `limit` is not skipped.
  */
 function endOfRun(bytes: Uint8Array, start: number, limit: number, tag: number): number {
   let at = start;

@@ -32,7 +32,7 @@ const shared = new Writer();
  */
 export function message<F extends Fields>(name: string, fields: F): MessageCodec<MessageOf<F>> {
   checkFields(name, fields);
-  // A process uses few of the messages that it knows, so the code is compiled at the first use.
+  // Compile the codec on first use, because a program uses only a few of the message types that it declares.
   let compiled: Compiled | undefined;
   const ready = (): Compiled => {
     if (compiled === undefined) {

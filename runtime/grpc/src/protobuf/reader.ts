@@ -108,7 +108,10 @@ export class Reader {
     return buffer.toString("latin1", start, end);
   }
 
-  /** Enters a nested message or a packed field; returns the limit for {@link Reader.leave}. */
+  /**
+   * Enters a nested message or a packed field. Returns the enclosing message's limit, which must be passed to {@link
+   * Reader.leave}.
+   */
   enter(): number {
     const start = this.prefix();
     const outer = this.limit;
@@ -152,7 +155,7 @@ export class Reader {
     throw new ProtobufError("truncated", "a group does not end");
   }
 
-  /** Reads a length and skips that many bytes; returns their position. */
+  /** Reads a length prefix and skips that many bytes. Returns the position at which the skipped bytes begin. */
   private prefix(): number {
     const length = this.low();
     const start = this.at;

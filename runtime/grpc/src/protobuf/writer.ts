@@ -86,7 +86,7 @@ export class Writer {
     buffer[at] = rest;
   }
 
-  /** Writes an int64 or int32 or enum: any safe integer, negative ones in ten bytes. */
+  /** Writes an int64, int32 or enum value, which may be any safe integer. A negative value takes ten bytes. */
   int64(value: number): void {
     if (value >>> 0 === value) {
       this.uint32(value);

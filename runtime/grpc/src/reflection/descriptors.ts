@@ -38,8 +38,8 @@ export interface Descriptors {
 const oneofType = message("google.protobuf.OneofDescriptorProto", { name: string(1) });
 const enumValue = message("google.protobuf.EnumValueDescriptorProto", {
   name: string(1),
-  // This is a proto2 field, which distinguishes 0 from an absent value. The oneof makes us encode 0 too, because Go
-  // tools reject an enum value without a number.
+  // Wrap the field in a oneof so that 0 is encoded too. In proto2, 0 differs from an absent value, and Go tools reject
+  // an enum value without a number.
   number: oneof({ given: int32(2) }),
 });
 const enumType = message("google.protobuf.EnumDescriptorProto", {
@@ -52,7 +52,7 @@ const fieldType = message("google.protobuf.FieldDescriptorProto", {
   label: enumeration(4),
   type: enumeration(5),
   typeName: string(6),
-  // This is a proto2 field, which distinguishes 0 from an absent value. The oneof makes us encode index 0 too.
+  // Wrap the field in a oneof so that index 0 is encoded too. In proto2, 0 differs from an absent value.
   oneof: oneof({ index: int32(9) }),
 });
 const messageType = message("google.protobuf.DescriptorProto", {
@@ -232,7 +232,10 @@ function typeNameOf(within: string, name: string, field: Field<unknown>, names: 
   return names.enumOf(within, name) === undefined ? "" : `.${within}.${enumNameOf(name)}`;
 }
 
-/** Names an enum after its field. The name only has to be unique in the message, because the enum is declared there. */
+/**
+ * Derives an enum's name from the name of the field that uses it. The enum is declared inside the message, so the name
+ * only has to be unique there.
+ */
 function enumNameOf(field: string): string {
   return field.slice(0, 1).toUpperCase() + field.slice(1);
 }

@@ -21,12 +21,12 @@ import { okTrailers, responseHead, Status, type StatusCode, statusFrame } from "
 const MESSAGE_MS = 60_000;
 const MANY_MESSAGES = "grpc: the request has more than one message";
 const BACKED_UP = "grpc: the client does not read its responses";
-/** How many bytes of a stream's responses may be queued for a client that keeps sending requests. */
+/** Maximum bytes of responses that may pile up on a stream whose client keeps sending requests without reading. */
 const UNREAD_BYTES = 1 << 20;
 
 /**
- * Ends a streaming call if its client has left too many responses unread, and returns whether it did. Streams that
- * answer each request call this first, so that their queue stays bounded.
+ * Ends a streaming call if the client has fallen too far behind in reading responses. Returns true if the call was
+ * ended. Handlers call this before answering each request, which bounds the send queue.
  */
 export function endUnread(call: Pick<ServerCall, "writableBytes" | "finish">): boolean {
   if (call.writableBytes() <= UNREAD_BYTES) return false;
@@ -61,7 +61,10 @@ export interface ServerCall {
   sendHeaders(): void;
   /** Sends a message, `bytes[start, end)`, which is copied before this returns. Ignored after the call has ended. */
   send(bytes: Uint8Array, start?: number, end?: number): void;
-  /** Begins a message of `length` bytes, which follow by {@link sendPart} before any other message. */
+  /**
+   * Begins a message of `length` bytes. Send its bytes with {@link sendPart}, and send no other message until it is
+   * complete.
+   */
   beginMessage(length: number): void;
   /**
    * Sends the next part of the message that {@link beginMessage} began. The bytes are copied. A part must end between
@@ -89,9 +92,11 @@ export interface CallHandler {
 }
 
 /**
- * Handles a unary call: called once, when the whole request has arrived. Answers with {@link ServerCall.respond} or
- * {@link ServerCall.finish}, immediately or later. The message is never overwritten, but it may be a view of a chunk
- * of up to 64 KiB, which it keeps in memory: copy what is stored for long.
+ * Handles a unary call, once the whole request has arrived. The handler answers with {@link ServerCall.respond} or
+ * {@link ServerCall.finish}, immediately or later.
+ *
+ * `message` is never overwritten, but it may be a view that keeps a 64 KiB buffer alive. Copy any bytes that you store
+ * for long.
  */
 export type UnaryHandler = (call: ServerCall, message: Buffer) => void;
 
@@ -237,7 +242,7 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
     this.owner.outbound.end(this, trailers);
   }
 
-  /** Begins a streaming call, and starts the timer of any call with a deadline. */
+  /** Starts the deadline timer if the call has a timeout. For a streaming call, it also invokes the handler. */
   begin(timeoutMs: number): void {
     if (timeoutMs < Number.POSITIVE_INFINITY) this.host.deadlines.add(this, timeoutMs);
     if (this.route.stream === undefined) return;
@@ -315,7 +320,7 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
   onDeadline(): void {
     if (this.ended) return;
     this.cancelled = true;
-    // A client that does not read would not receive the status, so its stream is reset.
+    // If output is still queued, the client is not reading and would never see the status. Reset the stream instead.
     if (this.queuedBytes > 0) {
       this.settle(Status.deadlineExceeded);
       this.reset(Http2Code.cancel);
@@ -345,8 +350,8 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
   }
 
   /**
-   * Whether a complete message can be delivered at once. A unary call is only handled after END_STREAM, and until then
-   * its message counts against the limits for incomplete messages.
+   * Whether a fully received message can go to the handler at once. A unary call must wait for END_STREAM, and until
+   * then its message counts against the memory limits for incomplete messages.
    */
   private get isHandledNow(): boolean {
     return this.route.unary === undefined || this.remoteClosed;

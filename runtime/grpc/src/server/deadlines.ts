@@ -6,7 +6,7 @@
  * late.
  */
 
-/** An object with a deadline; only the wheel changes these fields. */
+/** An object with a deadline. Only the timing wheel, {@link Deadlines}, may change these fields. */
 export interface Timed {
   /** When the deadline expires, on the clock of `performance.now()`. */
   deadlineAt: number;
@@ -73,7 +73,8 @@ export class Deadlines {
   private advance(): void {
     const now = performance.now();
     const due = Math.floor(now / tickMs);
-    // After a long pause of the process, go around the wheel only once, because one round already visits every slot.
+    // After a long pause of the process, cap the catch-up at one revolution of the timing wheel, which already visits
+    // every slot.
     for (let tick = Math.max(this.tick + 1, due - slots + 1); tick <= due; tick++) {
       this.expire(tick & (slots - 1), now);
     }

@@ -40,7 +40,7 @@ const WATCH = "/grpc.health.v1.Health/Watch";
 /** The methods of the service, for reflection. */
 export const HEALTH_METHODS: readonly DescribedMethod[] = [CHECK, WATCH].map((path) => {
   const method = { path, request, response, clientStreams: false, serverStreams: path === WATCH };
-  // Reflection only reads the names and fields of the codecs.
+  // The cast is safe because server reflection only reads the codecs' names and fields.
   return method as unknown as DescribedMethod;
 });
 
@@ -56,7 +56,10 @@ export class HealthService {
   private readonly states = new Map<string, HealthStatus>();
   private readonly watchers = new Set<Watcher>();
 
-  /** Registers Check and Watch with a server. The service "" is the server as a whole, and is serving. */
+  /**
+   * Registers the Check and Watch methods with a server. The empty service name stands for the whole server, which
+   * starts out as SERVING.
+   */
   constructor(server: GrpcServer) {
     this.states.set("", Health.serving);
     server.unary(CHECK, (call, bytes) => this.check(call, bytes));

@@ -235,7 +235,7 @@ test("the message of a unary call counts against the server's memory until the c
 test("deadlines fire in time, once, unless removed", async () => {
   const deadlines = new Deadlines();
   const fired: string[] = [];
-  // This interval keeps the process running, which the wheel's own timer does not.
+  // This interval keeps Node from exiting during the test. The timer in `Deadlines` alone would not.
   const awake = setInterval(() => {}, 1000);
   await new Promise<void>((resolve) => {
     const timed = (name: string): Timed => ({

@@ -14,12 +14,12 @@ import { Status, type StatusCode } from "./status.ts";
 export interface CallPlan {
   /** The method called, or undefined if there is none. */
   readonly route: Route | undefined;
-  /** Any code other than OK ends the call immediately, with this code and `message`. */
+  /** If this status is not OK, the call ends at once with this status and `message`. */
   readonly code: StatusCode;
   readonly message: string;
   /** Timeout of the call, or infinity. */
   readonly timeoutMs: number;
-  /** The HTTP status with which a request that is not gRPC is rejected, or 0 for a gRPC request. */
+  /** For a request that is not gRPC, the HTTP status with which to reject it. 0 for a gRPC request. */
   readonly httpStatus: number;
 }
 

@@ -61,8 +61,8 @@ export interface GrpcServerOptions {
   /** Limits of each listening port. Omitted limits keep their defaults. */
   readonly port?: Partial<PortLimits>;
   /**
-   * Decides when the output of an event-loop turn is written. By default, it is written once the turn's input has been
-   * handled.
+   * Schedules the writing of responses. By default, responses are written once the current event-loop iteration has
+   * handled all its input.
    */
   readonly turn?: Pick<Turn, "atEnd">;
   /** Logs connections that were refused or failed. */
@@ -148,7 +148,8 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
    * @throws ListenError if the server cannot listen at the address.
    */
   async listen(address: Address, tls?: PortTls): Promise<Address> {
-    // The order prefers HTTP/1.1 for clients such as curl, which offer both protocols. gRPC clients offer only h2.
+    // List HTTP/1.1 first, so that clients which offer both protocols, such as curl, get HTTP/1.1. gRPC clients offer
+    // only h2.
     const alpnProtocols = ["http/1.1", "h2"];
     const port = new Port({
       onConnection: (incoming) => this.accept(incoming),
@@ -163,8 +164,8 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   }
 
   /**
-   * Stops listening and sends a GOAWAY to all clients; resolves when all connections are closed. Running calls may end
-   * within `graceMs`, then connections are cut.
+   * Stops listening and sends a GOAWAY to all clients. Running calls get `graceMs` to finish, and then the connections
+   * are cut. Resolves when all connections are closed.
    */
   close(graceMs: number): Promise<void> {
     this.closing ??= this.shutDown(graceMs);

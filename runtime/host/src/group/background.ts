@@ -8,11 +8,11 @@ import type { Group } from "./group.ts";
 export const BACKGROUND_SLICE_MS = 0.5;
 /** A group counts as busy for this long after it last handled a request, a message or a timer. */
 const BUSY_MS = 5;
-/** A pause lasts this many times as long as the slice of work before it. */
+/** After a burst of background work, pause for this many times the duration of the burst. */
 const PAUSE_FACTOR = 4;
 /**
- * Caps the pause, because a slice of work can seem very long if the garbage collector or the operating system
- * interrupted it.
+ * The longest pause after a burst of background work. The cap is needed because a burst seems very long if the garbage
+ * collector or the operating system interrupted it.
  */
 const MAX_PAUSE_MS = 20;
 
@@ -28,10 +28,11 @@ export function pauseAfter(groups: Groups, sliceMs: number): number {
 }
 
 /**
- * Yields after a slice of background work that took `sliceMs`. If a group is busy, this pauses for a while; otherwise
- * it only waits for the next turn of the event loop.
+ * Lets requests run after `sliceMs` of background work. If any group is busy, this pauses for a while. Otherwise it
+ * only waits for the next event-loop iteration.
  *
- * The pause is needed because a request takes several turns, and would otherwise wait for a slice of work in each.
+ * Yielding once is not enough under load: a request needs several iterations, and background work would delay it in
+ * each.
  */
 export function yieldToRequests(groups: Groups, sliceMs: number): Promise<void> {
   const pauseMs = pauseAfter(groups, sliceMs);

@@ -9,7 +9,8 @@ import type { Surroundings } from "./hosted-group.ts";
 
 const DIRECTORY = "dropped";
 /**
- * Only this many files are kept, because nearly every leader that is killed under load leaves dropped entries behind.
+ * Maximum number of files with dropped log entries. A limit is needed because nearly every leader that is killed under
+ * load produces such a file.
  */
 const MAX_FILES = 100;
 

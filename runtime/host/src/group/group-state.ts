@@ -46,12 +46,12 @@ export function groupState<L extends LogVocabulary, R>(
 }
 
 /**
- * Returns the handler for lost values in a snapshot. It waits while a value is being repaired, and returns the value's
- * label if it stays lost.
+ * Returns the callback that a snapshot uses when it meets a damaged value. The callback makes the snapshot wait while
+ * the value is being repaired. If repair is impossible, it returns a description of the value.
  */
 function labelsOf({ values }: StateMachine<unknown>): OnLost {
-  // Note which values are obsolete right now. One that becomes obsolete later may still be visible in the snapshot that
-  // is being opened.
+  // Record now which damaged values are no longer needed. A value that becomes obsolete later may still be part of this
+  // snapshot.
   const known = [...(values?.lost.all ?? [])];
   const obsolete = new Set(
     known.flatMap(([ref, { status }]) => (status === "obsolete" ? ref : [])),

@@ -73,8 +73,8 @@ export const NOT_CAUGHT_UP =
 export interface GroupStatus {
   readonly name: string;
   /**
-   * The consensus protocol that the group uses now. `generation` starts at 1 and increases with each switch to another
-   * one.
+   * The consensus protocol that the group uses now. `generation` starts at 1 and increases each time the group switches
+   * protocols.
    */
   readonly engine: string;
   readonly generation: number;
@@ -163,8 +163,8 @@ export class Group<Result> {
   }
 
   /**
-   * The group's membership with disk ids, as the consensus protocol sees it; {@link log} shows member names instead.
-   * Only the node should use this.
+   * The group's membership as the consensus protocol sees it, with each member identified by the id of its disk. For
+   * internal use by the node. Services should use {@link log}, which shows member names.
    */
   get disks(): Configuration {
     return this.replica.log.configuration;
@@ -185,8 +185,8 @@ export class Group<Result> {
    */
   get nowMs(): number {
     const logMs = this.replica.execution.timeMs;
-    // If this node has just started or is cut off, its clock is unchecked and may be wrong. Its command could still
-    // reach the log later, so use the log's time instead.
+    // A follower that has not compared its clock with any peer's, because it has just started or is cut off, may have
+    // the wrong time. Its command could still reach the log later, so use the log's latest timestamp instead.
     return this.clock.source.isUnchecked === true && !this.isLeader ? logMs : this.clock.now(logMs);
   }
 
@@ -211,16 +211,16 @@ export class Group<Result> {
   }
 
   /**
-   * The reason why {@link machine} must not be shown right now, or "" if it may. This is for callers that cannot wait
-   * for a `local` read.
+   * The reason why clients must not read {@link machine} right now, or "" if they may. This is for callers that cannot
+   * wait for a `local` read.
    */
   get readFault(): string {
     return this.fault || (this.hasCaughtUp ? "" : NOT_CAUGHT_UP);
   }
 
   /**
-   * The agreed limit on the state's size: the highest that a majority of the voters allows. Undefined until the log has
-   * recorded one.
+   * The limit on the state's size. Each voter proposes a limit, and the highest value that a majority allows is used.
+   * Undefined until the log has recorded a limit.
    */
   get quotaBytes(): number | undefined {
     return this.replica.execution.settings.quotaBytes || undefined;
@@ -244,7 +244,10 @@ export class Group<Result> {
     return this.clock.source.now() - this.driver.now;
   }
 
-  /** Whether the log was sealed without a successor, so that no more commands will be executed. */
+  /**
+   * Whether the log has been closed for good, so that no more commands will be executed. This happens if the log is
+   * sealed without naming a protocol to continue it.
+   */
   get hasEnded(): boolean {
     return this.replica.seal !== undefined;
   }
@@ -305,8 +308,8 @@ export class Group<Result> {
   }
 
   /**
-   * Opens a session. If its client repeats a command after an unknown outcome, here or on another
-   * node, the command is executed only once.
+   * Opens a client session, which deduplicates commands. The client can retry a command after an unknown outcome, on
+   * any node, and the command is still executed only once.
    */
   async openSession(timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<ClientSession<Result>> {
     const response = await this.ask({ type: "open", timeMs: this.nowMs }, timeoutMs);
@@ -366,8 +369,8 @@ export class Group<Result> {
     const { number: from } = this.generation;
     const deadlineMs = performance.now() + timeoutMs;
     const response = await this.ask({ type: "seal", data: writeMove({ from, to }) }, timeoutMs);
-    // An unknown outcome may still be a success: a follower reports that it lost its leader if the leader has already
-    // switched.
+    // An unknown outcome may be a success. If the leader has already switched protocols, a follower of the old protocol
+    // only reports that it lost its leader.
     const unknown = response.type === "rejected" && !response.definite;
     if (response.type !== "sealed" && !unknown) throw failure(response);
     const arrived = await this.leaves(from, deadlineMs - performance.now());
@@ -375,7 +378,10 @@ export class Group<Result> {
     throw unknown ? failure(response) : new HostError({ code: "timeout", afterMs: timeoutMs });
   }
 
-  /** Resolves to true when this node reaches a later generation than `generation`, or to false after `withinMs`. */
+  /**
+   * Waits until this node has switched to a newer consensus protocol than number `generation`. Resolves to false if
+   * that takes longer than `withinMs`.
+   */
   private leaves(generation: number, withinMs: number): Promise<boolean> {
     const left = (): boolean => this.generation.number > generation;
     if (left()) return Promise.resolve(true);
@@ -386,7 +392,8 @@ export class Group<Result> {
         resolve(left());
       };
       const timer = setTimeout(end, withinMs);
-      // Each generation emits an output when it starts, so checking on every output is enough.
+      // The group notifies its listeners whenever a new consensus protocol takes over, so checking in a listener is
+      // enough.
       const stop = this.listen(() => {
         if (left()) end();
       });
@@ -408,14 +415,17 @@ export class Group<Result> {
     this.driver.request({ type: "health", slow }, () => {});
   }
 
-  /** Reports to the log that the link to `peer` is slow but delivers data, so that a leader keeps waiting for it. */
+  /**
+   * Tells the consensus protocol that data from `peer` is still arriving over a slow link, so that a leader keeps
+   * waiting for that peer.
+   */
   reportArriving(peer: NodeId): void {
     this.driver.request({ type: "arriving", at: diskIdIn(this.disks, peer) }, () => {});
   }
 
   /**
    * Writes a checkpoint now, instead of waiting until the log has grown enough. If a snapshot is being received, the
-   * checkpoint is written after that has been installed.
+   * checkpoint waits until the snapshot is installed.
    * @throws HostError `checkpointRefused` if too many requests are already waiting, or `timeout`.
    */
   async checkpoint(timeoutMs: number = DEFAULT_TIMEOUT_MS): Promise<Index> {

@@ -89,8 +89,8 @@ test("a restart restores the groups that are added again, and drops closed ones"
 
   const [one] = await restart(1, 3);
   assert.equal(await one!.execute(command("more")), 1);
-  // The group's data still exists but was not recovered, so the group must not start: it would have forgotten its
-  // votes.
+  // Group 2 still has data on disk, which was not recovered at this start. Starting the group now would make it forget
+  // its votes.
   assert.throws(() => host(node, 2), /add groups of an earlier run before the start/);
   await node.closeGroup(2);
   await node.closeGroup(3);
@@ -174,7 +174,7 @@ test("records that several groups persist in one turn share one write", async (t
   await executeInAll();
   const before = await batches();
   for (let round = 0; round < 50; round++) await executeInAll();
-  // The count is not exact, because the log also writes when it is idle. A separate write for the first group would
-  // bring it to 100.
+  // The bound is loose because the log also writes when it is idle. If the first group did not share its disk writes
+  // with the others, the count would reach 100.
   assert.ok((await batches()) - before < 100);
 });

@@ -45,9 +45,8 @@ export interface GroupOptions<Result> {
   /** The group's initial voters. All of them must use the same list. Default: the cluster's founders. */
   readonly founders?: readonly NodeId[] | undefined;
   /**
-   * The protocol that orders commands when the group is founded, the same on each founder. Default
-   * `raft`. It has no effect on a group with data, which may have moved to another engine ({@link
-   * Group.move}).
+   * The consensus protocol with which a new group starts. It must be the same on all initial members. Default `raft`. A
+   * group with existing data ignores this option, because it may have switched protocols ({@link Group.move}).
    */
   readonly engine?: EngineName | undefined;
   /** The size limit that this member proposes for the state: see {@link Group.quotaBytes}. */
@@ -113,7 +112,8 @@ export function hostGroup<Result>(
 ): { readonly group: Group<Result>; readonly hosted: HostedProcess<GroupVocabulary<Result>> } {
   const { id, name, machine, engine = "raft", founders = node.founders } = options;
   const initial = { voters: founders.includes(node.self) ? founders : [] };
-  // The first candidate rotates with the id, which spreads the leaders of new groups over the founders.
+  // Choose the first election candidate by group id, so that the leaders of new groups are spread over the initial
+  // members.
   const firstCandidate = founders[(id - 1) % founders.length];
   const log = virtualLog(engine, initial, options.log ?? {}, firstCandidate);
   const config = { ...REPLICA_DEFAULTS, ...options.replica };

@@ -7,7 +7,7 @@ const GIVEN_UP_MS = 10_000;
 
 export class LatencySamples {
   private samples: number[] = [];
-  /** No other command is timed before this time on the group's clock. */
+  /** While one command is being timed, no other command is timed until this deadline. */
   private busyUntilMs = 0;
 
   /**

@@ -6,20 +6,26 @@
  * from the log's time with the monotonic clock. It runs slightly slow, so that the gap shrinks.
  */
 
-/** The clock's speed while the log is ahead. At this rate, a gap of one second closes in 100 seconds. */
+/**
+ * While the log's timestamps are ahead of real time, this clock runs at this fraction of normal speed. A gap of one
+ * second then closes in 100 seconds.
+ */
 const RATE = 0.99;
 
 /** A node's monotonic clock and its time of day, in milliseconds. */
 export interface TimeSource {
   now(): number;
   wallMs(): number;
-  /** Whether the time of day could not be compared with that of another node. */
+  /** True if no other node's clock is known, so that the time of day has not been cross-checked. */
   readonly isUnchecked?: boolean;
 }
 
 export class LogClock {
   readonly source: TimeSource;
-  /** The time of the log from which this clock continues; undefined while it follows the clock of this node. */
+  /**
+   * While the log's timestamps are ahead of real time, the log timestamp from which this clock counts on. Otherwise
+   * undefined.
+   */
   private baseMs: number | undefined;
   /** When `baseMs` was set, by the monotonic clock. */
   private sinceMs = 0;

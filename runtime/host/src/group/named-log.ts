@@ -57,7 +57,7 @@ export class NamedLog {
     const { peers, configuration } = this.log;
     return peers.flatMap((peer) => {
       const name = nameOf(peer.node);
-      // Skip a disk that has just been replaced, which the leader keeps tracking for a short time.
+      // Skip the entry for a member's old disk. The leader keeps tracking a replaced disk for a short time.
       return diskIdIn(configuration, name) === peer.node ? [{ ...peer, node: name }] : [];
     });
   }

@@ -32,7 +32,10 @@ export const METHODS = [
   "refresh",
   "verifyValues",
 ] as const;
-/** The outputs that a worker thread forwards to listeners in the main thread, each with the group's updated state. */
+/**
+ * The types of group events that a worker thread forwards to the main thread. Each is sent together with the group's
+ * updated state.
+ */
 const OUTPUTS = ["role", "configuration", "fault", "caughtUp"] as const;
 
 export type GroupMethod = (typeof METHODS)[number] | "reportHealth" | "reportArriving";

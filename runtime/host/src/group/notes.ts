@@ -2,14 +2,15 @@
 
 import type { LeaderNote, ReplicaNote, VirtualLogNote } from "@quorate/consensus";
 
-/** Whether a note reports an outage that an operator has to look into. */
+/** Whether a protocol event reports an outage that an operator has to look into. */
 export function isWarning(note: { readonly type: string; readonly reason?: unknown }): boolean {
   return note.type === "stalled" || note.type === "valueDamaged" || note.reason === "cannotCommit";
 }
 
-/** Returns the log message for a note, or undefined if the note needs no explanation. */
+/** Returns the log message for a protocol event, or undefined if the event needs no explanation. */
 export function sentence(note: { readonly type: string }): string | undefined {
-  // The engines' own notes have other types, and end up in the default case.
+  // The cast is safe because events specific to Raft, Paxos or Zab have other `type` values, and reach the default
+  // case.
   const known = note as VirtualLogNote | ReplicaNote | LeaderNote<string>;
   switch (known.type) {
     case "moved":

@@ -11,19 +11,21 @@ import type { Group } from "./group.ts";
 
 /** Once the log has more files than this, the groups that still need the oldest file are asked for a checkpoint. */
 const MAX_SEGMENTS = 16;
-/** A disabled service's records are copied into a new checkpoint only if they are at most this large. */
+/**
+ * At startup, the log records of a disabled service are rewritten as a checkpoint, unless they are larger than this.
+ */
 const MAX_BYTES = 64 << 20;
 
 export class QuietGroups {
   /**
-   * The groups that have been asked for a checkpoint. Their checkpoints trigger no further requests, or quiet groups
-   * would keep asking each other forever.
+   * The inactive groups that have been asked to write a checkpoint. A checkpoint normally prompts other groups to write
+   * one too, but these must not, or inactive groups would prompt each other forever.
    */
   private readonly asked = new Set<number>();
 
   /**
-   * Called when the group `busy` writes a checkpoint. If the log has too many files, it asks the groups that need the
-   * oldest file for a checkpoint too.
+   * Called when the group with the id `busy` writes a checkpoint. If the write-ahead log has too many files, the groups
+   * that still need the oldest file are asked to write a checkpoint too.
    */
   shortenLog(
     { oldestGroups, segmentCount }: Pick<Wal, "oldestGroups" | "segmentCount">,
@@ -41,7 +43,7 @@ export class QuietGroups {
     group: Pick<Group<unknown>, "checkpoint"> | undefined,
   ): Promise<void> {
     this.asked.add(id);
-    // A failure can be ignored, because the busy group's next checkpoint triggers another attempt.
+    // Ignore a failure. The next checkpoint of an active group triggers another attempt.
     await group?.checkpoint().catch(() => {});
     this.asked.delete(id);
   }

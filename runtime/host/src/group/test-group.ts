@@ -16,7 +16,7 @@ import { NodeMetrics } from "../metrics.ts";
 export class TestGroup<Result> {
   readonly group: Group<Result>;
   private readonly hosted: Hosted;
-  /** Work for the end of the turn. */
+  /** Callbacks that run when the test ends the simulated event-loop iteration. */
   private readonly due: (() => void)[] = [];
   private records = 0;
   private isHeld = false;

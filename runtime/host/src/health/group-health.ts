@@ -11,7 +11,7 @@ type ObservedGroup = Pick<Group<unknown>, "name" | "members" | "hasEnded" | "sta
 export interface NodeView {
   readonly name: NodeId;
   readonly dataDir: string;
-  /** How long the current disk write has been running, if that is too long; otherwise 0. */
+  /** If the current disk write has stalled, how long it has been running. Otherwise 0. */
   readonly stalledMs: number;
 }
 
@@ -28,7 +28,10 @@ export function faultOf(node: NodeView, group: ObservedGroup): string {
   return `${group.name} serves no client: ${NOT_CAUGHT_UP}`;
 }
 
-/** Returns a reason for unavailability that would remain even after waiting for a read, or "". */
+/**
+ * Returns the reason why the group is unavailable, or "". It ignores problems that go away by waiting, such as not
+ * having caught up yet.
+ */
 function lastingFaultOf(node: NodeView, group: ObservedGroup): string {
   const { name, members, hasEnded } = group;
   if (node.stalledMs > 0) {

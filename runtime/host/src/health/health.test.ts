@@ -10,7 +10,10 @@ class Clock {
     return new HealthWatch(250, () => this.now);
   }
 
-  /** Simulates `count` seconds and calls `each` in every one. Returns the verdict each time that it changed. */
+  /**
+   * Simulates `count` seconds, and calls `each` once per second. Returns the sequence of changes: true for "became
+   * slow", false for "recovered".
+   */
   seconds(watch: HealthWatch, count: number, each: () => void): readonly boolean[] {
     const verdicts: boolean[] = [];
     for (let i = 0; i < count; i++) {

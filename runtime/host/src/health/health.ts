@@ -36,7 +36,7 @@ export class HealthWatch {
     this.clock = clock;
   }
 
-  /** Measures the event loop until {@link stop}, and calls `onChange` when the verdict changes. */
+  /** Monitors the event loop until {@link stop}. Calls `onChange` when the node becomes slow or recovers. */
   start(onChange: (slow: boolean) => void): void {
     let before = this.clock();
     let ticks = 0;

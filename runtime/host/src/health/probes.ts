@@ -12,9 +12,7 @@ import type { Receiver, Transport } from "../transport/transport.ts";
 
 interface Probe {
   readonly isEcho: boolean;
-  /**
-   * When the probe was sent, by the monotonic clock of the node that measures. The echo returns this value unchanged.
-   */
+  /** When the probe was sent, on the prober's monotonic clock. The reply carries this value back unchanged. */
   readonly sentMicros: number;
   /** The time of day by the sender's own clock. */
   readonly wallMs: number;
@@ -91,8 +89,8 @@ export class Probes implements Receiver {
   }
 
   /**
-   * Sends a probe or an echo only if the link is up. Otherwise the message would wait for a connection, and that wait
-   * would be measured too.
+   * Sends a probe or its reply, but only if the link is up. Otherwise the time spent waiting for a connection would
+   * count as round-trip time.
    */
   private send(peer: NodeId, isEcho: boolean, sentMicros: number): void {
     if (!this.isUp(peer)) return;

@@ -26,12 +26,17 @@ interface WatchedNode {
 interface Outage {
   /** Number of checks in a row that have found no leader. */
   checks: number;
-  /** The number of the check that logged the last warning, and the missing voters that the warning named. */
+  /**
+   * The last warning about this outage: the value of `checks` at that time, and the voters that it reported missing.
+   */
   warned?: { readonly check: number; readonly missing: string };
 }
 
 const CHECK_MS = 1000;
-/** An ordinary election or the start of a cluster ends within this number of checks, and deserves no warning. */
+/**
+ * No warning is logged until this many checks in a row have found no leader. An ordinary election or cluster start is
+ * over sooner.
+ */
 const QUIET_CHECKS = 3;
 /** The warning is repeated after this many checks, or earlier if the set of missing voters changes. */
 const REPEAT_CHECKS = 60;

@@ -15,17 +15,23 @@ import { HostError } from "../errors.ts";
 import type { NodeGroup } from "../group/node-group.ts";
 import type { ScrubStep, Verified } from "../values/verify.ts";
 
-/** The default pause between two passes. */
+/** Default pause between two background scans of the disk for damage. */
 export const SCRUB_MS: number = 3_600_000;
-/** The first pass begins soon after the start, because a node that restarts often would otherwise never be scrubbed. */
+/**
+ * Delay before the first scan of the disk. It is short, because a node that restarts often would otherwise never be
+ * scanned.
+ */
 const FIRST_PASS_MS = 5000;
 /** The scrub reads at most 8 MB in a second, which costs about 1 % of a processor. */
 const BYTES_PER_MS = 8000;
-/** Finding a value costs about as much as reading this many bytes, so that many small values are not read too fast. */
+/**
+ * For rate limiting, each lookup of a value counts as reading this many bytes. Otherwise scanning many small values
+ * would use too much CPU time.
+ */
 const LOOKUP_BYTES = 2048;
 /**
- * Values are verified in steps of about `STEP_BYTES` and at most `STEP_VALUES` values, so that no request waits long
- * for a step.
+ * Values are verified in batches of about `STEP_BYTES` and at most `STEP_VALUES` values, so that a batch never delays
+ * client requests for long.
  */
 const STEP_BYTES = 256 << 10;
 const STEP_VALUES = 128;
@@ -112,7 +118,7 @@ export class Scrub implements ScrubStatus {
     }
     if (damaged.length === 0) return;
     await wal.beginSegment();
-    // A group that cannot take a checkpoint now is asked again in the next pass.
+    // Ignore failures. A group that cannot write a checkpoint now is asked again during the next scan of the disk.
     for (const group of groups()) group.checkpoint().catch(() => {});
     for (let attempt = 0; attempt < 7 && this.damagedFiles.length > 0; attempt++) {
       await this.pause(REPAIR_MS * 2 ** attempt);

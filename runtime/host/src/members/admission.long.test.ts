@@ -126,7 +126,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       await cluster.stop(name);
       fs.renameSync(cluster.dataDir(name), cluster.dataDir(`${name}-${lines}`));
       const { group, journal, fatal } = await cluster.start(name);
-      // The command is submitted before the node knows whether it founds a cluster or rejoins one.
+      // Submit the command early, while the node with the empty disk does not yet know whether its cluster is new.
       assert.equal(await group.execute(new Uint8Array(9000), { timeoutMs: 40_000 }), lines++);
       await cluster.votes(name);
       assert.equal(journal.length, lines);
@@ -252,7 +252,8 @@ test("an empty member that hears nobody starts no group, and rejoins when the ot
     cluster.events.filter((event) => event.includes("journal")),
     [],
   );
-  // A node that has heard from nobody must not conclude that it is a founder, even after a restart.
+  // A node with an empty disk that has heard from no peer must not assume that the cluster is new, even after a
+  // restart.
   await cluster.stop("n2");
   const { group: again, journal } = await cluster.start("n2");
   await Promise.all([cluster.start("n1"), cluster.start("n3")]);

@@ -24,7 +24,10 @@ import { diskIdOf, isReplaced, replacementIn } from "./disk-ids.ts";
 import { foundedGroups, markFounded, markReplacement, rejectDirectory } from "./disk-standing.ts";
 import { isConfirmed } from "./first-start.ts";
 
-/** Confirms that the sender has never seen a different disk under the receiver's id. */
+/**
+ * Tells a node with an empty disk that the sender has never seen that member with another disk, so the node cannot have
+ * lost any votes.
+ */
 interface Confirmation {
   readonly type: "confirm";
   /** The voters according to the sender's logs. Empty if its logs are empty. */
@@ -52,14 +55,14 @@ const RETRY_MS = 200;
 /** After this many retry intervals, the node logs what it is waiting for. */
 const QUIET_TICKS = 15;
 /**
- * Even with a majority of confirmations, the node waits this many retry intervals for members whose handshake has not
- * finished.
+ * A node with an empty disk needs a majority to confirm that the disk is its first. It then still waits this many retry
+ * intervals for members whose handshake has not finished.
  */
 const GRACE_TICKS = 5;
 
 /**
- * How long a rejected node keeps its port open, so that the other members can see the problem in a handshake and record
- * it too.
+ * After its disk is rejected, a node keeps its peer port open for this long. The other members can then see the bad
+ * disk in a handshake and record it too.
  */
 const REJECTED_MS = 200;
 
@@ -85,11 +88,15 @@ export interface AdmissionOptions {
 export class Admission implements Receiver {
   private readonly options: AdmissionOptions;
   private readonly self: NodeId;
-  /** The id of this node's disk, or undefined while it waits for confirmations. */
+  /**
+   * The id under which consensus groups know this node's disk. Undefined while the disk is empty and the other members
+   * have not yet accepted it.
+   */
   private diskId: NodeId | undefined;
   private readonly confirmations = new Map<NodeId, Confirmation>();
   /**
-   * If this disk is a replacement, the id that it uses in each group. A group is missing until that has been decided.
+   * If this disk replaces a lost one, the member id that it uses in each group, by group id. A group has no entry until
+   * its id is decided.
    */
   private readonly ids = new Map<number, NodeId>();
   /** The members that this node has finished dialling at least once, whether or not it connected. */
@@ -134,8 +141,8 @@ export class Admission implements Receiver {
   }
 
   /**
-   * Acts on a member's rejection of this node's disk, in the cases where a single rejection is enough. Returns whether
-   * it acted.
+   * Handles a member's rejection of this node's disk, if that one rejection is enough to decide what to do. Returns
+   * false if it is not.
    */
   onRefused(peer: NodeId, { reason, text: why }: Omit<Refused, "type">): boolean {
     if (reason !== "replacedDirectory" && reason !== "outdatedDirectory") return false;
@@ -145,8 +152,8 @@ export class Admission implements Receiver {
       else onFatal(new HostError({ code: "refused", peer, reason: why, isDataLost: true }));
       return true;
     }
-    // A member that knows a different directory may have met a stray one first. So it takes a majority of such
-    // rejections to stop a disk that has data.
+    // The rejecting member remembers a different data directory for this node, but that directory may have been a stray
+    // one. So a node with data stops only if a majority rejects it for this reason.
     if (reason === "replacedDirectory") return false;
     this.reject(`according to ${peer}, ${why}`);
     return true;
@@ -172,7 +179,8 @@ export class Admission implements Receiver {
   }
 
   /**
-   * Marks the empty disk as the replacement for the one that `peer` knows. The leaders then swap it into their groups.
+   * Called when this node's disk is empty but `peer` remembers an earlier disk. Marks the empty disk as a replacement,
+   * which each group's leader then swaps in.
    */
   private rejoin(peer: NodeId): void {
     if (this.timer === undefined) return;
@@ -193,10 +201,12 @@ export class Admission implements Receiver {
   private confirm(peer: NodeId): void {
     const { self } = this;
     const { transport, groups } = this.options;
-    // A link is up only after the peer's disk has passed the check and is recorded.
+    // Confirm a peer's disk only while the link is up, which means that the handshake has checked and recorded that
+    // disk.
     if (transport.links.get(peer)?.isUp !== true) return;
     const written = groups().filter(hasEntries);
-    // An empty replacement disk confirms nothing: it knows that the cluster is not new, but not which disks it had met.
+    // If our own disk is a still empty replacement, we cannot vouch for the peer's disk. We have lost the record of
+    // which disks we had seen before.
     if (written.length === 0 && (this.diskId ?? self) !== self) return;
     const voters = [...new Set(written.flatMap(({ log }) => log.configuration.voters))];
     const empty = groups().flatMap((group) => (written.includes(group) ? [] : [group.id]));
@@ -219,8 +229,8 @@ export class Admission implements Receiver {
   }
 
   /**
-   * For a replacement disk, decides which groups it must rejoin, and which are so new that the lost disk never took
-   * part in them.
+   * Called on a node whose disk replaces a lost one. For each group, decides whether the node must rejoin it, or
+   * whether the group is so new that the lost disk never took part.
    */
   private decideGroups(diskId: NodeId): void {
     const { groups, transport, dataDir, onAdmitted, onFatal } = this.options;

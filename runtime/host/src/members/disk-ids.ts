@@ -20,12 +20,18 @@ import {
 
 import type { SharedTransport } from "../driver.ts";
 
-/** Number of random bytes in a tag. The tag is a `#` followed by these bytes in hexadecimal. */
+/**
+ * Number of random bytes in the tag that distinguishes a member's replacement disk, as in `n1#3fa9c2d17b01`. The bytes
+ * are written in hexadecimal.
+ */
 export const TAG_BYTES = 6;
 const LAST_TAG = /#[0-9a-f]{12}$/;
 const ANY_TAG = /#[0-9a-f]{12}\b/g;
 
-/** Returns the tag at the end of an id, with its `#`, or "" for a member's first disk. */
+/**
+ * Returns the `#…` suffix of a disk id such as `n1#3fa9c2d17b01`. Returns "" for a member's first disk, whose id is
+ * just the name.
+ */
 export function tagOf(id: string): string {
   return id.includes("#") ? (LAST_TAG.exec(id)?.[0] ?? "") : "";
 }
@@ -35,7 +41,10 @@ export function nameOf(id: NodeId): NodeId {
   return id.includes("#") ? id.replace(LAST_TAG, "") : id;
 }
 
-/** Returns a node's disk id from its handshake, in which the tag is appended to the directory's id. */
+/**
+ * Builds a node's disk id from its handshake: the node's name, plus the `#…` suffix of the data directory's id if it
+ * has one.
+ */
 export function diskIdOf({ node, disk }: { node: NodeId; disk: DiskState }): NodeId {
   return node + tagOf(disk.directory);
 }
@@ -66,7 +75,7 @@ export function isReplaced(diskId: NodeId, groups: readonly GroupDisks[]): boole
 
 /**
  * Returns the membership change that replaces a member's current disk with the disk `id`. The new disk starts as a
- * learner, and votes once it has caught up. The list is empty if the disk is already in place, or can never be.
+ * learner, and votes once it has caught up. Returns an empty list if the replacement is already done or is impossible.
  */
 export function replacementIn(
   configuration: Configuration,
@@ -95,8 +104,8 @@ export function withDiskIds(
 }
 
 /**
- * Caches translated configurations. Callers detect changes by object identity, so each configuration must be translated
- * only once.
+ * Caches the result of `namedConfiguration`. Callers detect changes by object identity, so the same input must always
+ * yield the same object.
  */
 const translated = new WeakMap<Configuration, Configuration>();
 
@@ -128,9 +137,9 @@ export function withNames<T>(value: T): T {
 const TAGGED = 0xff;
 
 /**
- * Routes a group's messages, which are addressed to disk ids, over connections that only know member names. If either
- * end is a replacement disk, the message begins with the tags of both disks. So a disk never answers or counts a
- * message that was meant for its predecessor.
+ * Routes a group's messages, which are addressed to disk ids, over connections that only know member names. If the
+ * sender or the receiver has replaced its disk, the message begins with the id suffixes of both disks. A new disk can
+ * then ignore messages that were meant for the old one.
  */
 export class DiskRouting implements SharedTransport {
   private readonly transport: SharedTransport;
@@ -164,7 +173,10 @@ export class DiskRouting implements SharedTransport {
     transport.send(nameOf(to), group, tagged, message, isUrgent);
   }
 
-  /** Reads the tags of a message and returns the sender's disk id, or undefined if the message is for another disk. */
+  /**
+   * Reads the sender's and receiver's disk tags from the start of a message. Returns the sender's disk id, or undefined
+   * if the message was meant for another disk of this member.
+   */
   senderOf(from: NodeId, reader: Reader): NodeId | undefined {
     if (reader.bytes[reader.offset] !== TAGGED) return this.ownTag === "" ? from : undefined;
     reader.byte();

@@ -47,8 +47,8 @@ export function beginRun({ path: dataDir, identity }: DataDirectory, position: n
   const last = readLineage(file);
   const lineage = {
     disk: { directory, starts, start: randomBytes(8).toString("hex"), position },
-    // Ignore a saved history that is not older than the start counter. A directory that was copied file by file during
-    // a start can have one.
+    // Ignore the saved history of starts unless it is older than the current start. A newer history can appear if the
+    // directory was copied file by file while the node was starting.
     earlier: last && last.disk.starts < starts ? earlierRuns(last, starts, position) : [],
   };
   const content = Buffer.concat([Buffer.alloc(4), encode(lineageCodec, lineage)]);
@@ -58,8 +58,8 @@ export function beginRun({ path: dataDir, identity }: DataDirectory, position: n
 }
 
 /**
- * Reads the history of earlier starts. Returns undefined if the file is missing or damaged, and the other members then
- * rely on the counters alone.
+ * Reads the history of the node's earlier starts. Returns undefined if the file is missing or damaged. Other members
+ * can then detect an old copy of the directory only by its start count and log position.
  */
 function readLineage(file: string): Lineage | undefined {
   if (!fs.existsSync(file)) return undefined;
@@ -100,8 +100,8 @@ function replacementTagOf(dataDir: string): string {
 }
 
 /**
- * Returns the ids of the groups that were created after this disk replaced a lost one. In those groups, it counts as
- * the member's first disk.
+ * Returns the ids of the groups that were created after this disk replaced a lost one. The lost disk never voted in
+ * those groups, so there this disk counts as the member's first.
  */
 export function foundedGroups(dataDir: string): readonly number[] {
   return readIfPresent(path.join(dataDir, FOUNDED))?.split(" ").map(Number) ?? [];
@@ -126,7 +126,7 @@ export async function setAsideIfRejected(
   if (rejectionOf(dataDir) === undefined) return undefined;
   if ((await DataDirectory.userOf(dataDir)) !== undefined) return undefined;
   const mark = path.join(dataDir, REJECTED);
-  // The name comes from the time of the rejection, so that a second attempt finds the same subdirectory.
+  // Name the subdirectory after the time of the rejection, so that a retry after a crash uses the same subdirectory.
   const time = fs.statSync(mark).mtime.toISOString().replaceAll(":", "-");
   const aside = path.join(dataDir, SET_ASIDE + time);
   fs.mkdirSync(aside, { recursive: true });

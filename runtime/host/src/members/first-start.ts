@@ -9,18 +9,22 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-/** What an empty node has heard so far. */
+/** What a node with an empty disk has learned from the other members so far. */
 export interface Evidence {
   readonly self: NodeId;
   readonly founders: readonly NodeId[];
-  /** For each member that has accepted this disk, the voters in its log. The list is empty if its log is empty, too. */
+  /**
+   * For each member that has accepted this node's disk, the voters listed in that member's log. The list is empty if
+   * that member has no log entries yet.
+   */
   readonly confirmations: ReadonlyMap<NodeId, readonly NodeId[]>;
 }
 
 /**
- * Whether a majority has confirmed this disk. If every member that has answered is empty too, the cluster is being
- * founded, which needs a majority of the founders. Otherwise the node is a latecomer to a running cluster, and needs a
- * majority of that cluster's voters.
+ * Whether enough members have confirmed that this empty disk is its member's first.
+ *
+ * If all members that answered have empty logs too, the cluster is new, and a majority of the initial members must
+ * confirm. Otherwise the cluster is already running, and a majority of its voters must confirm.
  */
 export function isConfirmed({ self, founders, confirmations }: Evidence): boolean {
   const running = [...confirmations.values()].filter((voters) => voters.length > 0);

@@ -59,8 +59,8 @@ class Cluster {
   }
 
   /**
-   * Starts a removed node and returns the error with which it stops. The error comes from its own log, or from a member
-   * that rejects it.
+   * Starts a node that was removed from the cluster, and returns the error with which it stops. The node learns of its
+   * removal from its own log or from another member.
    */
   async refusal(name: string): Promise<unknown> {
     try {

@@ -44,8 +44,8 @@ export function addressesOf(
     .filter(({ voters }) => voters.length > 0);
   // A set removes the duplicates, since most groups have the same members.
   const named = new Set(configurations.flatMap(members));
-  // Include the configured members on a new disk. Its logs list only the founders, which may all have left the cluster
-  // by now.
+  // On a new disk, also include the members from the node's settings. The empty logs list only the cluster's initial
+  // members, which may all have left by now.
   const isFirst = groups.every(({ log }) => log.configurationIndex === 0 && log.commitIndex === 0);
   if (isJoining(groups) || isFirst) for (const member of configured.keys()) named.add(member);
   const addresses = new Map<NodeId, Address>();
@@ -74,8 +74,8 @@ export function otherVoters(
 }
 
 /**
- * Tells whether a node was removed from all of its groups: `certain` once that is committed, `pending` before, and
- * undefined if it was not.
+ * Tells whether a node was removed from all of its groups. Returns `certain` if the removal is committed, `pending` if
+ * it is not yet committed, and undefined if there was no removal.
  */
 export function departureOf(node: NodeId, groups: readonly Configured[]): Departure {
   const former = groups.filter(({ log }) => log.configuration.removed.includes(node));
@@ -89,8 +89,9 @@ export function departureOf(node: NodeId, groups: readonly Configured[]): Depart
 }
 
 /**
- * Lists the consensus protocol with which each group was founded, for members to compare in the handshake. It skips
- * groups that this node is still joining, and groups that have switched protocols, since the log determines those.
+ * Lists the consensus protocol with which each group was created, so that members can compare them in the handshake.
+ * Groups that this node is still joining, or that have switched protocols, are skipped, because their protocol comes
+ * from the log.
  */
 export function foundingEngines(groups: readonly NodeGroup[]): readonly SharedSetting[] {
   return groups

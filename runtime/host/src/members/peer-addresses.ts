@@ -70,7 +70,8 @@ export class PeerAddresses implements Receiver {
   accept(from: NodeId, reader: Reader): void {
     for (const { member, address } of codec.read(reader)) {
       const parsed = parseAddress(address);
-      // A peer's log may be out of date, so it may only overwrite a known address if the address is its own.
+      // A peer's log may be out of date. So a peer may overwrite its own address, but not the address that we already
+      // have for a third member.
       const isNewer = member === from || !this.received.has(member);
       if (parsed !== undefined && isNewer) this.received.set(member, parsed);
     }

@@ -28,8 +28,7 @@ export class Refusals {
    */
   refuse(member: NodeId, reason: Refusal, voters: ReadonlySet<NodeId>): boolean {
     if (reason === "replacedCluster") return true;
-    // Ignore the rejection if some other node answered at the member's address, because it cannot speak for that
-    // member.
+    // Ignore the rejection if it came from a foreign node that answered at the member's address.
     if (isStranger(reason)) return false;
     this.reasons.set(member, reason);
     const refusing = [...voters].filter((voter) => {

@@ -6,10 +6,15 @@
 
 import type { NodeId } from "@quorate/kernel";
 
-/** The prefix of an unstarted member's name. No real node's name can begin with it. */
+/**
+ * Prefix of the placeholder name for a member that was added by address only. No real node's name can begin with it.
+ */
 const MARK = "~";
 
-/** The name of an unstarted member; `id` must be unique, also among removed members. */
+/**
+ * Returns the placeholder name for a member that was added by address only. `id` must be unique, even among removed
+ * members.
+ */
 export function unstartedMember(id: string): NodeId {
   return MARK + id;
 }

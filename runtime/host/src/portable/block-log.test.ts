@@ -61,7 +61,7 @@ test("a crash after any write or deletion recovers the old records or the whole 
     assert.match(first, /^(1 2 3 4( 5( 6( 7)?)?)?|11 12 13 14 15 16 17 18 6 7( 8)?)$/);
     assert.equal(restarted.second, first === "1 2 3 4" ? "" : "9");
     states.add(first);
-    // The pieces of an interrupted checkpoint must not become part of the next one.
+    // The records of an interrupted checkpoint must not become part of the next checkpoint.
     await new Promise<void>((completed) =>
       restarted.log.checkpoint(1, Object.assign([record(20)], { completed })),
     );

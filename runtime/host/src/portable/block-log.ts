@@ -33,8 +33,8 @@ const BLOCK_BYTES = 1 << 20;
 const SLICE_MS = 3;
 
 /**
- * An entry in a block. A checkpoint's entries are identified by `begin`: the index of the first block whose records the
- * checkpoint does not replace.
+ * An entry in a block. The entries that make up a checkpoint share the same `begin`. The checkpoint replaces the
+ * group's records in all blocks before index `begin`.
  */
 type Entry =
   | { readonly type: "record"; readonly group: number; readonly record: Uint8Array }
@@ -145,15 +145,15 @@ class BlockLog implements MemberLog {
   }
 
   checkpoint(group: number, source: CheckpointSource): void {
-    // Start a new block, so that a block index separates the records that the checkpoint replaces from later ones.
+    // Start a new block. The checkpoint then replaces exactly the group's records in the earlier blocks.
     this.cut();
     if (!this.needs.has(group)) this.needs.set(group, this.next);
     this.waiting.get(group)?.items.return?.();
     this.waiting.set(group, { group, begin: this.next, items: source[Symbol.iterator](), source });
     if (this.isCheckpointing) return;
     this.isCheckpointing = true;
-    // Defer the work, because the caller is in the middle of a step, during which the checkpoint's records must not be
-    // read.
+    // Write the checkpoint later. The caller is inside one of the process's handlers, and the checkpoint's records must
+    // not be read until that handler returns.
     soon(() => void this.writeCheckpoints().catch((error: unknown) => this.fail(error)));
   }
 
@@ -200,8 +200,8 @@ class BlockLog implements MemberLog {
         this.wake?.();
       }
     } catch (error) {
-      // Yield first, because a synchronous storage can throw before `flush` has assigned this call's promise to
-      // `writing`.
+      // Yield before handling the error. A synchronous storage can throw so early that `flush` has not yet stored this
+      // call's promise in `writing`.
       await Promise.resolve();
       this.fail(error);
     }
@@ -232,7 +232,7 @@ class BlockLog implements MemberLog {
       }
       const index = this.put({ type: "piece", group, begin, record: item.value });
       if (index === this.next && performance.now() < sliceEndMs) continue;
-      // Waiting for the storage also bounds the memory that the pieces take.
+      // Waiting for the storage also limits how much of the checkpoint is buffered in memory.
       await this.durable(index);
       await new Promise<void>((resolve) => soon(resolve));
       sliceEndMs = performance.now() + SLICE_MS;
@@ -271,7 +271,10 @@ class BlockLog implements MemberLog {
 class Replay {
   private readonly begins: ReadonlyMap<number, number>;
   private readonly visit: Visitor;
-  /** Records that were appended while their group's checkpoint was being written. They wait for its commit. */
+  /**
+   * Records that were appended while their group's checkpoint was being written. They are replayed after the
+   * checkpoint's commit entry.
+   */
   private readonly held = new Map<number, Uint8Array[]>();
 
   constructor(begins: ReadonlyMap<number, number>, visit: Visitor) {

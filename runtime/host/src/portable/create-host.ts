@@ -116,7 +116,7 @@ function settingsOf(
   );
   const { cluster = "quorate", logger = SILENT } = options;
   checkMethods("logger", logger, ["debug", "info", "warn", "error"]);
-  // Members that keep no data do not found a cluster together, so their member lists may differ.
+  // Without persistent data there is no fixed list of initial members, so each member may have a different member list.
   return { ...options, members, founders: isPersistent ? founders : [], cluster, logger, onFatal };
 }
 

@@ -24,12 +24,14 @@ import { decodeRecord } from "../group/records.ts";
 import { diskIdOf, TAG_BYTES } from "../members/disk-ids.ts";
 import type { MemberLog } from "./member-log.ts";
 
-/** The group id under which the book's records are stored in the log. Processes have higher ids. */
+/** The group id that marks this class's own records in the log. Protocol processes have higher ids. */
 export const BOOK = 0;
-/** The book is checkpointed after this many records, in case no process ever asks for a checkpoint. */
+/** Write a checkpoint after this many `MemberBook` records, in case no process ever asks for one. */
 const CHECKPOINT_RECORDS = 1000;
 
-/** Each record holds the whole book, which is small, so only the last one counts. */
+/**
+ * The whole state of a `MemberBook`. It is small, so every log record holds all of it, and only the last record counts.
+ */
 interface Page extends Lineage {
   readonly name: NodeId;
   readonly cluster: string;
@@ -54,11 +56,14 @@ export class MemberBook {
   /** The state of this member's own storage at the current start. */
   disk: DiskState = { directory: randomId(), starts: 0, start: "", position: 0 };
   earlier: Lineage["earlier"] = [];
-  /** Whether this storage may take part, either as its member's first one or as a replacement. */
+  /**
+   * Whether this storage may take part in the cluster, either as its member's first storage or as the replacement for a
+   * lost one.
+   */
   isEstablished = false;
   /** The reason why another member found this storage to be outdated, or "". Once set, it is never cleared. */
   rejection = "";
-  /** The storages of the other members, by their disk ids. */
+  /** The latest known state of each other member's storage, by disk id. */
   readonly known: Map<NodeId, DiskState> = new Map();
 
   private log: MemberLog | undefined;
@@ -91,7 +96,8 @@ export class MemberBook {
   }
 
   /**
-   * Records a new start of this member. The member must not announce that start to others until `onSaved` is called.
+   * Records in the log that this member has started again. The member must not contact its peers until `onSaved` is
+   * called.
    */
   begin(log: MemberLog, onSaved: () => void): void {
     this.log = log;
@@ -102,7 +108,7 @@ export class MemberBook {
   }
 
   /**
-   * Marks this empty storage as the replacement for a lost one. This counts as a new start, so it must not be announced
+   * Marks this empty storage as the replacement for a lost one. As after a start, the member must not contact its peers
    * until `onSaved` is called.
    */
   replace(onSaved: () => void): void {
@@ -111,7 +117,7 @@ export class MemberBook {
     this.begin(this.log!, onSaved);
   }
 
-  /** Writes the book, and calls `onSaved` once it is durable. */
+  /** Appends this object's whole state to the log, and calls `onSaved` once the record is durable. */
   save(onSaved: () => void = () => {}): void {
     const log = this.log!;
     this.waiting.push({ position: log.append(BOOK, this.page()), onSaved });
@@ -119,7 +125,7 @@ export class MemberBook {
     log.flush();
   }
 
-  /** Replaces the book's old records, which would otherwise keep the old part of the log from being deleted. */
+  /** Replaces this object's earlier log records with a single one, so that the old part of the log can be deleted. */
   checkpoint(): void {
     this.records = 0;
     this.log!.checkpoint(BOOK, [this.page()]);

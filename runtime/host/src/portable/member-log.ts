@@ -7,7 +7,9 @@ import type { CheckpointItem, Visitor } from "@quorate/storage";
 
 import type { SharedLog } from "../driver.ts";
 
-/** The records of a checkpoint. A promise among them resolves when the next record can be read. */
+/**
+ * The records of a checkpoint. An item may be a promise instead of a record: wait for it before reading the next item.
+ */
 export type CheckpointSource = Iterable<CheckpointItem> & { completed?(): void };
 
 export interface MemberLog extends Omit<SharedLog, "checkpoint"> {

@@ -3,10 +3,9 @@ import type { Storage } from "./options.ts";
 /**
  * Keeps a member's log in memory, for tests and for state that need not outlive its members.
  *
- * A member that is opened again with the same object continues where it stopped. With a new one, a member of `open` rejoins
- * and fetches the state from the others, provided that a majority still has its storage. A new cluster starts only when all
- * its founders are up.
- *
+ * A member that is reopened with the same storage object continues where it stopped. If `open` gets a new storage
+ * object, the member rejoins and fetches the state from the others, provided that a majority still has its data. A new
+ * cluster starts only when all its initial members are up.
  * @example
  * const storage = memoryStorage();
  */

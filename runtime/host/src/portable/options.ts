@@ -62,8 +62,8 @@ export interface Endpoint {
  */
 export interface Storage {
   /**
-   * Set this if the blocks do not outlive the program. Losing them is then an everyday event, so a new cluster waits for all
-   * of its founders instead of a majority. Otherwise two members that restart together could found a second cluster.
+   * Set this if the data is lost when the program exits. A new cluster then waits for all initial members instead of a
+   * majority. Otherwise two members that restart together, both empty, could form a second cluster.
    */
   readonly isVolatile?: boolean;
   /** Called before any other method. Take a lock here, because two members must never share a storage. */
@@ -71,8 +71,9 @@ export interface Storage {
   /** Returns all blocks with their indexes, in ascending order. A member calls it twice when it starts. */
   read(): AsyncIterable<readonly [number, Uint8Array]> | Iterable<readonly [number, Uint8Array]>;
   /**
-   * Stores a block, which the storage may keep. Indexes count up from 1. Once the call has returned, or its promise has
-   * resolved, the block must survive a crash. A crash before that must leave either the whole block or nothing.
+   * Stores a block. The storage may keep the array without copying it. Indexes count up from 1. Once the call has
+   * returned, or its promise has resolved, the block must survive a crash. An earlier crash must leave either the whole
+   * block or nothing.
    */
   write(index: number, block: Uint8Array): void | Promise<void>;
   /** Frees the blocks with lower indexes. It need not be atomic or durable, since blocks that stay behind are ignored. */

@@ -97,7 +97,10 @@ export function broadcastChannelTransport(name: string): Transport {
   };
 }
 
-/** `instanceof` would reject an array from another realm, such as a frame or Jest's sandbox. */
+/**
+ * Checks for a `Uint8Array` without `instanceof`, which would reject an array from another realm, such as a frame or
+ * Jest's sandbox.
+ */
 function isBytes(value: unknown): value is Uint8Array {
   return Object.prototype.toString.call(value) === "[object Uint8Array]";
 }

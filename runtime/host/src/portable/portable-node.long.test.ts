@@ -209,7 +209,7 @@ describe("a portable node", { concurrency: 3 }, () => {
     const d = await tabs.start("d", { members: [...NAMES, "d"], founders: NAMES });
     await a.write();
     await until("d votes", async () => {
-      // A change that has failed may still have happened, and is then refused.
+      // Ignore errors. An attempt that seemed to fail may have added the member, in which case the retry is refused.
       await a.group.reconfigure([{ type: "add", node: "d", as: "voter" }]).catch(() => {});
       return a.group.status().voters.includes("d");
     });

@@ -44,11 +44,14 @@ export interface PortableNodeOptions {
 }
 
 /**
- * How long `start` waits for a first answer from a peer, so that a refusal usually makes `start` throw instead of
- * stopping the node later.
+ * How long `start` waits for a first answer from a peer. If the peers reject this node, `start` then usually throws,
+ * and the node does not fail later.
  */
 const ANSWER_MS = 500;
-/** A founder that is still waiting for confirmations after this long logs which members it is waiting for. */
+/**
+ * A new member needs its peers to confirm its empty storage. After waiting this long, it logs which peers have not
+ * answered.
+ */
 const PATIENCE_MS = 5000;
 /**
  * How long a removed member stays connected, so that it can learn that its removal was committed and hand over any
@@ -78,8 +81,8 @@ export class PortableNode {
   private log: MemberLog | undefined;
   private isTransportOpen = false;
   /**
-   * The log position of the last record that a process has appended. `durable` is the position of the last such record
-   * that is on disk.
+   * `appended` is the log position of the last record that a process has appended, and `durable` that of the last one
+   * on disk.
    */
   private appended = 0;
   private durable = 0;
@@ -412,10 +415,10 @@ export class PortableNode {
       return this.sessions.rejoin();
     }
     this.warnings.warn(peer, text);
-    // Being unknown is no reason to stop, because the peer's log may just lag behind.
+    // Do not stop because a peer does not know this node. The peer's log may just lag behind.
     if (reason === "unknownNode") return;
-    // A peer that knows a different storage may have met a stray one first. So it takes a majority of such refusals to
-    // stop a storage that has data.
+    // If the peer remembers a different storage for this member, that storage may have been a stray one. So a member
+    // with data stops only if a majority rejects it for this reason.
     const isProven = reason === "outdatedDirectory" || (isDataLost && !this.book.isEstablished);
     const voters = otherVoters(this.name, this.groups, this.options.members.keys());
     if (!isProven && !this.refusals.refuse(peer, reason, voters)) return;

@@ -40,9 +40,9 @@ import type { MemberBook } from "./member-book.ts";
 
 /** How often {@link Sessions.tick} is called. */
 export const TICK_MS = 100;
-/** A hello is repeated after this many ticks, since any of them may be lost. */
+/** The handshake message, `hello`, is resent after this many ticks, because the transport may lose it. */
 const HELLO_TICKS = 10;
-/** Every this many ticks, the other members' log positions are saved in the book if they have changed. */
+/** Interval in ticks at which the other members' log positions are saved, if they have changed. */
 const SAVE_TICKS = 50;
 /**
  * Messages are queued during a handshake, so that the first ones after a start are not lost. These are the limits on
@@ -52,8 +52,8 @@ const WAITING_BYTES = 256 << 10;
 const WAITING_TICKS = 100;
 
 /**
- * Even with a majority of confirmations, a new storage waits this many ticks for the other founders, because any of
- * them might refuse it.
+ * An empty storage needs a majority to confirm that it is its member's first. It then still waits this many ticks for
+ * the other initial members, because any of them might reject it.
  */
 const GRACE_TICKS = 10;
 
@@ -74,11 +74,16 @@ export interface Refusal {
 interface Hello extends Lineage {
   readonly type: "hello";
   readonly cluster: string;
-  /** The id of the receiver's start that the sender has admitted, or "" if it has admitted none. */
+  /**
+   * Each start of a member has a random id. This is the receiver's start id as accepted by the sender, or "" if the
+   * sender has accepted none.
+   */
   readonly admitted: string;
-  /** Whether the sender still waits to hear that the receiver has admitted it. */
+  /** Whether the sender is still waiting for the receiver to accept its handshake. */
   readonly wantsAnswer: boolean;
-  /** Whether the sender's storage is in memory. If so, it waits for all founders while it is new. */
+  /**
+   * Whether the sender's storage is in memory. If so, an empty sender needs the confirmation of all initial members.
+   */
   readonly isVolatile: boolean;
   /** The voters according to the sender's log. Empty if that log is empty. */
   readonly voters: readonly NodeId[];
@@ -98,7 +103,9 @@ type Frame =
       readonly group: number;
     };
 
-/** The tags double as the version of this protocol: a release with another layout uses new ones. */
+/**
+ * The frame type numbers also serve as the protocol version: a release that changes a frame's layout uses new numbers.
+ */
 const frameCodec: Codec<Frame> = union<Frame>({
   hello: [
     1,
@@ -118,11 +125,14 @@ const frameCodec: Codec<Frame> = union<Frame>({
 });
 
 interface Session {
-  /** The id of the peer's start that this member has admitted, or "" if there is none. */
+  /**
+   * Each start of a member has a random id. This is the peer's start id that this member has accepted, or "" if there
+   * is none.
+   */
   admitted: string;
-  /** The id of the peer's latest start, which is admitted once it is durable in the book. */
+  /** The random id of the peer's latest start. It becomes `admitted` once this member has recorded it durably. */
   admitting: string;
-  /** Whether the peer has admitted this member's present start. */
+  /** Whether the peer has accepted this member's handshake since this member last started. */
   isAdmittedThere: boolean;
   /** The peer's latest hello that was not refused. */
   hello?: Hello;
@@ -145,8 +155,8 @@ export interface SessionsOptions {
   readonly onEstablished: () => void;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   /**
-   * Returns the position of the last durable record that a process wrote. The book's own records must not count, or two
-   * idle members would keep recording each other's positions forever.
+   * Returns the position of the last durable record that a protocol process wrote. Records that only store peers'
+   * positions must not count, or two idle members would keep recording each other's positions forever.
    */
   readonly durablePosition: () => number;
   /** The members in this member's log, with their addresses. */
@@ -169,9 +179,12 @@ export class Sessions implements SharedTransport {
   private readonly sessions = new Map<NodeId, Session>();
   private readonly writer = new Writer();
   private ticks = 0;
-  /** The tick at which a majority had confirmed this storage. */
+  /** The tick at which a majority confirmed that this empty storage is its member's first. */
   private confirmedAt: number | undefined;
-  /** True while this storage's new id as a replacement is not durable yet. Nothing is sent or received meanwhile. */
+  /**
+   * True while this storage is being marked as the replacement for a lost one, until its new id is durable. Nothing is
+   * sent or received meanwhile.
+   */
   private isReplacing = false;
   private reportedPosition = 0;
   private hasUnsavedPositions = false;
@@ -181,7 +194,10 @@ export class Sessions implements SharedTransport {
     this.book = options.book;
   }
 
-  /** The founders that have not admitted this member yet. Empty once the member is established. */
+  /**
+   * The initial members that have not yet accepted this member's new storage. Empty once this member may exchange
+   * messages.
+   */
   get awaited(): readonly NodeId[] {
     if (this.isEstablished) return [];
     return this.options.founders.filter(
@@ -214,7 +230,7 @@ export class Sessions implements SharedTransport {
     return session !== undefined && this.isOpen(session);
   }
 
-  /** Sets the other members, and greets all of them, which also tells them of the change. */
+  /** Sets the list of other members, and sends each a `hello`, which also carries the new member list. */
   setPeers(peers: readonly NodeId[]): void {
     for (const peer of this.sessions.keys()) if (!peers.includes(peer)) this.sessions.delete(peer);
     for (const peer of peers) {
@@ -287,7 +303,7 @@ export class Sessions implements SharedTransport {
     if (frame.type === "refusal") {
       if (frame.to === start) this.options.onRefused(from, frame);
     } else if (frame.from !== session.admitted) {
-      // The frame is from an earlier start of its sender, or from one that was refused.
+      // Ignore the frame. It was sent before the sender's last restart, or by a sender whose handshake was refused.
     } else if (frame.type === "position") {
       this.onPosition(
         diskIdOf({ node: from, disk: session.hello!.disk }),
@@ -356,8 +372,8 @@ export class Sessions implements SharedTransport {
       return { reason: "outdatedDirectory", text: `${subject} was replaced by another one` };
     const seen = book.known.get(id);
     if (!options.isPersistent || seen === undefined || !hasLostData(hello, seen)) return undefined;
-    // Accept the sender anyway. This member is new, so it has not relied on any of the sender's votes, and the sender
-    // must also get past every founder that may have.
+    // Accept a sender that has lost its in-memory storage, as long as this member is new too. This member has never
+    // relied on the sender's votes. Any initial member that has relied on them makes its own check.
     if (!book.isEstablished && hello.isVolatile) return undefined;
     return seen.directory === hello.disk.directory
       ? {
@@ -372,8 +388,8 @@ export class Sessions implements SharedTransport {
 
   private record(diskId: NodeId, { disk }: Hello): void {
     const { known } = this.book;
-    // Forget replaced disks, which the groups' logs remember anyway. Otherwise the book would grow with each restart of
-    // an in-memory member.
+    // Forget storages that have been replaced, since the groups' logs remember them anyway. Otherwise `known` would
+    // grow with each restart of an in-memory member.
     for (const id of known.keys()) if (this.options.isReplaced(id)) known.delete(id);
     // A repeated hello must not overwrite the later positions that the peer has reported since.
     if (known.get(diskId)?.start !== disk.start) known.set(diskId, disk);
@@ -389,7 +405,8 @@ export class Sessions implements SharedTransport {
   private establish(): void {
     if (this.isEstablished || !this.isConfirmed()) return;
     this.book.isEstablished = true;
-    // There is no need to wait for this record. Any vote is appended after it, so no vote can be durable without it.
+    // There is no need to wait for this save. Votes are appended to the same log afterwards, so no vote can become
+    // durable before it.
     this.book.save();
     this.options.onEstablished();
     this.release();
@@ -403,8 +420,8 @@ export class Sessions implements SharedTransport {
     const confirmations = new Map<NodeId, readonly NodeId[]>();
     for (const [node, { hello, isAdmittedThere }] of this.sessions) {
       if (hello === undefined || !isAdmittedThere) continue;
-      // An empty replacement cannot confirm anything: it knows that the cluster is not new, but not which storages it
-      // had met.
+      // Do not count a confirmation from a peer whose storage is a still empty replacement. That peer has lost the
+      // record of which storages it had seen.
       const isReplacement = diskIdOf({ node, disk: hello.disk }) !== node;
       if (hello.voters.length > 0 || !isReplacement) confirmations.set(node, hello.voters);
     }
@@ -413,7 +430,7 @@ export class Sessions implements SharedTransport {
     return this.ticks >= this.confirmedAt + GRACE_TICKS;
   }
 
-  /** Sends the messages that have waited for sessions that are now open. */
+  /** Sends the queued messages of each peer whose handshake is now complete. */
   private release(): void {
     for (const [peer, session] of this.sessions) {
       if (!this.isOpen(session)) continue;

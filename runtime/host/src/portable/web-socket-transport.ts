@@ -39,8 +39,8 @@ const UNSENT_BYTES = 64 << 20;
 const FIRST_RETRY_MS = 50;
 const LAST_RETRY_MS = 1000;
 /**
- * How often a member sends an empty frame, which the relay echoes. A connection that stays silent from one probe to the
- * next is replaced.
+ * How often a member sends an empty frame as a heartbeat, which the relay server echoes. If nothing arrives between two
+ * heartbeats, the member reconnects.
  */
 const PROBE_MS = 10_000;
 
@@ -112,7 +112,7 @@ class RelayConnection {
     this.connect = connect;
     this.endpoint = endpoint;
     this.isHome = isHome;
-    // The first attempt may throw, so that a mistake in the options fails the start.
+    // Do not catch errors from the first attempt to connect, so that a mistake in the options fails the start.
     this.use(connect());
     this.probing = setInterval(() => this.probe(), PROBE_MS);
   }
@@ -211,7 +211,7 @@ export function webSocketRelay(): (socket: WebSocketLike, member?: string) => vo
     socket.addEventListener("close", () => {
       if (sender !== undefined && receivers.get(sender) === socket) receivers.delete(sender);
     });
-    // Without a listener, the `ws` package would throw the error of one connection into the whole server.
+    // Ignore socket errors. Without a listener, the `ws` package would throw them and crash the whole server.
     socket.addEventListener("error", () => {});
   };
 }

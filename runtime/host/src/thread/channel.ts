@@ -85,10 +85,7 @@ export class Channel {
     };
   }
 
-  /**
-   * Blocks the other thread for as long as the 32-bit number in `gate` is 1. Resolves once that thread has stopped
-   * running code.
-   */
+  /** Blocks the other thread for as long as the 32-bit number in `gate` is 1. Resolves once that thread is blocked. */
   pause(gate: SharedArrayBuffer): Promise<void> {
     return this.request((id) => ["pause", id, gate]);
   }

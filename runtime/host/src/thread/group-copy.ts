@@ -17,7 +17,7 @@ import {
 import type { Far } from "./channel.ts";
 import type { ToThread } from "./messages.ts";
 
-/** The timeout for a call that does not have one as its last parameter. */
+/** Default timeout for a call to the worker thread. It applies unless the call's last parameter is a timeout. */
 const CALL_MS = 15_000;
 const MAX_LATENCIES = 5000;
 
@@ -69,8 +69,8 @@ export class GroupCopy {
   }
 
   /**
-   * Forwards a call to the thread. It has a timer of its own, because the timeout in the thread cannot fire while that
-   * thread is busy.
+   * Forwards a call to the worker thread. The call also gets a timeout in the main thread, because a timer in a busy
+   * worker could not fire.
    */
   private ask(method: GroupMethod, parameters: readonly unknown[]): Promise<unknown> {
     const { id, isStopped } = this.group;

@@ -7,10 +7,10 @@ import type { NodeEvent } from "../group/hosted-group.ts";
 import type { PlainError } from "./channel.ts";
 import type { GroupFacts, GroupMethod, GroupOutput } from "../group/node-group.ts";
 
-/** The node state that the worker thread needs to read. The node sends it with each poll. */
+/** The node state that a worker thread needs to read. The main thread sends it each time it polls the worker. */
 export interface Environment {
   readonly peers: ReadonlyMap<NodeId, boolean>;
-  /** The time of day of the cluster, minus {@link processMs}. */
+  /** Add this to {@link processMs} to get the cluster's time of day. */
   readonly clockOffsetMs: number;
   readonly isClockUnchecked: boolean;
 }
@@ -32,7 +32,10 @@ export interface ToThread {
   durable(id: number, count: number): void;
   unreachable(id: number, peer: NodeId): void;
   receive(id: number, from: NodeId, message: Uint8Array): void;
-  /** Updates the thread's environment. The thread sends the status of all its groups before it returns. */
+  /**
+   * Passes the node's current state to the worker thread. Before returning, the worker sends back the status of all its
+   * groups.
+   */
   poll(environment: Environment): void;
   askGroup(id: number, method: GroupMethod, parameters: readonly unknown[]): Promise<unknown>;
   openState(id: number): Omit<GroupState, "pieces"> & { readonly sequence: number };
@@ -71,7 +74,8 @@ export function processMs(): number {
 }
 
 /**
- * `heartbeat` marks an urgent message from a group's consensus protocol, which the main thread repeats while the worker
- * is busy. Other urgent messages, such as those for reads, do not reset election timers.
+ * The priority of a message that a worker thread sends.
+ * - `urgent`: may overtake queued messages, but does not reset election timers. Messages for reads are an example.
+ * - `heartbeat`: an urgent message of the consensus protocol. The main thread repeats it while the worker is busy.
  */
 export type MessageKind = "ordinary" | "urgent" | "heartbeat";

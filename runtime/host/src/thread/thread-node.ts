@@ -55,7 +55,8 @@ export interface ThreadNodeOptions {
 }
 
 /**
- * A checkpoint or snapshot is sent to the main thread in batches, each limited to about this size and this much work.
+ * A checkpoint or snapshot is sent to the main thread in batches. A batch ends at about this size, or after `SLICE_MS`
+ * of work.
  */
 const SLICE_BYTES = 1 << 20;
 const SLICE_MS = 3;
@@ -77,7 +78,10 @@ export class ThreadNode implements ServiceNode {
   private lastSequence = 0;
   /** The checkpoints that are still being written, by sequence id. */
   private readonly checkpoints = new Map<number, { id: number; records: Checkpoint<Uint8Array> }>();
-  /** A placeholder until the node's first poll, which arrives before any other call. */
+  /**
+   * The node's state as the main thread last sent it. The initial value is only a placeholder, because the first update
+   * arrives before any other call.
+   */
   private environment: Environment = { peers: new Map(), clockOffsetMs: 0, isClockUnchecked: true };
   private readonly writer = new Writer();
   private readonly transport: SharedTransport = {
@@ -173,7 +177,10 @@ export class ThreadNode implements ServiceNode {
     return hosted.driver;
   }
 
-  /** Creates one process's view of the node's log. Its positions count only that process's records. */
+  /**
+   * Creates the log object for one process, which forwards records to the main thread. The positions that it returns
+   * count only this process's records.
+   */
   private log(): SharedLog {
     const { far } = this;
     let count = 0;

@@ -59,8 +59,8 @@ interface Link {
 
 const POLL_MS = 100;
 /**
- * Heartbeats are repeated for at most this long. If the thread is still busy then, the other members may elect new
- * leaders.
+ * While the worker thread is busy, the main thread repeats the worker's heartbeats for at most this long. After that,
+ * the other members may elect new leaders.
  */
 const REPEAT_MS = 30_000;
 /**
@@ -80,7 +80,7 @@ export class ThreadProcesses {
   private readonly far: Far<ToThread>;
   private readonly links = new Map<number, Link>();
   private readonly timer = setInterval(() => this.tick(), POLL_MS).unref();
-  /** When the poll that the thread has not answered yet was sent. Undefined if there is none. */
+  /** When the main thread sent the poll that the worker has not yet answered. Undefined if no poll is outstanding. */
   private polledMs: number | undefined;
   private unreadBytes = 0;
 
@@ -97,7 +97,7 @@ export class ThreadProcesses {
     return this.links.size;
   }
 
-  /** How long the thread has been leaving a poll unanswered. */
+  /** How long the worker thread has been unresponsive, measured from the oldest unanswered poll. */
   get busyMs(): number {
     return this.polledMs === undefined ? 0 : performance.now() - this.polledMs;
   }
@@ -143,8 +143,8 @@ export class ThreadProcesses {
     const { node, log, transport, onEvent, onMembers } = this.surroundings;
     const { channel, onFailure } = this.options;
     const { links } = this;
-    // A process that has stopped here may still have taken steps in the thread. Their effects are dropped, as in a
-    // crash.
+    // The worker thread may keep running a process briefly after the main thread has stopped it. Its further records
+    // and messages are dropped, as in a crash.
     return {
       add: (id, facts) => this.add(id, facts),
       append: (id, record, placeholder) => {

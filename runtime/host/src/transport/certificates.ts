@@ -31,7 +31,7 @@ export interface PeerTls {
  * pre-shared keys.
  */
 export interface HostTls extends SecureContextOptions, CommonConnectionOptions {
-  /** Returns an error if a member at `host` must not have this certificate. Both ends of a connection call it. */
+  /** Returns an error if the certificate is not valid for a member at `host`. Called at both ends of a connection. */
   readonly checkServerIdentity: (host: string, certificate: PeerCertificate) => Error | undefined;
   /** The identity and pre-shared key with which this node connects. `ciphers` must then exclude certificates. */
   readonly pskCallback?: ConnectionOptions["pskCallback"];

@@ -6,11 +6,14 @@
  */
 
 /**
- * A connection counts as blocked if the peer keeps reporting for this long without having received any of the queued
- * data.
+ * A connection counts as blocked if, for this long, the peer's reports show that none of our queued data has reached
+ * it.
  */
 export const BLOCKED_MS = 10_000;
-/** Being blocked also takes this many reports, so that a pause in either process is not blamed on the network. */
+/**
+ * A connection counts as blocked only after this many reports without progress. Otherwise a pause of either process
+ * would be blamed on the network.
+ */
 const BLOCKED_REPORTS = 8;
 
 /**
@@ -22,13 +25,17 @@ export type DeliveryVerdict = "arriving" | "blocked" | undefined;
 export class Delivery {
   private sentBytes = 0;
   /**
-   * The value of `sentBytes` at the last report. Only those bytes are overdue; later ones may still be on their way.
+   * The value of `sentBytes` when the peer's last report arrived. These bytes should have reached the peer by its next
+   * report. Later ones may still be on their way.
    */
   private dueBytes = 0;
-  /** The peer's count includes the handshake, so its first report is the base for the later ones. */
+  /** The byte count in the peer's first report. It covers the handshake, and is subtracted from later reports. */
   private baseBytes: number | undefined;
   private receivedBytes = 0;
-  /** When the last report showed progress or no backlog, and the number of reports since. */
+  /**
+   * `progressAt` is the time of the last report that showed progress or an empty backlog. `idleReports` counts the
+   * reports since then.
+   */
   private progressAt = 0;
   private idleReports = 0;
 

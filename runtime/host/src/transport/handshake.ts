@@ -59,7 +59,7 @@ export type Refusal =
   | "cluster"
   | "wrongNode"
   | "unknownNode"
-  /** The acceptor knows the member with another data directory. */
+  /** The accepting node remembers a different data directory for the connecting member. */
   | "replacedDirectory"
   /**
    * The dialler's directory was rolled back to an older copy, or the cluster has replaced it. This refusal is
@@ -75,8 +75,9 @@ export type Refusal =
   | "settings";
 
 /**
- * Whether a refusal comes from a stranger: a node other than the member that was dialled. Addresses get reused, and name
- * servers lag behind, so this says nothing about the dialler's place in its cluster. The dialler waits and tries again.
+ * Whether a refusal came from some node other than the member that was dialled. That happens when addresses are reused
+ * or DNS is out of date. Such a refusal says nothing about the dialler's membership, so the dialler waits and tries
+ * again.
  */
 export function isStranger(reason: Refusal): boolean {
   return reason === "wrongNode" || reason === "cluster";
@@ -198,7 +199,7 @@ export interface KnownDisks {
 export interface Acceptor {
   readonly own: Identity;
   readonly settings: readonly SharedSetting[];
-  /** The ids of the former clusters that this cluster replaced through recovery. */
+  /** If this cluster was created by disaster recovery, the ids of the clusters that it replaced. */
   readonly formerClusters?: readonly string[] | undefined;
   readonly members: ReadonlySet<NodeId>;
   readonly known: KnownDisks;
@@ -224,14 +225,15 @@ export function judge(hello: Hello, acceptor: Acceptor): Refused | undefined {
   if (hello.to !== own.node) {
     return refuse("wrongNode", `this is ${own.node}, not ${hello.to}: check the addresses`);
   }
-  // Check the version only after the cluster and the name, because a stranger's version does not concern the dialler.
+  // Check the version only after the cluster id and the node name. If the caller has reached the wrong node, a version
+  // mismatch is beside the point.
   const versions = `${own.node} supports protocol versions ${OLDEST_VERSION} to ${NEWEST_VERSION}`;
   if (hello.newest < OLDEST_VERSION || hello.oldest > NEWEST_VERSION) {
     const remedy = "stop all members and start them with the same release";
     return refuse("version", `${versions}, ${node} ${hello.oldest} to ${hello.newest}: ${remedy}`);
   }
-  // Check the settings before the disk. A founder with wrong settings then has no disk on record, and can start again
-  // with an empty one.
+  // Check the settings first, because checking the disk also records it. A new member with wrong settings can then
+  // start over with an empty disk.
   if (members.has(node))
     return checkSettings(hello, acceptor) ?? checkDisk(hello.identity, known, isProven);
   switch (departure(node)) {

@@ -58,13 +58,13 @@ export interface LinkOptions {
   readonly addressOf: () => Address;
   /** Opens a connection with the options of `attempt`. Calls `connected` when bytes can be sent. */
   readonly dial: (address: Address, attempt: Attempt, connected: () => void) => Socket;
-  /** Returns the reason why a connection must not be used, although its TLS handshake succeeded. */
+  /**
+   * An extra check after a successful TLS handshake. Returns the reason why the connection must not be used, or
+   * undefined.
+   */
   readonly faultOf: (socket: Socket) => string | undefined;
   readonly onUp: () => void;
-  /**
-   * Called when data is queued for the peer and some of it has just arrived there, which shows that the link is slow
-   * but alive.
-   */
+  /** Called when the peer has received part of a backlog of data, which shows that the link is slow but alive. */
   readonly onArriving: () => void;
   /**
    * Handles an urgent message from the peer.
@@ -99,8 +99,8 @@ export const positionCodec: Codec<PositionReport> = struct({ position: uint, rea
 const BLOCKED = `it answers, but has received none of the waiting data for ${BLOCKED_MS / 1000} s, so large packets may be lost on the way: check the MTU of both hosts`;
 
 /**
- * Up to this many bytes of messages are buffered, for about a second, while the link is connecting. Further messages
- * are dropped.
+ * While the link is connecting, messages are buffered up to this many bytes, for about a second. Further messages are
+ * dropped.
  */
 const WAITING_BYTES = 256 << 10;
 /** Messages to a slow peer are dropped while more than this many bytes are unsent. */
@@ -190,7 +190,10 @@ export class Link {
     this.options.turn.atEnd(this.flush);
   }
 
-  /** Adds a message to this link's counters, although it was sent over the peer's incoming connection. */
+  /**
+   * Counts an urgent message in this link's metrics. Urgent messages travel on the connection that the peer opened, so
+   * the link does not see them itself.
+   */
   count(bytes: number, isSent: boolean): void {
     if (isSent) {
       this.sentMessages++;
@@ -206,7 +209,7 @@ export class Link {
     this.address = this.options.addressOf();
     if (this.address.port !== 0) return this.connect(resolver.attempt(this.address));
     this.lastError = "its port is not known yet";
-    // Keep the queued messages until the port is known, because in a new cluster they are the first votes.
+    // Keep the queued messages while the peer's port is unknown. In a new cluster, they belong to the first election.
     this.retry = setTimeout(() => this.open(), LAST_RETRY_MS);
   }
 
@@ -274,8 +277,8 @@ export class Link {
     socket.on("error", (error: NodeJS.ErrnoException) => {
       refused = error.code === "ECONNREFUSED";
       const isTls = tlsFault(error) !== undefined;
-      // A reset instead of an answer to the hello is explained by the `close` handler below, like any other unanswered
-      // close.
+      // Do not record a connection reset that comes in place of the handshake's answer. The `close` handler below
+      // explains that case.
       if (isTls || !isGreeted || this.ready) this.explain(connectFault(error), isTls);
       connection.destroy();
     });
@@ -330,7 +333,8 @@ export class Link {
   }
 
   private onAnswer(socket: Socket, answer: Answer): void {
-    // Ignore the answer if the link was closed, because it may concern an identity that this node has given up.
+    // Ignore the handshake's answer if the link was closed. This node may have changed its identity since it sent the
+    // hello.
     if (this.closed) return;
     this.answer = answer;
     // The peer's identity counts as proven, because this node dialled the member's address itself.
@@ -368,8 +372,8 @@ export class Link {
     const verdict = this.delivery.onReport(readBytes, this.reportedAt);
     if (verdict === "arriving") this.options.onArriving();
     if (verdict !== "blocked") return;
-    // Drop the connection. TCP would retransmit the lost packet for a quarter of an hour, and hold up all small
-    // messages behind it.
+    // The peer is reachable but none of our data arrives, so drop the connection. TCP would retransmit the lost packet
+    // for 15 minutes, and block all messages behind it.
     this.explain(BLOCKED, true);
     this.socket?.destroy();
   }

@@ -29,7 +29,7 @@ export function differencesOf([self, own]: Holder, [peer, theirs]: Holder): read
   return own.flatMap(({ name, value }) => {
     const other = theirs.find((each) => each.name === name)?.value ?? value;
     if (other === value) return [];
-    // Order the nodes by name, so that both of them produce the same sentence.
+    // Name the two nodes in alphabetical order, so that both report the same message.
     const [a, b] = [`${value} on ${self}`, `${other} on ${peer}`];
     return [self < peer ? `${name} is ${a}, but ${b}` : `${name} is ${b}, but ${a}`];
   });

@@ -67,7 +67,7 @@ export interface TransportOptions {
   readonly identity: Identity;
   /** Returns the settings to compare with a peer. Called for each handshake. */
   readonly settings: () => readonly SharedSetting[];
-  /** The ids of the former clusters that this cluster replaced through recovery. */
+  /** If this cluster was created by disaster recovery, the ids of the clusters that it replaced. */
   readonly formerClusters?: readonly string[] | undefined;
   readonly listen: Address | PeerPort;
   /** All other members. */
@@ -84,7 +84,7 @@ export interface TransportOptions {
   /** Maximum length of a frame from a peer, in bytes. */
   readonly frameBytes: number;
   readonly onPeer: (peer: NodeId, state: "up" | "down" | "unreachable") => void;
-  /** Called when data is queued for a peer and some of it has just arrived there. */
+  /** Called when a peer has received part of a backlog of data, which shows that its link is slow but alive. */
   readonly onArriving?: (peer: NodeId) => void;
   readonly onRefused: (peer: NodeId, answer: Refused) => void;
   /** Logs failed handshakes and connections that were closed because of malformed input. */
@@ -97,9 +97,11 @@ export interface TransportOptions {
 const UNKNOWN: Address = { host: "127.0.0.1", port: 0 };
 /** Time limit for receiving one frame. A large message may take minutes on a slow connection. */
 const FRAME_MS = 300_000;
-/** How often peers receive the durable position, if it has changed. */
+/** How often this node sends its durable log position to its peers, if the position has changed. */
 const POSITION_MS = 100;
-/** An unchanged position is sent again after this many intervals, as a sign of life. */
+/**
+ * As a sign of life, the log position is sent after this many intervals of `POSITION_MS` even if it has not changed.
+ */
 const QUIET_INTERVALS = 10;
 /** After a certificate renewal, the reconnections are spread over this period. */
 const RENEWAL_MS = 30_000;
@@ -167,7 +169,10 @@ export class Transport {
     return new Map(links.flatMap(([peer, { problem }]) => (problem ? [[peer, problem]] : [])));
   }
 
-  /** One sentence for each setting in which a running peer differs, and for each peer with an incompatible release. */
+  /**
+   * Messages about mismatches with running peers: one for each differing setting, and one for each peer with an
+   * incompatible release.
+   */
   get differences(): readonly string[] {
     return [...this.known].flatMap(([peer, link]) => this.differencesTo(peer, link));
   }
@@ -180,8 +185,8 @@ export class Transport {
     const before = this.known.get(peer);
     const { host, port } = this.options.addressOf(peer) ?? UNKNOWN;
     if (before?.address.host === host && before.address.port === port) return;
-    // Keep a working connection to the old address. The peer may move only after the address change is committed, and
-    // that can need its vote.
+    // Keep a working connection to the peer's old address. The peer may not move until the address change is committed,
+    // and the commit may need that peer's vote.
     if (before?.isUp === true) return;
     before?.close();
     const link = this.link(peer);
@@ -192,8 +197,8 @@ export class Transport {
   /**
    * Closes the connections to all peers except `members`.
    *
-   * A removed peer's incoming connections stay open while its removal could still be reverted. After that they are
-   * closed, so that the peer dials again and learns of its removal, which the last message to it may not have covered.
+   * A removed peer's incoming connections stay open until its removal is committed. They are then closed, so that the
+   * peer reconnects and learns of its removal in the handshake, in case it missed the log entry.
    */
   retain(members: ReadonlyMap<NodeId, unknown>): void {
     for (const [peer, link] of this.known) {
@@ -384,7 +389,8 @@ export class Transport {
     const { certificates } = this;
     const { node } = hello.identity;
     const host = this.options.addressOf(node)?.host;
-    // A node without an address has no host to check. `judge` rejects it, and reports whether it was removed.
+    // If certificates are issued to hosts, a node without a known address cannot be authenticated. Treat it as a
+    // non-member, so that `judge` rejects it and tells it whether it was removed.
     if (isHostTls(certificates) && host === undefined) members.delete(node);
     // Check the certificate only if the hello is meant for this node. A dialler that reached the wrong node should be
     // told that, and not that its certificate is unknown.
@@ -409,15 +415,16 @@ export class Transport {
     connection.send(framed(answerCodec, answer));
     if (refused !== undefined) {
       this.options.warnings.warn(hello.identity.node, refused.text);
-      // Dial the peer right away, because it is about to stop. Without TLS, only a connection that this node dials can
-      // prove that the peer's disk is outdated.
+      // The caller claims an outdated disk and is about to stop, so dial it back at once. Without TLS, this node only
+      // trusts that claim on a connection that it dialled itself.
       if (refused.reason === "outdatedDirectory") this.known.get(node)?.retryNow();
       connection.close();
       return undefined;
     }
     this.inbound.set(connection, hello.identity.node);
     this.latest.set(hello.identity.node, connection);
-    // Send the current position at once, because the welcome only has the position at startup.
+    // Send the current log position at once, because the handshake only carried the position from when this node
+    // started.
     connection.send(positionFrame(this.options.durablePosition(), connection));
     return hello.identity.node;
   }

@@ -22,8 +22,8 @@ const LOCK_BYTES = 16 << 10;
  */
 const FULL_BYTES = 1 << 20;
 /**
- * A write only begins if it leaves this much room for the write-ahead log. Checking first avoids a failed write, which
- * LMDB would print into the node's log output.
+ * A write to LMDB only begins if it leaves this much disk space for the write-ahead log. Checking first also keeps LMDB
+ * from printing an error of its own into the node's output.
  */
 const SPARE_BYTES = 4 << 20;
 

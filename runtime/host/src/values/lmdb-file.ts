@@ -57,18 +57,24 @@ export class LmdbFile implements ValueFile {
   private number: number;
   private buffer = new WriteBuffer();
   /**
-   * Repaired values with their checksums, kept here until they are durable. They cannot go into {@link buffer}, because
-   * that needs ascending references.
+   * Repaired values with their checksums, held until they are durable. They cannot go into {@link buffer}, which only
+   * accepts values in ascending order of their reference numbers.
    */
   private readonly replacements = new Map<ValueRef, Buffer>();
-  /** Values up to this reference are written at once, without waiting for the buffer to fill. */
+  /** Values with a reference number up to this one are written at once, without waiting for the buffer to fill. */
   private urgentRef: ValueRef = 0;
-  /** How many references in the first list of {@link undeleted} have been deleted already. */
+  /**
+   * {@link undeleted} is a queue of lists of values to delete. This is how many values of its first list are already
+   * deleted.
+   */
   private deleted = 0;
   private copy: Copy | undefined;
   private writing: Promise<void> | undefined;
   private hasFailed = false;
-  /** The latest read-ahead step. Only one runs at a time, because the write-ahead log needs the same thread pool. */
+  /**
+   * The latest prefetch of values from disk. Only one prefetch runs at a time, because the write-ahead log needs the
+   * same thread pool.
+   */
   private reading: Promise<void> = Promise.resolve();
   private closing: Promise<void> | undefined;
 
@@ -190,8 +196,8 @@ export class LmdbFile implements ValueFile {
   }
 
   /**
-   * Whether deletions or replacements are waiting and may be written now. They must wait during defragmentation,
-   * because the copy would miss changes to values that it has already passed.
+   * Whether there are pending deletions or repairs that may be written now. They must wait during defragmentation,
+   * which would miss changes to values that it has already copied.
    */
   private get mayChange(): boolean {
     return this.undeleted.length + this.replacements.size > 0 && this.copy?.database === undefined;
@@ -206,7 +212,7 @@ export class LmdbFile implements ValueFile {
   }
 
   private async run(): Promise<void> {
-    // Yield first, so that the write does not run inside a process's step.
+    // Yield first, so that the write does not run inside a protocol handler.
     await Promise.resolve();
     try {
       while (this.hasWork) {
@@ -279,8 +285,8 @@ export class LmdbFile implements ValueFile {
   }
 
   /**
-   * Makes the finished copy the valid database. Nothing is written until the old one is deleted, because a restart
-   * would still open that.
+   * Switches to the defragmented database. Nothing is written until the old database is deleted, because a restart
+   * would still open the old one.
    */
   private async switchToCopy(): Promise<void> {
     const [former, copy] = [this.database!, this.copy!];

@@ -137,8 +137,8 @@ export class ValueDirectory implements ValueDisk {
 }
 
 /**
- * Returns an empty checkpoint that erases a closed group's data, and deletes its value files when it is complete. If
- * the node restarts before then, the data is recovered again.
+ * Returns an empty checkpoint, which erases a closed group's log records. Once the checkpoint is complete, the group's
+ * value files are deleted too. If the node restarts before then, the group's data reappears.
  */
 export function lastCheckpoint(dataDir: string, group: number, logger: Logger): Checkpoint<never> {
   const onFailure = (err: unknown): void => logger.warn({ err, group }, "cannot delete values");

@@ -6,8 +6,8 @@
 import type { ValueRef, Values } from "@quorate/consensus";
 
 /**
- * One step of the scrub: check `count` values with references above `after`. A pass ends at `until`, so that it does
- * not chase new values forever.
+ * One batch of the background scan for damaged values: check `count` values whose reference numbers are above `after`.
+ * The scan ends at the reference `until`, so that new writes cannot prolong it forever.
  */
 export interface ScrubStep {
   readonly after: ValueRef;

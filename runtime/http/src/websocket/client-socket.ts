@@ -37,8 +37,8 @@ export class ClientSocket {
   /** Number of bytes that were still unsent after the last write. It is reset to 0 once all are sent. */
   private unsentBytes = 0;
   /**
-   * Size of the largest write since the socket's buffer was last empty. It does not count towards the backlog limit, so
-   * one large message does not disconnect a client that reads quickly.
+   * Size of the largest write since the socket's buffer was last empty. It is exempt from the backlog limit, so that
+   * one large message does not get a fast client disconnected.
    */
   private longestBytes = 0;
   /** The socket's `bytesRead` at the time of the last ping. */

@@ -7,8 +7,8 @@ import type { SharedBudget } from "@quorate/net";
 /** Timeout for the rest of a partly received message that is longer than `SHORT_BYTES`. */
 const MESSAGE_MS = 60_000;
 /**
- * If a message has grown by this much when its timeout expires, the client's link is merely slow. The timeout then
- * starts again, provided that half of the budget is free.
+ * A partly received message gets more time if it grew by this much during its timeout, because the client's link is
+ * merely slow. This applies only while half of the memory budget is free.
  */
 const PROGRESS_BYTES = 256 << 10;
 /** Header length of a client's ping or pong frame, including the mask. */
@@ -55,7 +55,7 @@ export function limitPartialMessages(
   }
   // The library's `data` listener runs before this one, so messages that end in this chunk have already been delivered.
   socket.on("data", ({ length }: Buffer) => {
-    // A chunk that completed a message is not counted, because the bytes that follow the message in it are few.
+    // Do not count a chunk that completed a message. At most a small start of the next message is left over from it.
     const added = hasMessage ? 0 : Math.max(-held, length - control);
     hasMessage = false;
     control = 0;

@@ -26,7 +26,7 @@ export interface GatewayClient {
   write(): Promise<Reported>;
   /** Sends a linearizable read. */
   read(): Promise<Reported>;
-  /** Requests answers of about `bytes` in total, without reading them. */
+  /** Sends requests whose responses add up to about `bytes`, and never reads those responses. */
   flood(bytes: number): Promise<void>;
   close(): void;
 }

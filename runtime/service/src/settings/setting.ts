@@ -14,7 +14,10 @@ export interface Setting<T> {
   readonly allowed: string;
   /** The default. Without it, the setting is required. */
   readonly fallback?: T;
-  /** Whether each node needs its own value. `quorate up`, which starts several nodes, then has no such flag. */
+  /**
+   * Whether each node needs its own value. Such a setting is not offered by `quorate up`, which starts several nodes at
+   * once.
+   */
   readonly isPerNode?: boolean;
   /**
    * Whether members compare this setting and report a difference, because it affects what clients see. For a secret,

@@ -5,7 +5,7 @@
 
 import type { Lock, LockListing } from "./things.ts";
 
-/** Maximum number of entries on a page, and of changes in one line of a watch. */
+/** Maximum number of entries on one page of a list. It also limits the changes in one update of a watch. */
 export const PAGE = 50;
 export const LISTED_PARTICIPANTS = 20;
 /**
@@ -53,8 +53,8 @@ export function lockPage(
 }
 
 /**
- * Creates the `isVisible` function for one page of locks that form a tree. A lock is visible only if all its ancestors
- * are readable too, because that is the only way a client could find its name.
+ * Creates an `isVisible` function for locks whose names are paths. A client may see a lock only if it may also read all
+ * ancestor paths, because otherwise it could not discover the name. Create a new function for each page.
  */
 export function withAncestors(mayRead: (path: string) => boolean): (path: string) => boolean {
   const ancestors = new Map([["", mayRead("/")]]);

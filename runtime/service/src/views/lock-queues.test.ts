@@ -5,7 +5,8 @@ import { LISTED_PARTICIPANTS } from "./lock-page.ts";
 import { LockQueues } from "./lock-queues.ts";
 
 /**
- * Builds the queue of one lock. Each entry is a letter followed by its order, and the letter `r` marks a shared entry.
+ * Builds the queue of one lock from entries such as `r2`. The number is the entry's position, and the letter `r` marks
+ * a reader that shares the lock.
  */
 function queued(...entries: readonly string[]): LockQueues {
   const locks = new LockQueues();

@@ -9,9 +9,9 @@ import { LISTED_PARTICIPANTS } from "./lock-page.ts";
 import type { Lock, Participant } from "./things.ts";
 
 interface Queue {
-  /** Maps each entry to its order in the queue. Smaller numbers are older. */
+  /** Maps each holder or waiter of the lock to its sequence number. Smaller numbers are older. */
   entries: Map<string, number>;
-  /** The highest order so far if `entries` is sorted, or Infinity if it needs sorting. */
+  /** The highest sequence number in `entries`, as long as that map is sorted. Infinity if it needs sorting. */
   last: number;
 }
 

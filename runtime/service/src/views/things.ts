@@ -46,7 +46,7 @@ export interface Change {
   readonly value?: Preview | undefined;
 }
 
-/** One line of a watch: the changes since the line before, the oldest first. */
+/** One update of a watch on the status page: the changes since the previous update, oldest first. */
 export interface Changes {
   readonly changes: readonly Change[];
   /** Whether further changes may have been left out. */

@@ -50,13 +50,13 @@ export interface Watch<Reader> {
 }
 
 /**
- * Interval between two lines of a watch. A line is sent even without changes, because only a write reveals that the
- * client has left.
+ * Interval between two updates of a watch. An update is sent even without changes, because only a failed write reveals
+ * that the client has disconnected.
  */
 const WATCH_MS = 500;
 /**
- * Maximum number of watches on one store. Each watch of keys examines every change, and watches of znodes use up memory
- * that the clients' own watches need.
+ * Maximum number of status-page watches on one store. An etcd watch examines every change, and a ZooKeeper watch uses
+ * memory that real clients' watches need.
  */
 const WATCHES = 100;
 
@@ -127,7 +127,7 @@ export function storeViews<Reader>(group: string, source: StoreSource<Reader>): 
   ];
 }
 
-/** Lines of JSON, until the client leaves or is refused. */
+/** Streams a watch's updates as lines of JSON, until the client disconnects or loses its permission. */
 async function* linesOf<Reader>(
   source: LockSource<Reader>,
   client: ViewClient,

@@ -38,7 +38,7 @@ export interface Proposal {
   readonly coinbase: Address;
   /** The 32 bytes that contracts get as the block's randomness (`PREVRANDAO`). */
   readonly random: Uint8Array;
-  /** The validators that the block proves to have voted twice. They lose their stakes. */
+  /** The validators that have voted twice, according to evidence in this block. They lose their stakes. */
   readonly offenders?: readonly string[];
   /**
    * Overrides for the base fee and the gas limit, which normally follow from the parent block. Only development chains
@@ -113,8 +113,8 @@ export class Executor {
   }
 
   /**
-   * Returns an executor that runs on another `Machine`, for previews of the next block. It never drops a transaction
-   * from the pool, because the real block may turn out differently.
+   * Returns an executor that runs on another `Machine`, for building previews of the next block. Unlike this one, it
+   * never drops a failing transaction from the pool, because the transaction may succeed in the real block.
    */
   on(machine: Machine): Executor {
     return new Executor({ ...this.options, machine, onUnacceptable: () => {} });
@@ -152,12 +152,13 @@ export class Executor {
         if (!(error instanceof Unacceptable)) throw error;
         const { transaction, cause } = error;
         const index = accepted.findIndex((tx) => hashOf(tx) === transaction);
-        // Only previews have an execution timeout. After one, the preview is cut off just before the slow transaction.
+        // A timeout can only happen while building a preview of the next block. The preview then ends just before the
+        // slow transaction.
         const isLate = cause instanceof ExecutionTimeout;
         accepted = accepted.toSpliced(index, isLate ? Infinity : 1);
         // Do not report the transaction after a timeout or a failed disk read, because neither makes it invalid.
         if (isLate || cause instanceof ReadFailure) continue;
-        // Cut off the details of its own state that the EVM library appends to the message in parentheses.
+        // Strip the parenthesized dump of internal state that the EVM library appends to its error messages.
         this.options.onUnacceptable(transaction, textOf(cause).split(" (")[0]!);
       }
     }
@@ -182,8 +183,8 @@ export class Executor {
       return { type: "invalid", reason: "the header does not follow from the parent and proposer" };
     }
     const known = this.built?.hash === hash ? this.built : await get(hash);
-    // Reuse an earlier execution only if it slashed the same offenders. They affect the state, but the header does not
-    // list them.
+    // Reuse an earlier execution of this block only if it slashed the same validators. Slashing changes the state, but
+    // the header does not list those validators.
     if (known !== undefined && known.offenders.join() === (proposal.offenders ?? []).join()) {
       // Still check the transactions against the header, because a faulty proposer may send different ones with the
       // same header.
@@ -280,8 +281,8 @@ async function fill(
   deadlineMs: number,
 ): Promise<void> {
   /**
-   * The senders that have had a transaction left out. Their later transactions are skipped too, because their nonces
-   * would leave a gap.
+   * The senders with a transaction that was left out of the block. Their later transactions are skipped too, because
+   * their nonces would leave a gap.
    */
   const skipped = new Set<string>();
   let bytesLeft = BLOCK_BYTES - HEADER_BYTES;

@@ -19,7 +19,8 @@ const timestamp = async (client: Client) => (await client.getBlock()).timestamp;
 const waiting = async (client: Client) => (await client.getTxpoolStatus()).pending;
 
 /**
- * Calls `change` and mines a block. Returns how many seconds the new block's timestamp is after the previous head's.
+ * Calls `change` and mines a block. Returns the difference in seconds between the new block's timestamp and its
+ * parent's.
  */
 async function step(client: Client, change: (last: bigint) => Promise<unknown>): Promise<bigint> {
   const last = await timestamp(client);

@@ -27,8 +27,8 @@ export class BlockBuilder {
   }
 
   /**
-   * Replaces the pending request. If that has the same parent and offenders it is kept, because its result will serve
-   * this request too.
+   * Requests a new block. If the pending request has the same parent and the same validators to slash, it is kept and
+   * serves both. Otherwise it is replaced.
    */
   request(wanted: Build): void {
     const { parent, offenders } = wanted;
@@ -37,7 +37,9 @@ export class BlockBuilder {
     this.wanted = wanted;
   }
 
-  /** Cancels the pending request if the chain's new head has already reached its height. */
+  /**
+   * Called when the chain's head moves to `height`. Cancels the pending build if it is for that height or a lower one.
+   */
   onHead(height: number): void {
     if (this.wanted === undefined || this.wanted.height > height) return;
     this.pause();

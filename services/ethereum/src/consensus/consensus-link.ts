@@ -59,8 +59,8 @@ interface ValidBlock {
 
 export class ConsensusLink {
   /**
-   * Whether the engine has reported a head since this node started. Until then, the head is just the one read from
-   * disk.
+   * Whether the consensus engine has reported a head block since this node started. Until then, the head is the one
+   * that was read from disk.
    */
   isFollowing = false;
   private readonly options: LinkOptions;
@@ -70,8 +70,8 @@ export class ConsensusLink {
   /** The block that was validated last. It is cached because most of the engine's outputs are about it. */
   private valid: ValidBlock | undefined;
   /**
-   * Store changes to write together with the next head. Several blocks' changes can pile up here, because the engine's
-   * disk may delay its head reports.
+   * Database changes that will be written together with the next change of the head block. Several blocks' changes can
+   * pile up, because a slow disk can delay the consensus engine's reports of new heads.
    */
   private later: readonly Change[] = [];
   private isClosed = false;
@@ -101,8 +101,8 @@ export class ConsensusLink {
   }
 
   /**
-   * Passes a found nonce to the engine, but only after the blocks that are being executed. Otherwise every miner would
-   * publish a competitor to a block that is slow to execute.
+   * Passes a mined nonce to the consensus engine, but only after any received blocks have been executed. Otherwise,
+   * whenever a block is slow to execute, every miner would publish a competing one.
    */
   onMined(header: Hash, nonce: number): void {
     this.inTurn(() => this.options.ask({ type: "mined", header, nonce }));
@@ -170,8 +170,8 @@ export class ConsensusLink {
     const { ask, onInvalid } = this.options;
     const { client } = await this.options.execution;
     if (this.valid?.hash === hash) {
-      // The block was already validated as a proposal. Proof of stake has now decided on it, so store it again with its
-      // signatures.
+      // This block was already validated as a proposal, and the validators have now committed it. Store it again, with
+      // their signatures.
       this.later = [...this.later, consensusBlock(hash, block, this.valid.block.hash)];
       return ask(accepted(this.valid));
     }
@@ -277,8 +277,8 @@ function addressOf(proposer: string): Address | undefined {
 }
 
 /**
- * Builds a block's proposal. Its random value is derived from the parent's hash, so all nodes agree on it, but a
- * proposer can predict it.
+ * Builds the block properties that a proposer chooses. The block's random value is derived from the parent's hash, so
+ * all nodes agree on it, but it is predictable.
  */
 function proposalOf(parent: Hash, timestamp: number, coinbase: Address): Proposal {
   return { timestamp, coinbase, random: createHash("sha256").update(parent).digest() };

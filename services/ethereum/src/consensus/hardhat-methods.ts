@@ -14,9 +14,9 @@ import { address, quantity, required } from "../rpc/parameters.ts";
 const HARDHAT_CHAIN_ID = 31_337;
 
 /**
- * The account that signed the published transaction which deploys CreateX, Ignition's CREATE2 factory. Ignition sets
- * the account's balance to this amount and then sends that transaction. The genesis block cannot simply contain
- * CreateX, because its code is under the AGPL.
+ * The account that deploys CreateX, the CREATE2 factory that Hardhat Ignition uses. Ignition sets the account's balance
+ * to this amount, and then sends a published, pre-signed deployment transaction. We cannot put CreateX into the genesis
+ * block, because its code is under the AGPL.
  */
 export const CREATEX_DEPLOYER: readonly [string, GenesisAccount] = [
   "0xed456e05caab11d66c4c797dd6c1d6f9a7f352b5",

@@ -53,8 +53,8 @@ export function newKey(): Uint8Array {
 }
 
 /**
- * Derives the key of a founding validator that was not given one. Every founder can compute the others' addresses in
- * the same way. This also means that anyone with the cluster's token can sign blocks.
+ * Derives a default signing key for an initial validator from the cluster's token and the node's name. Each node can
+ * thus compute the others' addresses. It also means that anyone with the token can sign blocks.
  */
 export function derivedKey(clusterToken: string, node: string): Uint8Array {
   return createHash("sha256")

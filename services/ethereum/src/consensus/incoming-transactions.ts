@@ -10,8 +10,8 @@ import { readTransaction } from "../pool/admission.ts";
 import { Rejection } from "../pool/rejection.ts";
 
 /**
- * The most bytes of transactions that may wait for verification. Further messages are dropped, which is safe because
- * their sender will send the transactions again.
+ * Maximum total size of the received transactions that are waiting for verification. Further ones are dropped, which is
+ * safe because their sender will resend them.
  */
 const WAITING_BYTES = 16 << 20;
 

@@ -5,8 +5,8 @@ import { Worker } from "node:worker_threads";
 import type { MiningReport, MiningTask } from "./mining-worker.ts";
 
 /**
- * The longest that a search waits for the clock to reach the parent's timestamp. This limits the delay that a peer with
- * a fast clock can cause.
+ * Mining waits until the clock has reached the parent block's timestamp, but at most this long. The cap limits the
+ * delay that a peer with a fast clock can cause.
  */
 const LONGEST_WAIT_MS = 1000;
 

@@ -25,7 +25,7 @@ import { WebSocket } from "ws";
 export interface LinkOptions {
   /** The genesis block's hash. Nodes with a different one are rejected. */
   readonly chain: string;
-  /** The advice that a node on a different chain gets with its rejection. */
+  /** Advice to include in the error message when a node of a different chain is rejected. */
   readonly remedy: string;
   /** The Ethereum port's TLS settings. Other nodes' certificates must come from the same authorities. */
   readonly tls: PortTls | undefined;
@@ -61,8 +61,8 @@ const MESSAGE_BYTES = 16 << 20;
 const WAITING_MAX = 64;
 const HANDSHAKE_MS = 5000;
 /**
- * A connection that is unused for a whole interval of this length is closed. Neighbours send keep-alives more often
- * than that.
+ * A connection is closed if it stays unused for a whole interval of this length. Nodes that still need the connection
+ * send keep-alives more often.
  */
 const IDLE_MS = 10_000;
 const REASON_LENGTH = 8192;
@@ -76,8 +76,8 @@ export class NeighbourLinks {
   private readonly options: LinkOptions;
   private readonly links = new Map<WebSocket, Link>();
   /**
-   * The connection on which to send to each node. There can be two to choose from, if both nodes dialled at the same
-   * time.
+   * For each node, the connection on which to send. Two connections to a node can exist, if both sides dialled at the
+   * same time.
    */
   private readonly latest = new Map<NodeId, WebSocket>();
   /** This node's own address. It is undefined while the node neither makes nor accepts connections. */
@@ -212,9 +212,9 @@ export class NeighbourLinks {
 }
 
 /**
- * Decides what to call a connecting node. The address that it claims is accepted only if it connects from that host, so
- * that no node can be blamed for another machine's faults. Otherwise, for example behind NAT, its name is the
- * connection's remote address.
+ * Chooses the name (`host:port`) of a node that has connected. The address that the node claims is used only if the
+ * connection comes from that host. Otherwise one machine could get another blamed for its faults. In all other cases,
+ * such as behind NAT, the name is the connection's remote address.
  */
 async function nameOf({ headers }: IncomingMessage, socket: Socket): Promise<NodeId> {
   const host = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");

@@ -89,13 +89,18 @@ export function networkChain(chainId: number, genesisFile?: string): ChainSettin
   return { chainId, hardfork: "osaka", genesis };
 }
 
-/** A head that is younger than this counts as caught up, because few blocks, if any, can have followed it. */
+/**
+ * The node counts as caught up if its latest block is younger than this, because few blocks, if any, can have followed.
+ */
 const RECENT_MS = 3000;
 const CATCH_UP_MS = 10_000;
 const POLL_MS = 50;
 /** The default genesis timestamp: 1 January 2026. */
 const BEGIN = 1_767_225_600;
-/** How often the engine is told the time and the list of peers, and pending transactions are sent again. */
+/**
+ * Interval at which the consensus engine is given the current time and list of peers. Pending transactions are resent
+ * at the same interval.
+ */
 const ENVIRONMENT_MS = 5000;
 
 export class NetworkNode {
@@ -228,8 +233,8 @@ export class NetworkNode {
       this.endpoint?.setFault(this.consensus.fault);
     }, ENVIRONMENT_MS);
     await this.replayed(client, storedHeight);
-    // A node is known to its neighbours by its port. With port 0 that is unknown until it listens, so a follower then
-    // cannot catch up first.
+    // Nodes outside the cluster identify this node by its port. If the port is 0, the real one is unknown until
+    // `listen`, so a follower cannot catch up before it serves clients.
     if (address.port > 0) this.join(address);
     if (address.port > 0 || !this.isFollower) await this.caughtUp(client);
     const bound = await this.endpoint.listen(address);
@@ -315,16 +320,17 @@ export class NetworkNode {
     this.overlay.links.close();
     await this.miner.close();
     await this.endpoint?.close(graceMs);
-    // If the store was never opened, closing the link would hang, because its queued work waits for the store.
+    // If the database was never opened, skip closing `link`. That would hang, because its queued work waits for the
+    // database.
     if (this.open === undefined) return;
     await this.link.close();
     await this.open.client.close();
   }
 
   /**
-   * Waits until the head is back at its stored height after a restart. The engine starts from the last archived block,
-   * and has the later ones executed again. The wait gives up if the head stops moving below that height, because a
-   * shorter branch may have replaced those blocks.
+   * After a restart, waits until the chain's head is back at `height`. The consensus engine restarts from an older
+   * block, and the later blocks are executed again. The wait gives up if the head stops advancing, because a shorter
+   * branch may have replaced those blocks.
    */
   private async replayed({ chain }: ExecutionClient, height: number): Promise<void> {
     let deadline = performance.now() + CATCH_UP_MS;
@@ -367,9 +373,9 @@ export class NetworkNode {
   }
 
   /**
-   * Tells the engine the time. A validator with a wrong clock would sign a block that the others reject, and keep it.
-   * So a validator first waits until its clock has been compared with a peer's, which costs nothing because the chain
-   * cannot advance without peers. A follower has no peers, and does not wait.
+   * Gives the consensus engine the current time. A validator first waits until its clock has been compared with a
+   * peer's, because with a wrong clock it would sign and keep a block that the others reject. Waiting costs nothing,
+   * since the chain cannot advance without peers. A follower has no peers and does not wait.
    */
   private sendTime(): void {
     const { clock } = this.options.node;
@@ -380,7 +386,8 @@ export class NetworkNode {
   }
 
   private async rejoin(): Promise<void> {
-    // Act only when the head is recent, because an old state may still list this node as a validator.
+    // Wait until the chain has caught up. An outdated state may list this node as an active validator although it has
+    // been jailed.
     if (this.stake === undefined || !this.isRecent(this.open!.client.chain.head)) return;
     await this.stake.rejoin(this.engine.validators);
   }

@@ -58,7 +58,10 @@ const NO_RECORDS: Codec<never> = {
   },
 };
 
-/** The engine messages that nodes outside the cluster may send. Proposals and votes are accepted only from members. */
+/**
+ * The types of consensus messages that nodes outside the cluster may send. Proposals and votes are accepted only from
+ * cluster members.
+ */
 const OF_NEIGHBOURS: ReadonlySet<string> = new Set(["status", "fetch", "blocks"]);
 
 export class Overlay {

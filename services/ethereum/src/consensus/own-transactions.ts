@@ -12,17 +12,20 @@ import type { TypedTransaction } from "@ethereumjs/tx";
 import { hashOf, type Hex } from "../execution/transactions.ts";
 import type { ExecutionClient } from "../execution-client.ts";
 
-/** The most transactions of each kind that one round sends again. */
+/**
+ * Maximum number of transactions that one call of `sendAgain` resends. The limit applies separately to our own clients'
+ * transactions and to other nodes'.
+ */
 const AT_ONCE = 100;
 
 export class OwnTransactions {
   private readonly client: ExecutionClient;
   private readonly send: (transaction: Uint8Array) => void;
-  /** The hashes of our clients' transactions that no block includes yet, the least recently sent first. */
+  /** Hashes of our clients' transactions that are not in a block yet. The one that was sent longest ago comes first. */
   private readonly waiting = new Set<Hex>();
   /**
-   * The pool's top candidates for a block at the previous call of {@link sendAgain}. One that is still a candidate at
-   * the next call counts as stuck.
+   * The transactions that were first in line for a block at the previous call of {@link sendAgain}. Any that are still
+   * in line at the next call count as stuck.
    */
   private candidates: ReadonlySet<Hex> = new Set();
 

@@ -41,7 +41,9 @@ interface Snapshot {
 /** A range of times between blocks, in milliseconds. Each wait is drawn from it at random. */
 export type Interval = readonly [shortest: number, longest: number];
 
-/** From this many empty blocks in a row, they are added in bulk instead of being executed one by one. */
+/**
+ * If at least this many empty blocks are mined in a row, they are added in bulk instead of being executed one by one.
+ */
 const MANY_BLOCKS = 100;
 
 export class DevelopmentChain {
@@ -51,8 +53,8 @@ export class DevelopmentChain {
   choices: Choices = { coinbase: createZeroAddress() };
   clock: Clock = new Clock();
   /**
-   * A random id that changes when the chain is reset or replaced. Tools then discard their records of what they have
-   * deployed.
+   * A random id that changes when the chain is reset or replaced. Deployment tools use it to notice that their records
+   * are out of date.
    */
   instance: Uint8Array = randomBytes(32);
   private readonly client: ExecutionClient;

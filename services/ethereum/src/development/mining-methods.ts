@@ -5,7 +5,7 @@ import type { Method, Methods } from "../rpc/method.ts";
 import { flag, list, optional, options, wholeNumber } from "../rpc/parameters.ts";
 import type { DevelopmentChain, Interval } from "./development-chain.ts";
 
-/** The most blocks that one call may mine. */
+/** Maximum number of blocks that one RPC call may mine. */
 const BLOCKS = 100_000;
 /** The longest mining interval. A Node.js timer with a longer delay would fire at once. */
 const INTERVAL_MS = 2 ** 31 - 1;
@@ -17,7 +17,7 @@ const LEAST_MS = 100;
 /** A timestamp above this value is taken to be in milliseconds, as from `Date.now()`. */
 const LAST_SECOND = 10 ** 12;
 
-/** The methods that change the chain's time. The caller adds the prefixes to their names. */
+/** The RPC methods that change the chain's time. Their names lack the prefix, such as `evm_`, which the caller adds. */
 export function timeMethods(chain: DevelopmentChain): Methods {
   return {
     increaseTime: ([seconds]) => chain.clock.increase(wholeNumber(seconds, "seconds")),

@@ -32,8 +32,8 @@ export class CallMachines {
 }
 
 /**
- * Time-slices long executions. Only one of them resumes in each turn of the event loop, so that together they do not
- * starve other events.
+ * Shares the CPU among long-running EVM executions. Only one paused execution resumes per event-loop iteration, so that
+ * together they do not starve other events.
  */
 export class Slices {
   private last: Promise<unknown> = Promise.resolve();

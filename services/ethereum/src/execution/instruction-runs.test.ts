@@ -13,8 +13,8 @@ const PIECES = 30;
 const PROGRAMS = Number(process.env["QUORATE_SEEDS"] ?? 2) * 75;
 
 /**
- * Generates a random program from eight-byte pieces. A piece uses memory, jumps, computes, hides a jump destination in
- * an operand, or has an arbitrary instruction. The last piece is truncated.
+ * Generates a random EVM program from 8-byte fragments. Each fragment accesses memory, jumps, computes, hides a
+ * JUMPDEST byte in an operand, or has an arbitrary instruction. The last fragment is truncated.
  */
 function programOf(random: Random): Uint8Array {
   const pieces = Array.from({ length: PIECES }, () => {
@@ -40,7 +40,7 @@ async function resultOf(evm: EVM, code: Uint8Array, gasLimit: bigint) {
   await evm.journal.cleanup();
   evm.transientStorage.clear();
   const { stack, memory, memoryWordCount, programCounter } = runState!;
-  // Compare at most 1 KiB, because a failed instruction may have raised the memory size by more than it could pay for.
+  // Compare at most 1 KiB of memory. An instruction that ran out of gas may have left a huge memory size behind.
   const content = bytesToHex(memory.read(0, Math.min(Number(memoryWordCount) * 32, 1024)));
   return [executionGasUsed, exceptionError?.error, programCounter, stack.getStack(), content];
 }

@@ -8,8 +8,8 @@ import { createContext, Script } from "node:vm";
 import type { VM } from "@ethereumjs/vm";
 
 /**
- * Only inputs of at least this size run under the time limit. Shorter ones finish quickly, and enforcing the limit
- * costs the start of a thread.
+ * The time limit for precompiled contracts is enforced only on inputs of at least this size. Shorter inputs finish
+ * quickly, and enforcing the limit means starting a thread.
  */
 const LONG_BYTES = 1024;
 

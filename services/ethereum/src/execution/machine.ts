@@ -29,8 +29,8 @@ export interface MachineOptions {
   /** Returns the hash of a block's ancestor at the given height. A block counts as its own ancestor. */
   readonly ancestorOf: (descendant: Hex, number: number) => Promise<Hex | undefined>;
   /**
-   * The time limit for one piece of work, not counting its pauses. It also interrupts precompiled contracts. Default:
-   * unlimited.
+   * Time limit for one call of `run`, not counting the time for which it is paused. It also interrupts precompiled
+   * contracts. Default: unlimited.
    */
   readonly limitMs?: number;
   /**
@@ -52,13 +52,17 @@ export class ExecutionTimeout extends Error {
   override readonly name = "ExecutionTimeout";
 }
 
-/** How many units of work run between two pauses. A unit is one pass through a loop, and this many take about 5 ms. */
-const UNITS = 20_000;
 /**
- * If this much time has passed since the last pause, the next EVM call causes a pause regardless of the units counted.
+ * Execution yields to the event loop after this many units of work, or about 5 ms. One unit is one iteration of a loop
+ * in the contract.
  */
+const UNITS = 20_000;
+/** If execution has not yielded to the event loop for this long, it yields at the next contract call. */
 const SLICE_MS = 10;
-/** The units of work that one EVM call counts for. It costs about as much as this many passes through an empty loop. */
+/**
+ * One contract call counts as this many units of work, because it costs about as much as this many iterations of an
+ * empty loop.
+ */
 const CALL_UNITS = 50;
 /**
  * The caches are cleared between blocks once they have had this many writes. We use unbounded caches, because the
@@ -160,7 +164,8 @@ export class Machine {
       evmOpts: { customOpcodes },
     });
     vm.evm.events?.on("beforeMessage", (_message, resolve) => {
-      // Also check the elapsed time, because precompiled contracts can take long without counting any units.
+      // Yield now if too much time has passed. Precompiled contracts can run for long without adding to the count of
+      // work done.
       const units = this.work.sliceMs > SLICE_MS ? UNITS : CALL_UNITS;
       void Promise.resolve(this.count(units)).then(resolve);
     });
@@ -210,8 +215,8 @@ export class Machine {
 }
 
 /**
- * Measures the CPU time that work has used, so that calls do not time out just because the host is busy. The process's
- * CPU time includes other threads, such as a miner, so each slice counts for no more than its wall-clock duration.
+ * Measures the CPU time of an execution, so that calls do not time out just because the machine is busy. The process's
+ * CPU time also includes other threads, such as a miner, so each measurement is capped at the elapsed wall-clock time.
  */
 class Stopwatch {
   spentMs = 0;

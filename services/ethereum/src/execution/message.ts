@@ -150,9 +150,9 @@ export async function runMessage(vm: VM, message: Message, run: MessageRun): Pro
 }
 
 /**
- * Runs a transaction even if its sender is a contract. EthereumJS refuses that (EIP-3607) and has no option to allow
- * it. But it checks the sender's code only once, before execution, and accepts an EIP-7702 delegation, so this fakes
- * one for that single read.
+ * Runs a transaction even if its sender is a contract, which EthereumJS always refuses (EIP-3607). The library reads
+ * the sender's code only once, before execution, and accepts an EIP-7702 delegation. So this function makes that one
+ * read return a fake delegation.
  */
 export async function asAnySender<T>(
   { stateManager }: VM,

@@ -78,7 +78,8 @@ function replacePrecompiles({ evm }: VM, overrides: readonly AccountOverride[]):
     throw new MessageRefused(`account ${address.toString()} is not a precompile`);
   });
   for (const { address } of overrides) {
-    // Keep the key in the map, because addresses in it cost less gas to access.
+    // Set the entry to undefined instead of deleting it. Addresses in this map cost less gas to access, and that must
+    // not change.
     if (precompiles.has(keyOf(address))) precompiles.set(keyOf(address), undefined as never);
   }
   for (const { to, contract } of moved) precompiles.set(to, contract);

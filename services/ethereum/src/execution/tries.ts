@@ -127,7 +127,7 @@ class Builder {
   }
 }
 
-/** Returns the longest prefix of `path` that all entries' keys continue with from `depth` on. */
+/** Returns the longest prefix of `path` that every entry's key has at position `depth`. */
 function sharedPath(
   path: readonly number[],
   entries: readonly Entry[],

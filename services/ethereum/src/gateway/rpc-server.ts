@@ -30,8 +30,8 @@ export interface RpcServerOptions {
   /** The maximum size of a request. Default: 5 MiB. */
   readonly requestBytes?: number | undefined;
   /**
-   * Returns another handler for a WebSocket upgrade that does not come from a JSON-RPC client, or undefined for one
-   * that does.
+   * Lets other code take over a WebSocket connection that is not for JSON-RPC. Returns the handler for such a request,
+   * or undefined for an ordinary JSON-RPC client.
    */
   readonly upgradeOf?: ((request: IncomingMessage) => AcceptUpgrade | undefined) | undefined;
 }
@@ -39,11 +39,11 @@ export interface RpcServerOptions {
 const REQUEST_BYTES = 5 << 20;
 /** A WebSocket client with more unsent bytes than this counts as too slow for its subscriptions. */
 const UNSENT_BYTES = 32 << 20;
-/** The most calls from one WebSocket connection that may run at the same time. */
+/** Maximum number of concurrent calls on one WebSocket connection. */
 const IN_FLIGHT = 100;
 /**
- * How long an idle HTTP connection stays open. It is longer than clients keep theirs, because a request fails if the
- * server closes the connection just as it arrives.
+ * How long an idle HTTP connection stays open. It exceeds clients' own idle timeouts, so that the server never closes a
+ * connection just as a request arrives.
  */
 const KEEP_ALIVE_MS = 75_000;
 /** The WebSocket close code "Try Again Later". */

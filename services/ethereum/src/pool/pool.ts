@@ -40,7 +40,7 @@ export interface PoolOptions {
 interface Queue {
   /** The sender's account nonce, which is the nonce that its next transaction in a block must have. */
   next: bigint;
-  /** The most wei that these transactions can cost the sender in total. */
+  /** The maximum total cost of these transactions to their sender, in wei. */
   cost: bigint;
   readonly byNonce: Map<bigint, TypedTransaction>;
 }
@@ -52,7 +52,9 @@ const LIMIT = 20_000;
 const RAISE = 10n;
 /** A full pool evicts up to 1/20 of its capacity at a time. This is the divisor. */
 const DROPPED_AT_ONCE = 20;
-/** How many other senders have their balances checked after each block, besides the senders in that block. */
+/**
+ * After each block, the pool checks the balances of the block's senders, and of this many further senders in rotation.
+ */
 const CHECKED_AT_ONCE = 100;
 /** How many dropped transactions are remembered, so that clients can look up why they were dropped. */
 const DROPS = 2 * LIMIT;
@@ -188,8 +190,8 @@ export class TransactionPool {
    */
   async onHead(change: HeadChange): Promise<void> {
     this.follow(change);
-    // Skip the balance check after a reorganisation. A payment to a sender may just have returned to the pool, and will
-    // fund it again in the next block.
+    // Skip the balance check after a chain reorganisation. A sender may have been funded by a transaction that has just
+    // returned to the pool, and that will be in the next block.
     if (change.removed.length === 0) await this.dropUnpayable(change.added);
   }
 
@@ -285,8 +287,8 @@ export class TransactionPool {
   }
 
   /**
-   * Records that the transaction `by` has moved an account's nonce to `next`, and removes the account's transactions
-   * with lower nonces.
+   * Records that the transaction `by` has raised an account's nonce to `next`, and removes the account's pooled
+   * transactions with lower nonces.
    * @param from - If given, nothing happens unless the account's nonce was this value.
    */
   private advance(
@@ -375,8 +377,8 @@ export class TransactionPool {
   ): readonly { readonly tx: TypedTransaction; readonly tip: bigint }[] {
     const all: { readonly tx: TypedTransaction; readonly tip: bigint }[] = [];
     for (const queue of this.queues.values()) {
-      // Rank each transaction by the lowest tip among it and its predecessors, because it can only be included together
-      // with them.
+      // Rank each transaction by the lowest tip among itself and its sender's earlier transactions, because it cannot
+      // enter a block without them.
       let lowest: bigint | undefined;
       let next = queue.next;
       for (const tx of transactionsOf(queue)) {

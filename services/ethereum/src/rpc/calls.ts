@@ -33,8 +33,8 @@ export function gasOf({ gas = CALL_GAS }: Message): bigint {
 export type Context = readonly unknown[];
 
 /**
- * Where a call runs: on the state after the `executed` block, and with that block's header except for the fields in
- * `header`.
+ * The environment of a call. It sees the state after the block `executed`, and that block's header with the overrides
+ * in `header`.
  */
 export interface CallContext {
   readonly executed: ExecutedBlock;

@@ -31,8 +31,8 @@ const AT_ONCE = 50;
 const AT_ONCE_MS = 10;
 const BATCH = 1000;
 /**
- * The most JSON values that a request may contain. Parsing cannot be interrupted, so this bounds how long it blocks the
- * node.
+ * Maximum number of JSON values in one request. Parsing cannot be interrupted, so this bounds how long a request blocks
+ * the node.
  */
 const VALUES = 200_000;
 /** Once a batch's responses exceed this size, its remaining calls are refused. */
@@ -63,8 +63,8 @@ export class Dispatcher {
       return failure(null, new RpcError(CODES.parse, "parse error"));
     }
     const response = await this.answerAll(request, client, own);
-    // Before acknowledging a transaction, wait for the end of this event loop turn, when messages to other nodes are
-    // written. If the client got its hash first, a crash could lose the transaction.
+    // Before acknowledging a transaction, wait until this event-loop iteration has sent it to the other nodes.
+    // Otherwise a crash could lose a transaction whose hash the client already has.
     const calls: readonly unknown[] = Array.isArray(request) ? request : [request];
     if (calls.some((call) => readCall(call)?.method === "eth_sendRawTransaction"))
       await otherEvents();

@@ -51,8 +51,9 @@ export async function estimate(
 }
 
 /**
- * Returns the blocks in which to estimate. That is normally the next block, unless the client names an earlier one. A
- * transaction behind pending ones may land a block later, so it is estimated in both.
+ * Returns the blocks in which to estimate a transaction's gas. That is normally the next block, unless the client names
+ * an earlier one. If the sender has other pending transactions, this one may land a block later, so both blocks are
+ * returned.
  */
 async function placesOf(
   client: ExecutionClient,
@@ -109,8 +110,8 @@ async function search(
     return result;
   };
   const found = await estimateGas(attempt, minimum, maximum);
-  // Run a failing call once more to print its `console.log` output, because the client will not send a transaction that
-  // would print it.
+  // Run a failing call once more to print its `console.log` output. After a failed estimate the client never sends the
+  // transaction, so this is the only chance.
   if (found.type !== "gas" && onMessage !== undefined) {
     await runMessage(vm, message, { block, gas: maximum, rules, onMessage });
   }

@@ -28,9 +28,9 @@ interface Open {
 
 /** A filter that is not polled for this long is removed. */
 const IDLE_MS = 300_000;
-/** The most changes that one filter may hold between polls. */
+/** Maximum number of changes that one filter may hold between two polls. */
 const CHANGES = 100_000;
-/** The most changes that all filters together may hold. */
+/** Maximum number of changes that all filters together may hold. */
 const ALL_CHANGES = 1_000_000;
 
 export class Filters {

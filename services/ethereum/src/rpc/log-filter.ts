@@ -41,8 +41,8 @@ export function readLogRange(given: Fields): LogRange {
 }
 
 /**
- * Parses the range for a filter or a subscription. These receive each new block's logs immediately, so they cannot end
- * at the safe or finalized block, or name a single block.
+ * Parses the block range of a filter or a subscription. Both report logs as soon as a block arrives, so the range
+ * cannot end at the `safe` or `finalized` block, or be a single block hash.
  */
 export function readLiveRange(value: unknown): LogRange {
   const given = fields(value, "filter");

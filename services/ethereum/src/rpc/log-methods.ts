@@ -13,7 +13,7 @@ import { type Height, type LogRange, logsOf, readLiveRange, readLogRange } from 
 import type { Methods, RpcNode } from "./method.ts";
 import { fields, flag, optional, required } from "./parameters.ts";
 
-/** The most logs in one response. More could exhaust memory. */
+/** Maximum number of logs in one response. More could exhaust memory. */
 const LOGS = 50_000;
 /** How many blocks are searched before yielding to the event loop. */
 const BLOCKS_AT_ONCE = 100;

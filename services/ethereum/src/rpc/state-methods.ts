@@ -11,7 +11,7 @@ import { hex } from "./format.ts";
 import type { Methods, RpcNode } from "./method.ts";
 import { address, fields, list, required } from "./parameters.ts";
 
-/** The most storage keys that one call may ask for. */
+/** Maximum number of storage keys in one call. */
 const KEYS = 1024;
 /** How many keys are read before yielding to the event loop. */
 const KEYS_AT_ONCE = 16;

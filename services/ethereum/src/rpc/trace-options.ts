@@ -18,8 +18,8 @@ export interface TraceOptions {
 }
 
 /**
- * The opcode tracer's flags. Memory and return data each have two, because Hardhat and older releases of go-ethereum
- * use `disable…` instead of `enable…`.
+ * The flags of the opcode tracer. Memory and return data each have both an `enable…` and a `disable…` flag, because
+ * Hardhat and older go-ethereum releases use the latter.
  */
 const STEP_FLAGS = [
   "disableStack",

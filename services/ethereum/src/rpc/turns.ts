@@ -6,9 +6,9 @@
 import type { Method, Methods } from "./method.ts";
 
 export interface TurnsOptions {
-  /** The most calls that run at the same time, over all clients. */
+  /** Maximum number of concurrent calls from all clients together. */
   readonly atOnce: number;
-  /** The most calls from a single client that run at the same time. */
+  /** Maximum number of concurrent calls from a single client. */
   readonly ofOne: number;
 }
 

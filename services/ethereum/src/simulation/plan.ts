@@ -26,9 +26,9 @@ export interface PlannedBlock {
   readonly calls: readonly Message[];
 }
 
-/** The most blocks that a simulation may add after its base block. */
+/** Maximum number of blocks that one `eth_simulateV1` request may simulate. */
 const BLOCKS = 256n;
-/** The most calls in a simulation, over all its blocks. */
+/** Maximum number of calls in one `eth_simulateV1` request, over all its blocks. */
 const CALLS = 10_000;
 /** Default time between two blocks in seconds, as on Ethereum's main network. */
 const PERIOD_S = 12n;

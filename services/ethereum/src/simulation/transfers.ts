@@ -16,8 +16,8 @@ const ADDRESS_MASK = 2n ** 160n - 1n;
 interface Frame {
   readonly message: Message;
   /**
-   * The log for the balance that the contract gives away by SELFDESTRUCT. That instruction ends the call, so this log
-   * comes last.
+   * If the contract self-destructs, the log that reports the transfer of its balance. SELFDESTRUCT ends the call, so
+   * this log comes last.
    */
   end: Log | undefined;
 }

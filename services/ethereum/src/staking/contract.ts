@@ -26,8 +26,8 @@ const STAKING_CONTRACT: Hex = "0x0000000000000000000000000000007374616b65";
 const ADDRESS = createAddressFromString(STAKING_CONTRACT);
 
 /**
- * Each initial validator's voting power, in whole ether. The default funded accounts, whose keys are public, hold this
- * much in total. So with two or more initial validators, staking those accounts' ether cannot halt the chain.
+ * Each initial validator's voting power, in whole ether. It equals the total balance of the default funded accounts,
+ * whose keys are public. So with two or more initial validators, nobody can halt the chain by staking that ether.
  */
 export const FOUNDERS_POWER = 100_000;
 const ETHER = 10n ** 18n;

@@ -15,16 +15,16 @@ import { type Change, readFrom, type Store } from "./store.ts";
 
 const CACHE_BYTES = budgetBytes(32 << 20);
 /**
- * The estimated memory overhead of a cached block, and of each of its transactions. It comes on top of their encoded
- * size, which counts twice.
+ * A cached block's memory use is estimated as twice its encoded size, plus these overheads per block and per
+ * transaction.
  */
 const BLOCK_BYTES = 8192;
 const TRANSACTION_BYTES = 2500;
 /** The length of a hash as text: `0x` and 64 hex digits. */
 const HASH_LENGTH = 66;
 /**
- * The name of a stored pointer to a block. The consensus protocol sets the first three, and `oldestState` is the oldest
- * block whose state is still kept.
+ * The name of a stored pointer to a block. The consensus protocol sets `head`, `safe` and `finalized`. `oldestState`
+ * points to the oldest block whose state has not been pruned.
  */
 export type Mark = "head" | "safe" | "finalized" | "oldestState";
 
@@ -84,7 +84,7 @@ export class BlockStore {
     return [[`b${block.hash}`, bytes]];
   }
 
-  /** Returns the store change that points a mark, such as `head`, at a block. */
+  /** Returns the database change that sets a named pointer, such as `head`, to a block. */
   marking(mark: Mark, hash: Hex): Change {
     return [`m${mark}`, bytesOf(hash)];
   }

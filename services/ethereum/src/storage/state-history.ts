@@ -10,8 +10,8 @@ import type { Store } from "./store.ts";
 import type { TrieNodes } from "./trie-nodes.ts";
 
 /**
- * The fewest states that a node may be set to keep. Recent blocks need their states, because they may still be
- * replaced, or be executed again after a restart.
+ * Minimum for the `--state-history` setting. The states of recent blocks must be kept, because those blocks may still
+ * be replaced, or be executed again after a restart.
  */
 export const LEAST_HISTORY = 128;
 
@@ -29,8 +29,8 @@ export class StateHistory {
   private readonly blocks: number;
   private readonly onError: (error: unknown) => void;
   /**
-   * Pruning starts only once the finalized block has reached this height. Until then, the chain may still switch to a
-   * branch stored before this process started, whose states `recent` does not know about.
+   * Pruning starts only once the finalized block has reached this height. Before that, the chain may still switch to a
+   * branch from before the last restart, whose states are not tracked in `recent`.
    */
   private readonly begin: number;
   /**
@@ -67,7 +67,8 @@ export class StateHistory {
     const final = numberOf(this.chain.finalized);
     const oldest = final - this.blocks;
     if (final < this.begin) return;
-    // Each pruning pass walks all the kept states, so wait until a whole window of blocks can be pruned at once.
+    // Pruning has to traverse every state that is kept, which is expensive. So wait until the states of `blocks` blocks
+    // can be deleted at once.
     if (this.running !== undefined || oldest < this.chain.oldestState + this.blocks) return;
     this.running = this.prune(oldest)
       .catch(this.onError)
@@ -77,8 +78,8 @@ export class StateHistory {
   private async prune(oldest: number): Promise<void> {
     const { chain, store, nodes } = this;
     await chain.forgetStates(oldest);
-    // Only the oldest kept block is read from the chain. Pruning starts late enough that all later blocks are in
-    // `recent`.
+    // Collect the state roots to keep. Only the oldest must be read from the chain, because `recent` has those of all
+    // later blocks.
     const first = (await chain.at(oldest))!;
     this.recent = this.recent.filter(({ number }) => number >= oldest);
     const roots = [first.stateRoot, ...this.recent.map(({ stateRoot }) => stateRoot)];

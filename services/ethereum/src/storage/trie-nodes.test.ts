@@ -28,7 +28,7 @@ test("between two prunings, the keys of old nodes are forgotten, and those of ne
   assert.equal(await writesOf("a1"), true);
   const isUsed = nodes.beginPruning();
   assert.deepEqual(["a1", "a2", "b1"].map(isUsed), [true, false, true]);
-  // During pruning no written key is forgotten, however many more are written.
+  // While pruning runs, every written key stays protected, even beyond the usual limit.
   await put(nodes, "c");
   await put(nodes, "d");
   assert.ok(isUsed("c0"));

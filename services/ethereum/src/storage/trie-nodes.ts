@@ -16,8 +16,8 @@ const CACHE_BYTES = budgetBytes(64 << 20);
 /** The estimated memory overhead of a cached node, on top of its value. */
 const OVERHEAD_BYTES = 450;
 /**
- * How many recently written keys are protected from pruning by default. The blocks that are being built or validated at
- * any time have fewer nodes than this.
+ * By default, pruning spares this many of the most recently written trie nodes. That covers all blocks that are still
+ * being built or validated.
  */
 const USED_KEYS = 100_000;
 
@@ -74,8 +74,9 @@ export class TrieNodes implements DB<string> {
 
   put(key: string, value: Uint8Array): Promise<void> {
     const { cache, used } = this;
-    // The trie also puts nodes that it has only read, so skip those that are already stored. With pruning, the cache is
-    // no proof of that, because a cached node may have been deleted since.
+    // The trie library also calls `put` for nodes that it has only read, so skip those already on disk. Without
+    // pruning, being in the cache proves that. With pruning, a cached node may have been deleted, so only recently
+    // written keys count.
     const isStored = used === undefined ? cache.has(key) : used.some((each) => each.has(key));
     if (!isStored) this.fresh.set(key, value);
     used?.[0].add(key);
@@ -109,8 +110,9 @@ export class TrieNodes implements DB<string> {
   }
 
   /**
-   * Starts a pruning pass. Returns a test for whether a node was written during the pass or shortly before it. Such a
-   * node must be kept, because its block may not be stored yet. No key is forgotten until {@link endPruning}.
+   * Starts a pruning pass. Returns a function that tells whether a trie node was written during the pass or shortly
+   * before it. Such a node must be kept, because its block may not be stored yet. All written keys are remembered until
+   * {@link endPruning}.
    */
   beginPruning(): (key: string) => boolean {
     const [current, older] = this.used ?? [new Set<string>(), new Set<string>()];

@@ -16,7 +16,10 @@ import type { Storage, Transport } from "../options.ts";
 import { PortableNode } from "../portable-node.ts";
 import { type ConformanceCase, eventually, uniqueName } from "./cases.ts";
 
-/** Creates what a member needs at each of its starts. `cluster` is new for each case. */
+/**
+ * Factories for a member's transport and storage, called at each start of the member. `cluster` is a new name in each
+ * test case.
+ */
 export interface Parts {
   transport(name: NodeId, cluster: string): Transport | Promise<Transport>;
   storage(name: NodeId, cluster: string): Storage | Promise<Storage>;
@@ -115,7 +118,8 @@ class PortableCluster implements Cluster {
     const run = { node, driver, isOver: false };
     member.run = run;
     await node.start();
-    // Wait for the handshakes before a case begins, because a stalled disk could not record them.
+    // Wait for the members' handshakes before the test begins. A handshake writes to disk, so it could not finish once
+    // a test stalls the disk.
     const running = [...this.members]
       .filter(([, each]) => each.run !== undefined)
       .map(([each]) => each);

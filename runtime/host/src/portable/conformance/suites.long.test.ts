@@ -27,7 +27,10 @@ function cached<T>(create: () => T): (key: string) => T {
   return (key) => values.get(key) ?? values.set(key, create()).get(key)!;
 }
 
-/** A server with one relay for each path. A `member` in the query stands for an authenticated name. */
+/**
+ * Starts a WebSocket server with one message relay per URL path. The query parameter `member` simulates an
+ * authenticated member name.
+ */
 async function relayServer(): Promise<{ url: string; server: WebSocketServer }> {
   const relayOf = cached(webSocketRelay);
   const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
