@@ -77,7 +77,7 @@ export class Outgoing {
   readonly stream: number;
   /** The leader that asked for this transfer, if this node sends on its behalf. */
   requestedBy: NodeId | undefined;
-  /** How often the retry timer has fired since the receiver's last message. */
+  /** How often the retry timer has fired since the receiver's last up-to-date request. */
   quietTurns = 0;
   /** The last log index that the snapshot covers. Until the snapshot is opened, this is only a lower bound. */
   index: Index = 0;

@@ -23,6 +23,11 @@ type Message<T extends ReplicaPeerMessage["type"]> = Extract<ReplicaPeerMessage,
 
 /** A transfer fails after this many ticks of the retry timer without a message from the receiver. */
 const MAX_QUIET_TURNS = 20;
+/**
+ * A request for pieces that the sender has dropped may just have been overtaken by a later one. It fails the transfer
+ * only after this many ticks of the retry timer without an up-to-date request.
+ */
+const OUTDATED_TURNS = 2;
 
 export class SnapshotSender {
   readonly delegation: SnapshotDelegation = new SnapshotDelegation();
@@ -117,21 +122,30 @@ export class SnapshotSender {
     if (message.type === "transferEnded") {
       return this.onTransferEnded(ctx, from, transfer, message.index);
     }
-    this.onPieceRequest(ctx, from, transfer, message);
-    return undefined;
+    return this.onPieceRequest(ctx, from, transfer, message);
   }
 
+  /**
+   * Sends the requested pieces, or fails the transfer if the receiver needs pieces that are gone.
+   *
+   * That happens when a receiver discards what it has stored, as it does at a restart if the snapshot has large values,
+   * and a delayed message then makes it begin the same transfer again. Its requests must not keep that transfer alive.
+   */
   private onPieceRequest(
     ctx: PartContext,
     from: NodeId,
     transfer: Outgoing,
     request: Message<"pieceRequest">,
-  ): void {
-    transfer.quietTurns = 0;
+  ): LogRequest | undefined {
+    if (request.stored >= (transfer.first?.offset ?? 0)) transfer.quietTurns = 0;
+    else if (transfer.quietTurns >= OUTDATED_TURNS) {
+      return this.fail(ctx, from, transfer, "it has lost pieces that it had stored");
+    }
     const { sentAt } = request;
     for (const piece of transfer.range(request.stored, request.from, request.to))
       this.send(ctx, from, transfer, piece, sentAt);
     if (request.from === request.to && sentAt > 0) this.send(ctx, from, transfer, MARK, sentAt);
+    return undefined;
   }
 
   /**

@@ -253,6 +253,37 @@ test("replica-S6: a restarted receiver requests the pieces that are not on its d
   assert.equal(b.received?.length, 50 * PIECE_BYTES);
 });
 
+test("replica-S6: a transfer fails if its receiver begins again after the first pieces were dropped", () => {
+  const [a, b] = [new Node("a"), new Node("b")];
+  a.begin("b", 50);
+  const [, first] = a.sent[0]!;
+  settle([a, b], (message) => message.type === "piece" && message.offset >= 2_000);
+  // The receiver restarts without its pieces, and then gets a delayed copy of the first one.
+  b.receiver = new SnapshotReceiver(WINDOW_BYTES);
+  b.deliver("a", first);
+  for (let turn = 0; turn < 2; turn++) {
+    a.sender.repeat(a);
+    b.receiver.onTimeout(b);
+    settle([a, b], never);
+  }
+  assert.deepEqual(a.notes, ["snapshotSending", "snapshotFailed"]);
+  a.begin("b", 50);
+  settle([a, b], never);
+  assert.equal(b.received?.length, 50 * PIECE_BYTES);
+});
+
+test("a request that later ones have overtaken does not fail the transfer", () => {
+  const [a, b] = [new Node("a"), new Node("b")];
+  a.begin("b", 50);
+  settle([a, b], (message) => message.type === "piece" && message.offset >= 2_000);
+  a.sender.repeat(a);
+  const overtaken = { epoch: 1, stream: 1, stored: 100, from: 0, to: 0, sentAt: 1 };
+  a.deliver("b", { type: "pieceRequest", ...overtaken });
+  b.receiver.onTimeout(b);
+  settle([a, b], never);
+  assert.equal(b.received?.length, 50 * PIECE_BYTES);
+});
+
 test("a second sender waits for the first, and replaces it when it stalls", () => {
   const [a, b, c] = [new Node("a"), new Node("b"), new Node("c")];
   a.begin("b", 50);
