@@ -1,4 +1,4 @@
-/** The table of who may access which documents, for a node that has a key for signing tokens. */
+/** Lists who may access which documents. The node under test has a key for signing tokens. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -16,8 +16,8 @@ import type { DocumentsSettings } from "./settings.ts";
 import { DocumentStore } from "./state/document-store.ts";
 
 /**
- * The share of the heap that open documents may take. It leaves room for the copies that checking an edit or restoring
- * a version makes.
+ * The share of the heap that open documents may take. It is only a third, because checking an edit or restoring a
+ * version makes temporary copies of a document.
  */
 const OPEN_SHARE = 1 / 3;
 /**
@@ -30,7 +30,10 @@ export function prepare(host: ThreadHost, settings: DocumentsSettings): ThreadSe
   return serviceOf(serverOf(host, settings, {}));
 }
 
-/** As {@link prepare}, for a program with hooks of its own. `onServer` is called at each start of the service. */
+/**
+ * Works like {@link prepare}, for an embedding program that supplies its own hooks. `onServer` is called at each start
+ * of the service.
+ */
 export function prepareWith(
   hooks: Hooks,
   onServer: (server: DocumentServer) => void,
@@ -84,7 +87,7 @@ function serviceOf(server: DocumentServer): ThreadService {
 }
 
 export function machine(index: number): DocumentStore | undefined {
-  // An offline tool does not know the node's settings, so it keeps deleted content. The node frees that content later,
-  // unless it is set to keep it.
+  // An offline tool does not know whether the node is configured to keep deleted content, so it keeps that content to
+  // be safe. The node frees it later if its settings say so.
   return index === 0 ? new DocumentStore(undefined, { keepsDeleted: true }) : undefined;
 }

@@ -160,7 +160,7 @@ test(
     const before = performance.now();
     ann.text.insert(0, "y");
     assert.equal(await closed, CLOSE.tryLater);
-    // The server must have caused this delay, because y-websocket on its own waits only 0.2 s.
+    // The delay must come from the server, because y-websocket by itself reconnects after only 0.2 s.
     assert.ok(performance.now() - before > 2500);
     await until(() => ann.provider.wsconnected);
     assert.equal(documents.documents.get("a")!.edits, 1);
@@ -305,8 +305,8 @@ test("a client that sends too much is read more slowly, and loses nothing", limi
   const ann = openWithYWebsocket(t, url, "a");
   await until(() => ann.provider.synced);
   const before = performance.now();
-  // Each edit counts as two messages towards the rate limit, which allows a burst of 1000. The last edits may arrive in
-  // one chunk.
+  // Each edit counts as two messages towards the rate limit, which allows a burst of 1000. Send more than that, because
+  // the node may read the last edits in one chunk.
   for (let i = 0; i < 600; i++) ann.text.insert(0, "x".repeat(5000));
   const stored = (): Doc | undefined => documents.documents.get("a")?.open();
   await until(() => stored()?.root("text", SharedText).length === ann.text.length);
@@ -328,8 +328,8 @@ test(
       if (message[0] === MESSAGE.sync && message[1] === SYNC.step2) answers++;
     });
     const before = performance.now();
-    // Each request counts as 17 messages towards the rate limit, which allows a burst of 1000. The last ones may arrive
-    // in one chunk.
+    // Each request counts as 17 messages towards the rate limit, which allows a burst of 1000. Send more than that,
+    // because the node may read the last requests in one chunk.
     for (let i = 0; i < 80; i++) {
       socket.send(syncMessage(SYNC.step1, Buffer.of(0)));
       await until(() => answers === i + 1);

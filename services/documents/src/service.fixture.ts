@@ -104,8 +104,8 @@ export function openWithYWebsocket(
 }
 
 /**
- * Waits for a change of awareness, for at most 15 s. After that, the renewal or expiry of states would hide a lost
- * message.
+ * Waits until a condition on awareness states holds, for at most 15 s. Waiting longer would hide a lost message,
+ * because the states are then renewed or expire anyway.
  */
 export async function beforeRenewal(holds: () => boolean): Promise<void> {
   await until(holds.toString(), holds, 15_000);

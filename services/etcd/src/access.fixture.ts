@@ -45,7 +45,7 @@ const PAGE_RULES: Rules = { anonymous: "/health /livez /readyz /metrics /version
 type Message = readonly (readonly [number, string, string | number | Message])[];
 
 const LEASE = 7;
-/** The key that holds the lock named `SECRET`, and that leads the election of the same name. */
+/** The etcd key of the owner of the lock named `SECRET`. The same key is the leader of the election with that name. */
 const KEY = `${SECRET}/${LEASE}`;
 const OF_KEY: Message = [[1, "key", KEY]];
 const OF_LEASE: Message = [[1, "ID", LEASE]];
@@ -155,7 +155,10 @@ async function routesOf(
   ];
 }
 
-/** The routes of the status page's views. Each group is named after its port. */
+/**
+ * Returns the routes through which the status page browses a store. Each replicated group has the same name as its
+ * port.
+ */
 function viewsOf(http: string, group: string, store: ProtectedStore): RouteSet {
   const bodies: Readonly<Record<string, object>> = {
     locks: {},
@@ -229,7 +232,7 @@ function nameOf(path: string): string {
   return path.startsWith("/grpc.") ? path : path.split("/").at(-1)!;
 }
 
-/** Resolves to the first response, or the message of the status. */
+/** Makes a gRPC call. Resolves to the first response, or to the status message if there is no response. */
 function overGrpc(
   session: http2.ClientHttp2Session,
   path: string,

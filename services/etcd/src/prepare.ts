@@ -100,9 +100,11 @@ export function prepare(
 }
 
 /**
- * Decides who may make operators' calls on etcd's port. etcd's clients cannot send the operator token, so without
- * client certificates a store is protected only by its users, as in etcd. Membership is shared by all services, so
- * etcd's clients may change it only if `clientsAreOperators` is set.
+ * Decides who may make administrative calls on etcd's port. etcd's clients cannot send Quorate's operator token. So
+ * without client certificates, only etcd's own users and roles protect the store, as in etcd.
+ *
+ * Membership changes affect all services of the node, so etcd's clients may make them only if `clientsAreOperators` is
+ * set.
  */
 function denialsOf(
   { clientCertificates, denialOf }: ServiceHost,
@@ -131,7 +133,7 @@ function urlsOf(
   const url = (port: string, isSecure: boolean): string => {
     return formatUrl({ ...parseAddress(addressOf(member, port))!, isSecure });
   };
-  // Members announce URLs for the etcd service, not for other key spaces.
+  // Members announce client URLs only for the main etcd store, not for additional key spaces.
   const announced = group.name === "etcd" ? (node.announced.clientUrls.get(member.name) ?? []) : [];
   return {
     alias: node.announced.aliases.get(member.name) || undefined,

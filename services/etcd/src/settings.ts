@@ -162,8 +162,9 @@ export const settings: SettingTable<EtcdSettings> = {
 const DEFAULT_MEMORY_BYTES = 2 ** 31;
 
 /**
- * Returns this member's memory quota in bytes: the configured one, or for 0 one that fits into its memory. Members with
- * different limits still enforce the same quota, because this is only a proposal: the group agrees on one value in its log.
+ * Returns the memory quota that this member proposes, in bytes. If the setting is 0, the quota is derived from the
+ * member's memory. Members may propose different quotas, but they all enforce the one value that the replicated log
+ * decides.
  */
 export function memoryQuotaOf({ quotaMemoryBytes }: EtcdSettings): number {
   if (quotaMemoryBytes > 0) return quotaMemoryBytes;

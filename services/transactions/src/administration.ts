@@ -46,8 +46,8 @@ export class Administration {
     for (const { name } of this.directory.databases) {
       if (Object.hasOwn(listing.problems, name)) continue;
       try {
-        // This query fails in a database that no application has used. It comes first because `check` would create
-        // tables there.
+        // Run a query that fails if no application has ever used this database. It must come before `check`, which
+        // would create our tables there.
         await answerOf(name, (await participants.get(name))!.committed(["q"]));
         const { ledger } = await this.directory.check(name);
         listing = await perform(withLosses(listing, ledger, CLOCK, participants));
@@ -74,7 +74,7 @@ export class Administration {
   }
 
   /**
-   * Removes a transaction with heuristic outcomes from the list.
+   * Acknowledges a transaction's heuristic outcome, so that {@link list} no longer shows it.
    * @throws Error in the same cases as {@link show}, or if the transaction has no heuristic outcome
    */
   async acknowledge(tx: TxId): Promise<TxView> {

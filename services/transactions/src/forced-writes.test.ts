@@ -12,8 +12,8 @@ import { failPolls, startAccounts, transfer } from "./accounts.fixture.ts";
 import { LedgerClient } from "./client/ledger-client.ts";
 
 /**
- * Starts the accounts with recovery's polls failing, so that recovery's reports do not add to the writes that the test
- * counts.
+ * Starts two test accounts, and makes recovery's polls of them fail. Otherwise recovery would add log writes to those
+ * that the test counts.
  */
 async function start(t: TestContext) {
   const accounts = await startAccounts(t);
@@ -21,8 +21,8 @@ async function start(t: TestContext) {
   for (const account of [alice, bob]) failPolls(account);
   const log = manager.metrics.log!;
   /**
-   * Counts the syncs that write records during `work`. An idle log also syncs a durability mark, but that is not
-   * counted because no request waits for it.
+   * Counts the syncs that write log records during `work`. An idle log also syncs by itself now and then, but that is
+   * not counted because no request waits for it.
    */
   const forcedBy = async (work: () => Promise<unknown>): Promise<number> => {
     const before = log.batches;

@@ -32,8 +32,8 @@ export class TransactionMetrics {
       () => {
         const { nowMs } = coordinator;
         let oldestMs = nowMs;
-        // Scan all entries: the first is not always the oldest, because a report about a branch moves its decision to
-        // the end of the map.
+        // Scan all entries, because the first is not always the oldest. An entry moves to the end of the map when one
+        // of its branches is updated.
         for (const { timeMs } of ledger.unfinished.values()) oldestMs = Math.min(oldestMs, timeMs);
         return (nowMs - oldestMs) / 1000;
       },

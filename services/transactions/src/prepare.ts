@@ -44,7 +44,8 @@ export function prepare(
       });
       const ports = await Promise.all(addresses);
       const bound = ports[0]?.[1];
-      // Announce the first port, because other members derive the ports of all key spaces from it.
+      // Announce the first key space's port under the name `keyspaces`. Other members derive the ports of all key
+      // spaces from it.
       return { ...(bound && { keyspaces: bound }), ...Object.fromEntries(ports) };
     },
     close: async (graceMs) => {
@@ -85,7 +86,8 @@ function prepareKeyspace(host: ServiceHost, name: string, index: number): EtcdSe
     member: undefined,
     etcdAdvertiseUrls: [],
     etcdMetricsUrls: [],
-    // A key space has its own users. They must neither get tokens that etcd accepts, nor change the members.
+    // A key space has its own users. Their tokens must not be valid for the main etcd store, and they must not change
+    // the cluster's members.
     authToken: defaultsOf(etcd.settings).authToken,
     etcdClientsAreOperators: false,
   };
@@ -100,7 +102,7 @@ async function freeBlock(host: string, count: number): Promise<Address> {
       let port = 0;
       for (const [index, probe] of probes.entries()) {
         await once(probe.listen({ host, port: port + index }), "listening");
-        // The address of a TCP server that listens is never a string.
+        // The cast is safe, because a listening TCP server never has a string as its address.
         port ||= (probe.address() as net.AddressInfo).port;
       }
       return { host, port };

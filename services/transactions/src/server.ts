@@ -59,7 +59,8 @@ export interface TransactionServerOptions {
   /** Polling interval of recovery for each participant. Default 1 s. */
   readonly recoveryMs?: number;
   /**
-   * How long recovery leaves a decided transaction's branches to its client before it ends them itself. Default 2 s.
+   * After a decision, the client gets this long to commit or roll back the branches. Then recovery does it. Default 2
+   * s.
    */
   readonly graceMs?: number;
 }
@@ -162,7 +163,8 @@ export class TransactionServer {
   }
 
   /**
-   * Checks a participant and registers it. A registered one can get a new address, or be replaced by its copy.
+   * Checks a participant and registers it. Registering an existing name again can change its address, or replace the
+   * database by a copy of it.
    * @returns A warning for each setting with which the participant may lose branches, unless it was refused.
    */
   async register(
@@ -236,7 +238,10 @@ export class TransactionServer {
     return viewOf(this.coordinator, tx);
   }
 
-  /** Aborts at the database that decides. Recovery applies the outcome at the other participants. */
+  /**
+   * Aborts a transaction at the database that stores its decision. Recovery then applies the outcome at the other
+   * participants.
+   */
   private async abortAt(tx: TxId): Promise<TxView | Refusal> {
     try {
       const outcome = await perform(abortAtDecider(this.participants, tx, this.coordinator));
@@ -246,7 +251,7 @@ export class TransactionServer {
     }
   }
 
-  /** Gives up the branch at a participant that is lost for good. */
+  /** Stops waiting for a transaction's branch at a participant that is lost for good. */
   async abandon(tx: TxId, participant: string): Promise<Refusal> {
     const branches = this.coordinator.ledger.unfinished.get(tx)?.branches ?? [];
     const branch = branches.find((each) => each.participant === participant);

@@ -8,10 +8,12 @@ export const transactions: Service<TransactionsSettings> = {
   groupId: 20,
   groupCount: 1 + MAX_KEYSPACES,
   namedGroups: { setting: "keyspaces", prefix: KEYSPACE_PREFIX },
-  // Each name is fixed by its position, so that the list may grow at its end.
+  // A key space's name must never change once it is set. Each position in the list is fixed separately, so that new key
+  // spaces can be appended.
   fixedSettings: ({ keyspaces }) =>
     Object.fromEntries(keyspaces.map((name, i) => [`name ${i + 1} of --keyspaces`, name])),
-  // A backup saves the ledger last, because its decisions must cover every transaction that has ended in a key space.
+  // A backup saves the commit decisions last, so that they cover every transaction that has ended in the saved key
+  // spaces.
   isSavedLast: true,
   engines: ["raft", "paxos", "zab"],
   ports: [

@@ -25,9 +25,12 @@ export class Account {
   refusal = "";
   /** Duration of a prepare. */
   prepareMs = 0;
-  /** Fault of the next settle request: it fails, or the service does the opposite. */
+  /**
+   * A fault for the next request to commit or roll back. With `unreachable` it fails, and with `contrary` the service
+   * does the opposite.
+   */
   fault: "" | "unreachable" | "contrary" = "";
-  /** A transaction that cannot be ended here. */
+  /** The name of a transaction that this service fails to commit or roll back. */
   stuck = "";
   /** A hook that runs before the service lists its prepared transactions. */
   onInDoubt: (() => Promise<void>) | undefined;
@@ -153,7 +156,8 @@ export async function startManager(
     transactions,
     ({ node, group: own }) => {
       const ledger = new Ledger();
-      // Tests count the writes that requests wait for, so the replica must not add one of its own after a pause.
+      // Keep the replica from writing by itself when it is idle, because tests count the log writes that requests wait
+      // for.
       const replica = { commitMarkMs: 3_600_000 };
       const group = node.replicate({ ...own, replica, machine: ledger });
       const times = { recoveryMs: 40, graceMs: 100 };

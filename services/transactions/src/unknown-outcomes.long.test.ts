@@ -11,7 +11,10 @@ import { until } from "@quorate/testkit/wait";
 import { startAccounts, transfer } from "./accounts.fixture.ts";
 import { Transactions } from "./client/index.ts";
 
-/** A client behind a TCP proxy, which loses the first commit request or its response, and all later bytes. */
+/**
+ * Creates a client behind a TCP proxy. The proxy drops the first commit request or its response, and everything after
+ * it.
+ */
 async function losing(t: TestContext, endpoint: string, lost: "request" | "response") {
   const sockets: net.Socket[] = [];
   let hasFailed = false;
@@ -28,7 +31,7 @@ async function losing(t: TestContext, endpoint: string, lost: "request" | "respo
     });
   });
   await once(proxy.listen(0, "127.0.0.1"), "listening");
-  // The server listens on TCP.
+  // The cast is safe, because the server listens on TCP.
   const { port } = proxy.address() as net.AddressInfo;
   const client = new Transactions({ endpoints: [formatAddress({ host: "127.0.0.1", port })] });
   t.after(async () => {

@@ -250,6 +250,6 @@ function requestOf(name: string): Operation {
     setWatches2: empty,
     reconfig: empty,
   };
-  // The other records are a path, followed by a number, a flag or nothing.
+  // Any other request consists of a path, followed by a number, a flag or nothing. So this body fits them all.
   return requests[name] ?? watchTree(PATH);
 }

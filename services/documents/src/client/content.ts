@@ -57,7 +57,7 @@ export class DocumentContent {
    * Y.applyUpdate(doc, await content.read("notes"));
    */
   async read(name: string, options: VersionOptions = {}): Promise<Uint8Array | undefined> {
-    // The cast is safe, because the body is a string only for the text forms.
+    // The cast is safe, because the body is a string only if the request asks for text or JSON.
     return (await this.call(name, { ...options })) as Uint8Array | undefined;
   }
 

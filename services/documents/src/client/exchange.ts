@@ -17,7 +17,10 @@ export class Exchange {
   private readonly partBytes: number;
   /** Edits that were sent, or will be, and that the cluster has not acknowledged. */
   private unstored = 0;
-  /** Whether the cluster has sent a SyncStep1 on this connection. Our first SyncStep2 is already counted by `begin`. */
+  /**
+   * Whether the cluster has sent a SyncStep1 on this connection. Our reply to the first one is not added to `unstored`,
+   * because `begin` has already counted that reply.
+   */
   private hasSyncStep1 = false;
 
   constructor(doc: Replica, send: (message: Uint8Array) => void, partBytes: number = PART_BYTES) {

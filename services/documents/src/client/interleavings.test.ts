@@ -35,7 +35,7 @@ class TestSocket implements Socket {
   }
 
   emit(name: string, event: object): void {
-    // The cast is safe, because the caller passes the event that belongs to the name.
+    // The cast is safe, because the caller passes the right type of event for `name`.
     this.listeners.get(name)?.(event as never);
   }
 }
@@ -75,7 +75,7 @@ test("the late token of an earlier connection does not make an edit count as sto
   text.insert(0, "a");
   tokens[0]!("first");
   await turn();
-  // This acknowledges the SyncStep2 that answered the SyncStep1.
+  // This acknowledges the SyncStep2 with which the client answered the server's SyncStep1.
   sockets[1]!.receive(syncStatus(true));
   assert.ok(!notes.isStored);
   sockets[1]!.receive(syncStatus(true));

@@ -48,7 +48,7 @@ export class NodeLink {
   private readonly failover: Failover;
   /** Set between `connect` and `close`. Aborting it stops the reconnect loop. */
   private wanted: AbortController | undefined;
-  /** Resolves the promise that `use` returned for the current socket. */
+  /** Resolves the promise that the `use` method returned for the current socket. */
   private onEnd = (): void => {};
   private watching: ReturnType<typeof setTimeout> | undefined;
 
@@ -101,8 +101,8 @@ export class NodeLink {
   }
 
   /**
-   * Connects to one node, and resolves when the connection has closed. The result tells whether the node served us for
-   * a while, so that this does not count as a failed attempt.
+   * Connects to one node, and resolves when the connection has closed. The result is true if the node served us for a
+   * while, in which case the connection does not count as a failed attempt.
    */
   private use(WebSocket: SocketClass, endpoint: string): Promise<boolean> {
     const { query, onOpen, onMessage } = this.links;
@@ -122,8 +122,8 @@ export class NodeLink {
     });
     socket.addEventListener("message", ({ data }) => {
       if (!isCurrent()) return;
-      // An early message does not prove that the node works: one whose storage is full answers and then closes the
-      // connection.
+      // A message right after connecting does not prove that the node works. A node whose storage is full answers too,
+      // and then closes the connection.
       if (Date.now() - openedMs > MOST_RETRY_MS) hasServed = true;
       this.watch(SILENT_MS);
       // The server sends binary messages only.

@@ -71,11 +71,13 @@ export class SharedDocument {
   /** The last error from the local storage, or "" if there was none. */
   private storageFault = "";
   /**
-   * Number of connections that have closed. `begin` uses it to notice that its connection closed while it waited for
-   * the token.
+   * Number of connections that have closed so far. The `begin` method compares it before and after waiting for the
+   * token, to notice a connection that has closed meanwhile.
    */
   private ended = 0;
-  /** The `summary` at the last call of `onChange`, which is called again only when the summary changes. */
+  /**
+   * The value of `summary` when `onChange` was last called. `onChange` is called again only when that value changes.
+   */
   private reported: string;
 
   /**

@@ -28,8 +28,8 @@ export type Permission =
       readonly untilMs: number;
       readonly user?: string | undefined;
       /**
-       * When the permission was issued, if that was earlier than now, as with a token. A later revocation of the user
-       * overrides it.
+       * When the permission was issued, such as a token's issue time. It is absent for a permission that was granted
+       * just now. If the user was revoked after this time, the permission does not count.
        */
       readonly issuedMs?: number;
     }

@@ -30,8 +30,8 @@ export type Answer<T> =
   | { readonly type: "unknown" };
 
 /**
- * How often a restore is tried if other restores get in first. Keep it low, because each attempt copies the document
- * and blocks the node meanwhile.
+ * Maximum number of attempts to restore a version, when concurrent restores keep winning the race. Keep it low, because
+ * each attempt copies the document and blocks the node meanwhile.
  */
 const RESTORE_ATTEMPTS = 3;
 
@@ -103,7 +103,7 @@ export class Administration {
     return new Promise((resolve) => this.beginRestore(name, versionMs, resolve));
   }
 
-  /** As {@link restore}, with a callback. */
+  /** Works like {@link restore}, but passes the answer to a callback. */
   beginRestore(name: string, versionMs: number, reply: (answer: Answer<undefined>) => void): void {
     const attempt = (left: number): void => {
       const document = this.documents.documents.get(name);
@@ -115,7 +115,7 @@ export class Administration {
       const update = this.difference(name, version);
       if (update === undefined) return reply({ type: "unavailable" });
       this.calls.execute({ type: "restore", name, versionMs, restores, update }, (outcome) => {
-        // Retry at once. By the time our command is refused, this node has applied the restore that it conflicted with.
+        // Retry at once. The competing restore comes earlier in the log, so this node has already applied it.
         if (isRefused(outcome, "conflict") && left > 1) attempt(left - 1);
         else reply(answerOf(outcome));
       });

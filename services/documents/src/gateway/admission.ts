@@ -20,8 +20,10 @@ export interface AdmissionOptions extends Pick<HookCallsOptions, "onHookFailure"
 }
 
 /**
- * Why a document cannot be used right now. `failed` means that a hook has failed. `unavailable` means that this node
- * cannot serve it, but another may. `damaged` means that no member has a good copy of it.
+ * Why a document cannot be used right now.
+ * - `failed`: a hook has failed.
+ * - `unavailable`: this node cannot serve the document, but another node may.
+ * - `damaged`: no member has a good copy of the document.
  */
 export interface Hindrance {
   readonly type: "failed" | "unavailable" | "damaged";
@@ -57,7 +59,8 @@ export class Admission {
   /** Authenticates a client, then does what {@link load} does. */
   admit(document: string, credentials: Credentials, reply: (admitted: Admitted) => void): void {
     const { documents, authorize } = this.options;
-    // Read the revocation epoch before the application decides, so that a revocation during the decision is noticed.
+    // Note the number of revocations (`epoch`) before asking the application, so that we notice if the user is revoked
+    // while we wait.
     const { epoch } = documents.revocations;
     const grant = (permission: Granted): void => {
       const { user, issuedMs = Infinity } = permission;
@@ -104,20 +107,24 @@ export class Admission {
   }
 
   /**
-   * Returns the author for an edit that the application itself makes in a user's name. Its epoch is so high that no
-   * revocation affects it.
+   * Returns the author for an edit that the application itself makes in a user's name. Such an edit counts as later
+   * than all revocations, so revoking the user does not block it.
    */
   authorOf(user: string): Author {
     return { user, epoch: Number.MAX_SAFE_INTEGER };
   }
 
-  /** Replies when the document can be read. If it is damaged on this node's disk, that is after its repair. */
+  /**
+   * Replies once the document can be read. If the document is damaged on this node's disk, the reply waits for the
+   * repair.
+   */
   private whenIntact(name: string, reply: OnLoaded): void {
     try {
       this.options.documents.check(name);
     } catch (error) {
       if (!(error instanceof ValueLost)) throw error;
-      // The retry goes through the group, which waits for the end of a command and catches what the reply throws.
+      // After the repair, start over with `load`. Its read goes through the replicated group, which never replies in
+      // the middle of a command, and catches errors from `reply`.
       if (error.whenFetched !== undefined) return error.whenFetched(() => this.load(name, reply));
       return reply({ type: error.isFinal ? "damaged" : "unavailable", reason: error.message });
     }
@@ -136,8 +143,8 @@ export class Admission {
     };
     if (documents.documents.has(name)) return end(undefined);
     if (content === undefined || content === null) {
-      // The hook returned nothing. Catch up again, because another node may have loaded and edited the document while
-      // it ran.
+      // The hook returned nothing. Catch up with the log again, because another node may have loaded and edited the
+      // document while the hook ran.
       return this.calls.catchUp((isCurrent) => end(isCurrent ? undefined : UNAVAILABLE));
     }
     if (!(content instanceof Uint8Array)) return fail("it is not a Uint8Array");

@@ -47,8 +47,8 @@ const DOCUMENTS = 100_000;
 /** Maximum number of documents that one connection may be opening at the same time. */
 const OPENINGS = 64;
 /**
- * How much memory a connection may use to remember addresses without a valid token. Each address counts as
- * `ADDRESS_BYTES` plus its length.
+ * Memory limit for remembering the addresses (document names) for which a connection has no valid token. Each address
+ * counts as `ADDRESS_BYTES` plus its length.
  */
 const REFUSED_BYTES = 2 << 20;
 const ADDRESS_BYTES = 64;
@@ -60,8 +60,8 @@ const FAILED_MS = 1000;
 /** A connection without open documents is closed after a hook has failed this many times. */
 const ATTEMPTS = 4;
 /**
- * Sending a SyncStep2 counts towards the client's rate limit like receiving a message of its size divided by this,
- * because encoding it takes time.
+ * Encoding a SyncStep2 for a client takes time, so it counts towards the client's rate limit. It is charged like an
+ * incoming message of its size divided by this number.
  */
 const SYNC_STEP2_COST_DIVISOR = 16;
 /** After this long without a message to a client, it gets a keep-alive message. */
@@ -85,7 +85,9 @@ export class Connection {
   private refusedBytes = 0;
   private readonly early = new EarlyMessages();
   private readonly inbox: Inbox;
-  /** For each address whose opening waits to be retried, the function that cancels the timer. */
+  /**
+   * The timers for retrying to open a document. It maps the document's address to a function that cancels the timer.
+   */
   private readonly retries = new Map<string, () => void>();
   private readonly pace: Pace;
   /**
@@ -137,8 +139,8 @@ export class Connection {
     if (clock.now() - socket.wroteMs <= QUIET_MS) return;
     const [session] = this.sessions.values();
     if (session !== undefined) session.keepAlive();
-    // Even with no open session, send a keep-alive to the empty address. A client would otherwise close the silent
-    // connection and send everything again.
+    // Send a keep-alive even if no document is open, using the empty document name. Otherwise the client would close
+    // the silent connection, reconnect and send everything again.
     else if (this.refused.size > 0) socket.send([QUERY_AWARENESS], addressOf(""));
   }
 
@@ -180,8 +182,8 @@ export class Connection {
   }
 
   /**
-   * Remembers that an address's messages are being ignored. The client has no permission for it, so this memory is
-   * limited, and the connection is closed beyond the limit.
+   * Starts to ignore the messages for an address (a document on this connection). A client without any permission can
+   * make this list grow, so the connection is closed if the list gets too large.
    */
   private ignore(address: string): void {
     if (this.refused.has(address)) return;
@@ -269,8 +271,8 @@ export class Connection {
     const isLate = this.forget(address);
     const known = this.sessions.get(address);
     if (known !== undefined) {
-      // The client has renewed its token. Keep the session, because a new one would miss the edits that wait for the
-      // room's next write.
+      // The client has renewed its token. Keep its session, because a new session would miss the edits that are queued
+      // for the next broadcast.
       known.permission = permission;
       return;
     }
@@ -296,9 +298,9 @@ export class Connection {
   }
 
   /**
-   * Ends a session because of its token, or because an edit cannot be stored. A Hocuspocus client gets a "denied"
-   * message instead of a close code, because its provider ignores close codes and would reconnect at once to send the
-   * same again.
+   * Ends a session because its token was refused, or because an edit cannot be stored. A Hocuspocus client gets a
+   * "denied" message instead of a close code. It would ignore the code, reconnect at once, and send the same data
+   * again.
    */
   private refuse(address: string, reason: string, code: number): void {
     const { socket } = this.options;

@@ -39,7 +39,7 @@ export interface GatewayOptions
   /** Maximum size of all documents with their versions. */
   readonly quotaBytes: number;
   /**
-   * Maximum size of the data that stays in memory even for closed documents. Default: no limit besides `quotaBytes`.
+   * Memory limit for the data that stays in memory even while documents are closed. Default: only `quotaBytes` applies.
    */
   readonly memoryQuotaBytes?: number;
   /** Called with the outcome of each client edit, for metrics. */
@@ -54,8 +54,9 @@ const IDLE_MS = 30_000;
 /** Time budget for one pass of writing and closing idle documents, so that the event loop is not blocked for long. */
 const UNLOADING_MS = 10;
 /**
- * How many bytes of idle documents a restart may have to replay from the log before the gateway asks for a checkpoint.
- * If the list of documents is larger, its size is the limit instead.
+ * The gateway asks for a checkpoint after this many bytes of idle documents were written to disk. That limits how much
+ * of the log a restart has to replay. If the in-memory index of all documents is larger, its size is the threshold
+ * instead.
  */
 const REREAD_BYTES = 8 << 20;
 
@@ -103,8 +104,8 @@ export class DocumentGateway {
     const stopListening = group.listen(({ type }) => {
       if (type === "fault" && group.fault !== "") this.sendAway(group.fault);
       if (type === "role" || type === "restored" || type === "caughtUp") {
-        // Deliver changes only after catching up. A restarted leader that still replays its log would deliver older
-        // content than it has delivered before.
+        // Call the `change` hook only on a leader that has caught up. A restarted leader that is still replaying its
+        // log would report older content than it did before the restart.
         const { role, hasCaughtUp } = group.status();
         this.feed.lead(role === "leader" && hasCaughtUp);
       }
@@ -208,7 +209,8 @@ export class DocumentGateway {
         if (this.rooms.isOpen(document.name)) documents.store(document);
         else documents.close(document);
       } catch (error) {
-        // A lost value needs no handling here, because the replica fetches it from another member.
+        // A document that is damaged on disk needs no handling here, because the replica fetches it from another
+        // member.
         if (!(error instanceof ValueLost)) throw error;
       }
       if (clock.now() <= deadline) continue;
@@ -220,8 +222,8 @@ export class DocumentGateway {
   }
 
   /**
-   * Asks for a checkpoint once enough idle documents have been written to disk. Without further edits none would become
-   * due, and the log would keep those documents forever.
+   * Asks for a checkpoint once enough idle documents have been written to disk. If nobody edits, no regular checkpoint
+   * becomes due, so the log would keep the edits of those documents forever.
    */
   private shortenLog(): void {
     const { documents, group } = this.options;

@@ -12,10 +12,10 @@ const MESSAGE_BYTES = 200;
 export class Inbox {
   private readonly socket: Channel;
   private readonly handle: (message: Uint8Array) => void;
-  /** The messages of each address that is being opened. */
+  /** The buffered messages for each document that is being opened, by the document's address. */
   private readonly byAddress = new Map<string, Uint8Array[]>();
   private bytes = 0;
-  /** Messages that are not handled yet because the inbox is full. They were read before the socket was paused. */
+  /** Messages that were read just before the socket was paused. They wait here until the inbox has room again. */
   private backlog: Uint8Array[] = [];
   private isHeld = false;
   private readonly openings: number;
@@ -30,7 +30,7 @@ export class Inbox {
     this.handle = handle;
   }
 
-  /** Whether a limit is reached, so that the messages for all addresses have to wait. */
+  /** Whether the inbox has reached a limit. If so, the messages for all documents have to wait. */
   get isFull(): boolean {
     return this.byAddress.size >= this.openings || this.bytes > WAITING_BYTES;
   }
@@ -40,7 +40,7 @@ export class Inbox {
     this.drain();
   }
 
-  /** Keeps a message if its address is being opened. Returns whether it did. */
+  /** Buffers a message if the document at `address` is still being opened. Returns whether the message was buffered. */
   defer(address: string, message: Uint8Array): boolean {
     const waiting = this.byAddress.get(address);
     if (waiting === undefined) return false;
@@ -54,7 +54,7 @@ export class Inbox {
     this.holdIfFull();
   }
 
-  /** Handles the buffered messages of an address in order, now that its opening has finished. */
+  /** Called when the document at `address` has finished opening. Handles its buffered messages in order. */
   resume(address: string): void {
     const waiting = this.byAddress.get(address) ?? [];
     this.byAddress.delete(address);

@@ -49,7 +49,7 @@ const PATH = "/documents";
 /** Maximum length of a message. Other Yjs servers have the same limit, which is the default of the `ws` package. */
 const MESSAGE_BYTES = 100 << 20;
 /**
- * The memory quota that this member asks for: the share of the heap that the list of documents and versions may take.
+ * The memory quota that this member proposes for the in-memory index of documents and versions: a quarter of the heap.
  */
 export const LIST_BYTES: number = Math.floor(getHeapStatistics().heap_size_limit / 4);
 /** Interval between pings. A client that sends nothing between two pings is considered gone. */
@@ -192,8 +192,8 @@ export class DocumentServer {
   }
 
   /**
-   * Shuts down gracefully. It waits up to `graceMs` for edits to be stored and for pending changes to reach the
-   * `change` hook, then disconnects the clients so that they move to other nodes.
+   * Shuts down gracefully. First it waits, for at most `graceMs`, until edits are stored and the `change` hook has
+   * received all changes. Then it disconnects the clients, so that they move to other nodes.
    */
   async close(graceMs: number): Promise<void> {
     this.isClosing = true;

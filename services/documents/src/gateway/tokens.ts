@@ -45,8 +45,8 @@ export function tokenVerifier(keys: TokenKeys): VerifyToken {
   }
   const published = jwksUrl === "" ? undefined : publishedKeys(jwksUrl);
   const algorithms = [...(key ? ["HS256"] : []), ...(published ? PUBLIC_KEY_ALGORITHMS : [])];
-  // The `!` assertions are safe, because `jwtVerify` checks the token's algorithm against `algorithms` before it calls
-  // this.
+  // The `!` assertions are safe, because `jwtVerify` calls this function only for a token whose algorithm is in
+  // `algorithms`.
   const keyOf: JWTVerifyGetKey = (header, token) =>
     header.alg === "HS256" ? key! : published!(header, token);
   const rules = { algorithms, ...(issuer && { issuer }), ...(audience && { audience }) };

@@ -21,10 +21,10 @@ export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "onE
   readonly changeMs: number;
 }
 
-/** The progress of one changed document through the four steps of delivery. */
+/** The progress of reporting one changed document to the `change` hook. */
 interface Delivery {
   readonly name: string;
-  /** When the first and the last edit arrived that no hook call has included yet. */
+  /** Arrival times of the first and the last edit that have not been passed to the hook yet. */
   firstMs: number | undefined;
   lastMs: number;
   failures: number;
@@ -37,11 +37,14 @@ const MOST_DELAY = 5;
 /** Maximum number of concurrent calls of the `change` hook. */
 const CALLS = 8;
 /**
- * A failed call keeps its slot for this long, so that a receiver that is down gets few calls, however many documents
- * are waiting.
+ * A failed call of the hook still counts as running for this long. So an application that is down gets few calls,
+ * however many documents are waiting.
  */
 const FAILED_MS = 250;
-/** Receipts are collected for this long and then written as one log entry. */
+/**
+ * A receipt records that the hook has confirmed a change. Receipts are collected for this long, and then written as one
+ * log entry.
+ */
 const RECEIPT_MS = 100;
 
 export class ChangeFeed {
@@ -49,7 +52,7 @@ export class ChangeFeed {
   private readonly hooks: HookCalls;
   private readonly calls: StoreCalls;
   private readonly deliveries = new Map<string, Delivery>();
-  /** The deliveries that wait for a free call slot, oldest first. */
+  /** The changes that are ready for the hook, but wait because too many calls are running. Oldest first. */
   private readonly due = new Set<Delivery>();
   private readonly receipts: Receipt[] = [];
   private running = 0;
@@ -67,7 +70,10 @@ export class ChangeFeed {
     return this.isLeading && this.deliveries.size > 0;
   }
 
-  /** Starts or stops delivering. Call it when this node's role changes, or when a snapshot has replaced the state. */
+  /**
+   * Starts or stops calling the `change` hook. Call this method when the node's role changes, or when a snapshot has
+   * replaced the state.
+   */
   lead(isLeader: boolean): void {
     this.isLeading = isLeader && this.options.change !== undefined;
     if (this.isLeading) {

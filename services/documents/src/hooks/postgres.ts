@@ -19,8 +19,8 @@ export interface PostgresHooksOptions {
     /** The `bytea` column with the whole document as a Yjs update. Default: `data`. */
     readonly data?: string;
     /**
-     * A `jsonb` column for queries, which gets the document's roots by name, with XML as ProseMirror's JSON. Default:
-     * none.
+     * A `jsonb` column for queries. It gets an object with the document's top-level shared types by name, where XML is
+     * converted to ProseMirror's JSON. Default: none.
      */
     readonly json?: string;
     /** A `text` column for searching, which gets the document's plain text. Default: none. */
@@ -34,8 +34,8 @@ interface Database {
 }
 
 /**
- * How often a write is tried if concurrent writes keep changing the row. After that the hook fails, and the node calls
- * it again later.
+ * Maximum number of attempts to write a row that concurrent writers keep changing. After that the hook fails, and the
+ * node calls it again later.
  */
 const ATTEMPTS = 10;
 

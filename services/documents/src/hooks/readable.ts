@@ -4,7 +4,10 @@ import { contentOf, Doc, DocumentError, type Json, textOf } from "@quorate/crdt/
 
 /** A document's content as JSON and as text. Both are null if the document is nested more than 500 levels deep. */
 export interface ReadableContent {
-  /** The roots that have content, by name. XML is ProseMirror's JSON, and a text a string. */
+  /**
+   * The document's non-empty roots (top-level shared types), by name. XML is converted to ProseMirror's JSON, and text
+   * to a string.
+   */
   readonly json: Readonly<Record<string, Json>> | null;
   /** The text of all roots, with a line for each block. */
   readonly text: string | null;

@@ -55,7 +55,10 @@ const FORMS: Readonly<Record<string, (doc: Doc, root: string | undefined) => Ans
 export class ContentRequests {
   private readonly documents: DocumentStore;
   private readonly gateway: DocumentGateway;
-  /** The callbacks of the requests that wait for admission. It is undefined after {@link close}. */
+  /**
+   * The callbacks of the requests that wait for authentication or for their document to load. It is undefined after
+   * {@link close}.
+   */
   private waiting: Set<(hindrance: Hindrance) => void> | undefined = new Set();
 
   constructor(documents: DocumentStore, gateway: DocumentGateway) {
@@ -105,7 +108,7 @@ export class ContentRequests {
     }
   }
 
-  /** Rejects further requests, and those that wait for a hook. */
+  /** Rejects all further requests, and also the requests that are waiting for a hook. */
   close(): void {
     for (const reply of this.waiting ?? []) reply(STOPPING);
     this.waiting = undefined;

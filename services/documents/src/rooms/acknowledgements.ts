@@ -31,8 +31,8 @@ export class Acknowledgements {
   }
 
   /**
-   * Drops the withheld acknowledgements after an edit was refused, because the client would count one of them for that
-   * edit.
+   * Drops the withheld acknowledgements after an edit was refused. Acknowledgements name no edit, so the client could
+   * take one of them to mean that the refused edit was stored.
    */
   onRefused(): void {
     this.due = 0;

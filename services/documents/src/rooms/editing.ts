@@ -1,6 +1,6 @@
 /**
- * The connections' access to documents. Reads use this node's replica. Edits are checked, batched and submitted to the
- * log, and count as stored once a majority has them.
+ * Reads and edits documents on behalf of client connections. Reads use this node's replica. Edits are checked, batched
+ * and submitted to the log, and count as stored once a majority has them.
  */
 
 import {
@@ -33,15 +33,15 @@ export type Unrefused = Exclude<EditOutcome, { type: "refused" }>;
 
 /** An update up to this length is always decoded and examined, even if it is longer than the storage quota. */
 const SHORT_BYTES = 8 << 20;
-/** How many times larger than its stored form a document can be when a client sends it back as an update. */
+/** A document that a client sends back as one update is assumed to be at most this many times its size on disk. */
 const COPY_RATIO = 8;
 const TOO_LARGE =
   "the document would not fit into the memory of the server: split it, or give the nodes more memory";
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
 /**
- * How many concurrent insertions an edit may be compared with while it is merged. An edit that might exceed this is
- * first tried on a copy of the document, which takes over a second for a large one. So the limit must be well above
- * what ordinary edits can reach.
+ * Limits the cost of merging one edit, counted in comparisons with concurrent insertions. An edit that might exceed the
+ * limit is first tried on a copy of the document. Copying a large document takes over a second, so the limit must be
+ * well above what ordinary edits reach.
  */
 const PASSES = 200_000_000;
 
@@ -148,8 +148,8 @@ export class Editing {
   }
 
   /**
-   * Whether an update is short enough to be a client's copy of the document. A much longer one is not worth decoding to
-   * compare.
+   * Whether an update is short enough that it could be a client's copy of the whole document. A much longer update is
+   * not worth decoding to compare it with the document.
    */
   private mayBeCopy(name: string, update: Uint8Array): boolean {
     const bytes = this.documents.documents.get(name)?.bytes ?? 0;
@@ -177,12 +177,13 @@ export class Editing {
     let bytes = bytesOf(edits);
     this.calls.execute(command, (outcome) => {
       this.quota.release(bytes);
-      // Reset `bytes`, so that the quota is not released twice. This callback is called again if it throws.
+      // Reset `bytes`, because this callback is called a second time if it throws, and must not release the quota
+      // twice.
       bytes = 0;
       const results = resultsOf(outcome);
       let at = 0;
-      // Remove each edit before its callback. If a callback throws, only the remaining edits get an outcome from the
-      // repeated call.
+      // Remove each edit from the list before calling its `onOutcome`. If that throws, this callback runs again, and
+      // then handles only the remaining edits.
       while (edits.length > 0) {
         const { onOutcome } = edits.shift()!;
         const result = results[at++];
@@ -192,8 +193,8 @@ export class Editing {
   }
 
   /**
-   * Rejects an edit that would take too much memory or time. It must be kept out of the log, where it would cost that
-   * on every node, and again after each restart.
+   * Rejects an edit that would take too much memory or time. Such an edit must not reach the log, because every node
+   * would then have to apply it, and again after each restart.
    */
   private faultOf({ name, update }: Edit): EditOutcome | undefined {
     try {

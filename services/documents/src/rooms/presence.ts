@@ -44,7 +44,8 @@ const EXPIRE_MS = 40_000;
 const CLIENTS = 10_000;
 const STATE_BYTES = 64 << 10;
 /**
- * Maximum size of all of a document's states together. It is limited because another node receives them in one message.
+ * Maximum total size of a document's awareness states. It is limited because they are sent to other nodes in one
+ * message.
  */
 const TOTAL_BYTES = 16 << 20;
 
@@ -117,8 +118,8 @@ export class Presence<Owner> {
       const known = this.entries.get(client);
       const isRemoved = known?.clock === clock && isAbsent(state) && !isAbsent(known.state);
       if (known !== undefined && clock <= known.clock && !isRemoved) {
-        // The client's own connection takes over ownership, because another client's repeat of this state may have
-        // arrived first.
+        // Record the client's own connection as the source of this state. Clients also repeat each other's states, and
+        // such a repeat may have arrived first.
         if (client === own && known.owner !== owner) this.set({ ...known, owner });
         continue;
       }

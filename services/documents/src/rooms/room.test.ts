@@ -42,7 +42,7 @@ test("an edit is sent at once, and those that follow closely with one write for 
   now += 100;
   room.broadcast(message);
   assert.deepEqual(written.splice(0), Array(5).fill(10));
-  // With a second node, the room assumes that the document has clients there too.
+  // Add a second node. The room then assumes that the document has clients on that node too.
   nodes = 2;
   room.broadcast(message);
   now += 199;

@@ -34,22 +34,22 @@ export interface Member {
 export type Owner = Member | string;
 
 /**
- * Maximum number of sessions that are asked to resend their awareness states when a client reconnects. It is limited
- * because each gets everyone's answers. In a larger room, clients see each other again after their next renewal, within
- * 15 s.
+ * When a client reconnects, the others are asked to resend their awareness states, unless the room has more sessions
+ * than this. The limit exists because every session receives all the resent states. In a larger room, clients see each
+ * other again after their regular renewal, within 15 s.
  */
 const REPEATING = 100;
 /**
- * In a room with fewer users than this, every new connection is treated as a reconnect. It is limited because the
- * resulting traffic grows with the square of the number of users.
+ * If a document has fewer users than this, every new connection is treated as a reconnect, so all users resend their
+ * awareness states. The number is low because that traffic grows with the square of the number of users.
  */
 const FEW_USERS = 20;
 const REFRESH_MS = 50;
 
 /**
- * The pause between two writes to a room's clients, per client, up to `MAX_WRITE_MS`. Each write carries all edits
- * since the last one, and its cost grows with the number of clients. Below the maximum, a document thus causes at most
- * 50 socket writes a second.
+ * Edits are sent to a document's clients in batches. The pause between two batches is this long for each client, but at
+ * most `MAX_WRITE_MS`. A batch costs one socket write per client, so below that maximum a document causes at most 50
+ * writes a second.
  */
 const WRITE_MS = 20;
 const MAX_WRITE_MS = 200;
@@ -65,9 +65,9 @@ export class Room {
   readonly presence: Presence<Owner> = new Presence();
   readonly sessions: Set<Member> = new Set();
   private readonly options: RoomOptions;
-  /** Messages since the last write, for all connections. */
+  /** The messages that are queued for the next broadcast to all sessions. */
   private readonly messages: Uint8Array[] = [];
-  /** The clients whose awareness state has changed since the last write. */
+  /** The clients whose awareness state has changed since the last broadcast. */
   private readonly changed = new Set<number>();
   private wroteMs = -Infinity;
   private readonly write: NextRun;
@@ -100,9 +100,9 @@ export class Room {
   }
 
   /**
-   * Queues these clients' awareness states for all sessions, including their own, because clients rely on getting an
-   * answer. The write is delayed, since a cursor usually moves with an edit that takes a moment to be stored, and both
-   * can then go out together.
+   * Queues these clients' awareness states for all sessions. The senders get them too, because clients rely on that
+   * echo. Sending is delayed a little: a cursor usually moves because of an edit, and both can go out together once the
+   * edit is stored.
    */
   show(clients: readonly number[]): void {
     if (clients.length === 0) return;
@@ -124,7 +124,10 @@ export class Room {
     if (isReturn) this.refresh();
   }
 
-  /** Removes the states of a connection or a node that has gone. Returns the clients. */
+  /**
+   * Removes the awareness states that came from a connection or node that has gone. Returns the ids of the removed
+   * clients.
+   */
   leave(owner: Owner): readonly number[] {
     const gone = this.presence.remove(owner, this.options.clock.now());
     this.show(gone);
@@ -133,8 +136,8 @@ export class Room {
   }
 
   /**
-   * Whether a newly connected client may have been connected before. In a small room the answer is always yes, because
-   * a node that had no client of the document cannot tell.
+   * Whether a newly connected client may have been connected before. With few users the answer is always yes, because
+   * this node cannot tell if it had no other client of the document at the time.
    */
   mayHaveReturned(client: number): boolean {
     return this.presence.knows(client) || this.presence.count < FEW_USERS;
@@ -166,8 +169,8 @@ export class Room {
   }
 
   /**
-   * Asks those removed clients that are still connected to resend their states. They were removed because an earlier
-   * connection of theirs closed.
+   * Asks clients to resend their awareness states if they are in `removed` but still connected. That happens when a
+   * client has reconnected, and its old connection closes only afterwards.
    */
   private recall(removed: readonly number[]): void {
     if (removed.length === 0) return;

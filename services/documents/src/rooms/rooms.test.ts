@@ -1,4 +1,4 @@
-/** Awareness states of clients that change their connection. */
+/** Tests the awareness states of clients that reconnect. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -60,7 +60,7 @@ function connectTo(rooms: Rooms, user: Awareness, later: (step: () => void) => v
   };
   const socket = {
     send: (messages: readonly Uint8Array[]) => later(() => messages.forEach(receive)),
-    // A short frame has a header of two bytes, which the message follows.
+    // Skip the two header bytes of a short WebSocket frame to get the message.
     write: (frame: Uint8Array) => later(() => receive(frame.subarray(2))),
   };
   const room = rooms.open("a");

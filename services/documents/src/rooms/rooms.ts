@@ -11,7 +11,7 @@ import type { PresenceMessage, PresenceVocabulary } from "./presence-link.ts";
 import { Room, type RoomOptions } from "./room.ts";
 import type { Session } from "./session.ts";
 
-/** Time after which a damaged document is tried again, since it is usually repaired by then. */
+/** How long to wait before trying again to send a document that is damaged on disk. It is usually repaired by then. */
 const RESEND_MS = 500;
 
 export interface RoomsOptions extends Omit<RoomOptions, "name"> {
@@ -23,8 +23,8 @@ export class Rooms {
   private readonly options: RoomsOptions;
   private readonly rooms = new Map<string, Room>();
   /**
-   * The rooms that are about to be sent the whole document by `resend`. They skip single updates, which the whole
-   * document will include.
+   * The rooms whose clients are about to get the whole document from `resend`. Single updates are not sent to them
+   * meanwhile, because the whole document will include those.
    */
   private readonly outdated = new Set<Room>();
 
@@ -95,7 +95,8 @@ export class Rooms {
         if (room.sessions.size > 0) room.broadcast(syncMessage(SYNC.update, read(room.name)));
       } catch (error) {
         if (!(error instanceof ValueLost)) return onError(error);
-        // The snapshot has lacked this document, and its readers must not miss the edits in it.
+        // The document is damaged or missing on this node's disk. Try again after its repair, because its readers must
+        // not miss the edits from the snapshot.
         this.options.clock.after(RESEND_MS, () => {
           outdated.add(room);
           resendOne();
@@ -119,8 +120,8 @@ export class Rooms {
     if (room === undefined) return;
     if (message.type === "ask") {
       const { presence } = room;
-      // Answer only with our own clients' states. A state from another node has that node's name, a string, as its
-      // owner.
+      // Answer only with the states of this node's own clients. For a state that came from another node, the owner is a
+      // string: that node's name.
       const own = presence.present().filter((each) => typeof presence.ownerOf(each) !== "string");
       if (own.length > 0) this.tell(room, own, false, [from]);
     } else if (message.type === "stateless") room.announce(message.payload);

@@ -14,11 +14,11 @@ import {
   type Unrefused,
 } from "./editing.ts";
 
-/** When this many edits wait for the next command, the socket is no longer read. */
+/** Reading from the socket pauses when this many edits are waiting to be submitted. */
 const QUEUED = 64;
 
 export class SessionEdits {
-  /** Number of edits without an outcome. */
+  /** Number of this session's edits that are queued or in flight. */
   storing = 0;
   private readonly editing: Editing;
   private readonly socket: Channel;

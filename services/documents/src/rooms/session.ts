@@ -50,15 +50,16 @@ export interface SessionOptions extends Pick<Member, "address" | "prefix"> {
   readonly onSyncStep2Sent: (bytes: number) => void;
   readonly onStateless: (payload: string) => void;
   /**
-   * Called when the client has sent something that can never be stored. The client must not carry on as if it had been.
+   * Called when the client has sent an edit that can never be stored. The handler must stop the client from carrying on
+   * as if the edit had been stored.
    */
   readonly onInvalid: (reason: string) => void;
 }
 
 const READ_ONLY = "this token allows only reading";
 /**
- * An update up to this size is assumed to be new typing. A longer one is first compared with the document, because it
- * may be the browser's stored copy, which a page sends each time it opens.
+ * An update up to this size is assumed to be newly typed. A longer update is first compared with the document, because
+ * it may be nothing new: a page sends its locally saved copy each time it opens.
  */
 const TYPED_BYTES = 256;
 /** Maximum size of a state vector. To exceed it, more than 400,000 clients must have written to the document. */
@@ -81,10 +82,10 @@ export class Session implements Member {
   private readonly options: SessionOptions;
   private readonly acknowledgements = new Acknowledgements();
   private readonly edits: SessionEdits;
-  /** Whether the client may have edits that are not stored, and that its next SyncStep2 will contain. */
+  /** Whether we wait for the client's next SyncStep2, because it may contain edits that the cluster has not stored. */
   private awaitsSyncStep2: boolean;
   private hasSyncStep2 = false;
-  /** Whether an edit was refused since the client's last SyncStep2, because the client could only read. */
+  /** Whether an edit was refused for lack of write access since the client's last SyncStep2. */
   private hasGap = false;
   private hasEdited = false;
   private hasEnded = false;
@@ -133,8 +134,8 @@ export class Session implements Member {
   }
 
   /**
-   * Ends the session, which then ignores further messages and outcomes. Otherwise, a later session on the same
-   * connection would count their acknowledgements as its own.
+   * Ends the session, which then ignores further messages and the outcomes of its pending edits. If it still
+   * acknowledged those edits, the client would credit the acknowledgements to a later session on the same connection.
    */
   end(): void {
     this.hasEnded = true;
@@ -224,7 +225,10 @@ export class Session implements Member {
     if (!this.hasSyncStep2 && stateVector[0] !== 0) this.awaitsSyncStep2 = true;
   }
 
-  /** Ignores an update that the client's SyncStep2 will contain. Both are acknowledged together. */
+  /**
+   * Ignores an update, because the client's coming SyncStep2 will contain it. The update is acknowledged together with
+   * that SyncStep2.
+   */
   private skip(): void {
     this.acknowledgements.onStored();
   }
@@ -236,7 +240,10 @@ export class Session implements Member {
     if (refusal !== undefined) this.onStored(refusal);
   }
 
-  /** Returns a SyncStep1. The caller must send it, because acknowledgements are withheld until its SyncStep2 arrives. */
+  /**
+   * Returns a SyncStep1 message. The caller must send it, because acknowledgements are withheld from now until the
+   * client has answered it.
+   */
   private nextSyncStep1(): Uint8Array {
     this.acknowledgements.onSyncStep1Sent();
     return syncMessage(SYNC.step1, this.doc.stateVector());
@@ -259,7 +266,8 @@ export class Session implements Member {
     const { author } = this.permission;
     this.edits.store({ name: this.room.name, schema, isFirst, update, author }, (outcome) => {
       if (this.hasEnded) return;
-      // A SyncStep2 holds all that the client has, so another SyncStep1 could not fetch what is still missing.
+      // Acknowledge a SyncStep2 even if it depends on missing edits. It contains everything that the client has, so
+      // asking the client again would not help.
       if (outcome.type === "stored" && !isUpdate) this.acknowledge();
       else if (outcome.type === "refused") this.refuse(update, outcome.reason);
       else this.onStored(outcome);
@@ -294,8 +302,8 @@ export class Session implements Member {
   }
 
   /**
-   * Tells the client that its update was not stored. A client that only displays the document must be able to keep
-   * reading, because even it sends updates: Yjs deletes redundant format marks, and editors put a paragraph into an
+   * Tells the client that its update was not stored. A read-only client must be able to keep reading afterwards,
+   * because such clients send updates too: Yjs deletes redundant format marks, and editors put a paragraph into an
    * empty document.
    */
   private refuse(update: Uint8Array, reason: string): void {
@@ -305,8 +313,8 @@ export class Session implements Member {
     this.hasGap ||= !canWrite;
     this.acknowledgements.onRefused();
     if (this.isAcknowledged) this.send([syncStatus(false)]);
-    // Closing is the only event that a y-websocket application sees. Use it for a writer's real edit, so that the user
-    // does not keep editing in vain.
+    // A y-websocket application notices a refusal only if the connection closes. So close it if a user with write
+    // access has really changed content, or that user would keep editing in vain.
     else if (canWrite && effect === "content") this.socket.close(CLOSE.forbidden, reason);
     else this.send([authMessage(PERMISSION_DENIED, reason)]);
   }
@@ -324,7 +332,8 @@ export class Session implements Member {
     const merging = { owner: this, ...own, nowMs: options.clock.now() };
     const changed = room.presence.apply(states, merging);
     room.show(changed);
-    // Forward the first state even if we ignored it, because it tells the other nodes that the client has reconnected.
+    // Forward a client's first awareness state even if we ignored it, because it tells the other nodes that the client
+    // has reconnected.
     const shown = isFirst && changed.length === 0 ? [first!.client] : changed;
     if (shown.length > 0) options.onShown(shown, isFirst);
     if (isReturn) room.refresh();

@@ -60,7 +60,7 @@ export class Stateless {
   }
 }
 
-/** How much memory one connection may use for stateless messages that arrive before their token. */
+/** Memory limit, per connection, for stateless messages that arrive before the client has sent its token. */
 const EARLY_BYTES = 256 << 10;
 /** Approximate memory overhead of one buffered message, in addition to its bytes. */
 const MESSAGE_BYTES = 200;
@@ -74,7 +74,7 @@ export class EarlyMessages {
   private bytes = 0;
 
   /**
-   * Buffers a message until its address is opened.
+   * Buffers a message until the document at `address` is opened.
    * @throws MalformedInput if there are too many.
    */
   keep(address: string, message: Uint8Array): void {

@@ -45,7 +45,7 @@ export class Checker {
   readonly acknowledged: ClientEdit[] = [];
   /** Letters that were typed offline and have not been sent yet. */
   readonly unsent: Set<string> = new Set();
-  /** Letters that were sent only without a valid token. */
+  /** Letters that must never be stored, because they were only ever sent without a valid token. */
   readonly forbidden: Set<string> = new Set();
   private readonly violated: (guarantee: string, text: string) => void;
   private readonly typed: string[] = [];
@@ -60,7 +60,8 @@ export class Checker {
   /** Letters that earlier restores may have removed. */
   private readonly reverted = new Set<string>();
   /**
-   * The content seen for each set of received and deleted ids. Replicas with the same ids must have the same content.
+   * For each set of received and deleted Yjs item ids, the content that a replica with that set had. All replicas with
+   * the same set must have the same content.
    */
   private readonly contents = new Map<string, string>();
 
@@ -91,8 +92,10 @@ export class Checker {
   }
 
   /**
-   * Records that a node whose text is `before` begins to restore a version. Returns a function to call when the restore
-   * ends. Pass it the text at that time if this restore, and no other, was executed, and otherwise undefined.
+   * Records that a node begins to restore a version. `before` is the node's current text.
+   *
+   * Returns a function to call when the restore ends. Its argument is the node's text at that time, or undefined unless
+   * exactly this one restore was executed.
    */
   onRestore(version: string, before: string): (after: string | undefined) => void {
     const restore = { version };
@@ -164,8 +167,8 @@ export class Checker {
   }
 
   /**
-   * Whether an edit's effect can have come only from that edit. That is not so for a letter that another client or a
-   * restore may also have deleted, because a deletion does not name its writer.
+   * Whether only this edit can have caused its effect. It is false for the deletion of a letter that another client or
+   * a restore may also have deleted, because Yjs does not record who deleted something.
    */
   private isUnique({ deleted: letter }: ClientEdit): boolean {
     if (letter === "") return true;

@@ -21,7 +21,7 @@ interface Visit {
   readonly store: DocumentStore | undefined;
   /** Number of edits of all clients that were acknowledged before the connection began. */
   readonly acknowledged: number;
-  /** How many unacknowledged edits the client had made when it first answered a SyncStep1 on this connection. */
+  /** Number of the client's unacknowledged edits at the moment when it sent its first SyncStep2 on this connection. */
   answered?: number;
   isSynced?: true;
   hasBadToken?: true;
@@ -167,8 +167,8 @@ export class Editor {
     const { run, provider, unacknowledged } = this;
     provider.onAnswer();
     if (!provider.isAnswered) return;
-    // For Hocuspocus, count only the edits made before its SyncStep2. It may mistake the acknowledgement of a queued
-    // edit for that of a later one.
+    // For Hocuspocus, treat only the edits from before its SyncStep2 as acknowledged. The provider may wrongly credit
+    // the acknowledgement of an offline edit to a later edit.
     const edits = unacknowledged.splice(
       0,
       this.kind === "hocuspocus" ? (visit.answered ?? Infinity) : Infinity,

@@ -39,7 +39,7 @@ export function simulatedGateway(
   });
 }
 
-/** Serves a link as a WebSocket, which is opened by its first message. */
+/** Serves a simulated link as if it were a WebSocket. The link's first message opens the connection. */
 export function acceptLink(
   host: Host,
   gateway: DocumentGateway,

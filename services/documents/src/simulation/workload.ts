@@ -22,7 +22,10 @@ const GRANTED: Permission = { type: "granted", canWrite: true, untilMs: Infinity
 const DENIED: Permission = { type: "denied", reason: "the token is not valid" };
 /** Maximum time between two actions of a burst. */
 const BURST_MS = 60;
-/** One in this many operations closes the document on a node, as a pause or a lack of memory would. */
+/**
+ * Once in this many operations, a node unloads the document from memory, as it would if the document were idle or
+ * memory were short.
+ */
 const CLOSE_EVERY = 23;
 
 export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Down> {
@@ -31,8 +34,8 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
   private readonly checker: Checker;
   private readonly editors: readonly Editor[];
   /**
-   * For each node, the functions that tell the checker that its running restores have ended. They are called if the
-   * node crashes.
+   * For each node, one callback for each restore that it is running. If the node crashes, the callbacks tell the
+   * checker that those restores have ended.
    */
   private readonly restores = new Map<NodeId, ((after: undefined) => void)[]>();
   private nextMs = 0;

@@ -23,7 +23,8 @@ export function withAuthor(
 ): readonly Authorship[] {
   const sinceMs = versions.at(-1)?.timeMs ?? -1;
   if (authors.some(({ user, timeMs }) => timeMs > sinceMs && user === edit.user)) return authors;
-  // Keep one record per user between any two versions. Removing a version can have left two.
+  // Keep only one record per user between two consecutive versions. There may be two if a version between them was
+  // removed.
   const kept = new Map<string, Authorship>();
   for (const each of [...authors, edit]) {
     kept.set(`${versions.findIndex(({ timeMs }) => timeMs >= each.timeMs)} ${each.user}`, each);

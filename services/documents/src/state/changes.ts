@@ -1,7 +1,7 @@
 /**
  * The changes that the application's `change` hook has not confirmed yet. There is one entry per document, however
- * often it was edited. An entry stays until the log has a receipt for its version, so a new leader continues where the
- * last one stopped.
+ * often it was edited. An entry stays until its confirmation is in the log, so a new leader continues where the last
+ * one stopped.
  */
 
 /** One document's unconfirmed changes. An entry is never modified, so that snapshots can share it. */

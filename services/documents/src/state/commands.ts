@@ -26,8 +26,8 @@ interface AnonymousEdit {
   /** The version of the editor's schema, or 0 if the client declares none. */
   readonly schema: number;
   /**
-   * Whether this is a connection's first edit. A version of the document is kept before such an edit, at most once a
-   * minute.
+   * Whether this is a connection's first edit. Before such an edit, the store saves the document's state as a version,
+   * but at most once a minute.
    */
   readonly isFirst: boolean;
   /** The edit as a Yjs v1 update. */
@@ -49,11 +49,14 @@ export interface Restore {
   /** The time that identifies the version to restore. */
   readonly versionMs: number;
   /**
-   * How often the document had been restored when `update` was computed. The command is refused if the count has
-   * changed since.
+   * The document's number of restores at the time when `update` was computed. The command is refused if another restore
+   * has happened since.
    */
   readonly restores: number;
-  /** A Yjs v1 update that turns the content at the time of computing into the version's content. */
+  /**
+   * A Yjs v1 update that changes the document to the version's content. It was computed from the document as it was
+   * before this command was submitted.
+   */
   readonly update: Uint8Array;
 }
 
@@ -77,7 +80,10 @@ export type DocumentCommand =
   | { readonly type: "delivered"; readonly receipts: readonly Receipt[] }
   /** Deletes the content permanently, also from clients that reconnect later with an old copy. */
   | { readonly type: "delete"; readonly name: string }
-  /** Deletes a document of which no member has a good copy. Clients that still have its content bring that back. */
+  /**
+   * Deletes a document that is damaged on all members. Clients that still have a copy bring the content back when they
+   * sync.
+   */
   | { readonly type: "deleteDamaged"; readonly name: string }
   /** Keeps the current state as a version with a label. */
   | { readonly type: "keep"; readonly name: string; readonly label: string }
@@ -122,7 +128,7 @@ const REFUSALS = [
   "schema",
   /** There is no document of that name, or no such version. */
   "notFound",
-  /** The document was restored after the update of this restore was computed. */
+  /** Another restore was applied after this restore's update had been computed. */
   "conflict",
   /** Earlier parts of the command are missing. */
   "incomplete",

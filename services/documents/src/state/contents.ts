@@ -6,18 +6,24 @@
 import { type ValueRef, Values } from "@quorate/consensus";
 import type { DocOptions } from "@quorate/crdt/document";
 
-/** A reference to a stored form or a reverse delta on disk, with its length in bytes. */
+/**
+ * A reference to a value on disk, with its length in bytes. The value is a serialized document, or the delta that leads
+ * back to one of its versions.
+ */
 export interface Content {
   readonly ref: ValueRef;
   readonly length: number;
 }
 
-/** The on-disk values of one store, and the size totals that its documents keep up to date. */
+/**
+ * The documents and versions that one store has on disk, and their total sizes. Each document updates those totals when
+ * it changes.
+ */
 export class Contents {
   readonly values: Values = new Values();
   /** The size on disk of all documents and their versions. */
   bytes = 0;
-  /** Estimated memory of all documents while they are closed. */
+  /** Estimated memory that all documents take even while they are closed. */
   indexBytes = 0;
   /** The options with which the store opens its documents. */
   readonly options: DocOptions;

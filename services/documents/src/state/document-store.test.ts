@@ -435,7 +435,7 @@ function twoMembers() {
       while (!own.values.sync());
       while (disk.damage());
     },
-    /** Does what the replica does about the values that the first store has lost. */
+    /** Repairs the first store's damaged values, as the replica would. */
     repair: (): void => {
       const { values } = own;
       for (const ref of values.live.after(0, Infinity)) values.verify(ref);

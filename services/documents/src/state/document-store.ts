@@ -64,7 +64,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   onUpdate: (name: string, update: Uint8Array) => void = () => {};
   /** Called when a snapshot has replaced all documents, before any later change. */
   onInstall: () => void = () => {};
-  /** The snapshots that are being written. They must capture a document before it changes. */
+  /**
+   * The snapshots that are being written. Before a document changes, each of them must get a chance to save its old
+   * state.
+   */
   private readonly snapshots = new Set<DocumentRows>();
   private readonly keepsDeleted: boolean;
   private contents: Contents;
@@ -110,7 +113,7 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     return this.contents.bytes;
   }
 
-  /** Estimated memory that stays while all documents are closed. */
+  /** Estimated memory that the store takes even if all documents are closed. */
   get memoryBytes(): number {
     return this.contents.indexBytes + this.changes.bytes;
   }
@@ -167,7 +170,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     this.opened.close(document);
   }
 
-  /** Reads the stored form of each closed document that a command changes. Versions are not needed: see `StoredDocument.extend`. */
+  /**
+   * Checks that each closed document that a command changes can be read from disk. Old versions are not checked,
+   * because damage to them never blocks a command (see `StoredDocument.extend`).
+   */
   checkCommand(bytes: Uint8Array): void {
     let command: DocumentCommand;
     try {
@@ -216,7 +222,10 @@ export class DocumentStore implements StateMachine<DocumentResult> {
     if (namesOf(document).get(ref)?.id === id) this.values.replace(ref, bytes);
   }
 
-  /** Stores a document, so that its newest delta starts at a state that other members know. */
+  /**
+   * Writes a changed document to disk, unless it is damaged. The delta of its newest version then starts at the current
+   * state, which other members know too, so they can repair that delta.
+   */
   private storeIfIntact(document: StoredDocument): void {
     const { storedRef, isOpen, isStored } = document;
     if (isStored || (!isOpen && storedRef !== undefined && !this.values.tryRead(storedRef))) return;
@@ -316,13 +325,14 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /**
-   * Applies a restore, unless another restore came first. Its update inserts what was missing when it was computed, so
-   * after another restore that content would appear twice. Ordinary edits since then are no conflict, or a document in
-   * use could never be restored.
+   * Applies a restore, unless another restore came first. A restore's update inserts the content that was missing when
+   * the update was computed. After another restore, that content would appear twice. Ordinary edits do not count as a
+   * conflict, because a busy document could then never be restored.
    */
   private restore(document: StoredDocument, restore: Restore, timeMs: number): EditResult {
     const { name, versionMs, restores, update } = restore;
-    // A deletion removes all versions, so this also detects a new document with the same name.
+    // Deleting a document removes all its versions. So this check also fails if the document was deleted and created
+    // again.
     if (document.versionAt(versionMs) === undefined) {
       return refused("notFound", `${name} no longer has the version of that time`);
     }
@@ -346,12 +356,12 @@ export class DocumentStore implements StateMachine<DocumentResult> {
       return refused("schema", text);
     }
     this.capture(document);
-    // Open the document outside the `try`. If this node's disk has lost it, that must not become a refusal that other
-    // nodes do not give.
+    // Open the document outside the `try`. A failure of this node's disk must not turn into a refusal of the edit,
+    // because the other nodes accept the edit.
     if (this.documents.has(name)) this.opened.open(document);
     document.beforeEdit(timeMs, isFirst);
     try {
-      // An old copy of a deleted document's content must not create the document again.
+      // If the document was deleted, an update with only its old content must not create it again.
       if (!document.exists && includes(document.open(), update)) return DONE;
       document.apply(update, timeMs);
     } catch (error) {

@@ -51,8 +51,8 @@ export class OpenDocuments {
   }
 
   /**
-   * Closes the least recently used documents, but no more than necessary. Their stored forms wait for the disk in
-   * memory that the process's allocator does not give back.
+   * Closes the least recently used documents, but no more than necessary. Each closed document is buffered in memory
+   * until it is on disk, and the allocator does not return that memory to the system.
    */
   private closeOthers(current: StoredDocument): void {
     for (const document of this.uses.keys()) {

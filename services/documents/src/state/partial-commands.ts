@@ -35,7 +35,7 @@ export class PartialCommands {
     return true;
   }
 
-  /** The bytes of the command that a last part would complete. */
+  /** Returns the bytes of a whole command, given its last part. The collected parts are not removed. */
   joinedWith({ id, bytes }: Part): Uint8Array {
     return concat([...(this.commands.get(id) ?? []).map((part) => part.bytes), bytes]);
   }

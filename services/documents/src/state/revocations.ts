@@ -7,7 +7,7 @@
 /** The user of a session. */
 export interface Author {
   readonly user: string;
-  /** Number of revocations before the user was authenticated. */
+  /** The cluster's total number of revocations at the time when the user was authenticated. */
   readonly epoch: number;
 }
 

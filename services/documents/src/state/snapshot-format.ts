@@ -26,9 +26,12 @@ import { type DocumentState, StoredDocument } from "./stored-document.ts";
 import type { Version } from "./versions.ts";
 
 const FORMAT = 1;
-/** Kinds of rows; 3 is retired, and 4 is the end of every snapshot. They are stored on disks, so never renumber them. */
+/**
+ * The numbers for the kinds of snapshot rows start here. They are stored on disk, so never renumber them. Kind 3 is
+ * retired, and kind 4 marks the end of every snapshot.
+ */
 const CHANGED_DOCUMENT = 2;
-/** A row with how often the preceding document was restored. It is omitted for 0. */
+/** A row with the number of times that the preceding document was restored. The row is omitted if that number is 0. */
 const RESTORES = 5;
 /** A row with one part of an incomplete command. */
 const PART = 6;
@@ -36,8 +39,8 @@ const DOCUMENT = 7;
 /** A row with one version of the preceding document. */
 const VERSION = 8;
 /**
- * A row with the outdated stored form at which the preceding document's chain of versions starts. It is present only if
- * the document has changed since.
+ * A row with an older serialized state of the preceding document, from which its versions are rebuilt. The row is
+ * present only if the document was edited after that state was written to disk.
  */
 const BASE = 9;
 /** A row with the preceding document's authors. It is omitted if there are none. */
@@ -80,7 +83,7 @@ interface Row {
 export class DocumentRows implements RowSource {
   readonly format: number = FORMAT;
   private readonly count: number;
-  /** The documents that still need a row and have not changed since the snapshot was opened. */
+  /** The documents that have not been written to the snapshot yet, and have not changed since the snapshot began. */
   private readonly unchanged: Set<StoredDocument>;
   /**
    * One iterator over `unchanged` for the whole snapshot. A new iterator for each row would have to skip all deleted
@@ -89,17 +92,17 @@ export class DocumentRows implements RowSource {
   private readonly rest: IterableIterator<StoredDocument>;
   /** The saved states of the documents that changed before their row was written. */
   private readonly captured: Row[] = [];
-  /** The versions of the current document that still need a row. */
+  /** The versions of the document being written that are not in the snapshot yet. */
   private versions: readonly Version[] = [];
-  /** The current document's number of restores, or 0 once that row is written. */
+  /** How often the document being written was restored. It is reset to 0 once that number is in the snapshot. */
   private restores = 0;
-  /** The current document's authors, or empty once that row is written. */
+  /** The authors of the document being written. The list is emptied once they are in the snapshot. */
   private authors: readonly Authorship[] = [];
-  /** The current document's `base`, or undefined once that row is written. */
+  /** The `StoredDocument.base` of the document being written. It is reset to undefined once it is in the snapshot. */
   private base: Content | undefined;
   private readonly parts: StoredPart[];
   private readonly changes: PendingChange[];
-  /** The version number of the last change, or 0 once its row is written. */
+  /** The version number of the last change to any document. It is reset to 0 once it is in the snapshot. */
   private lastChange: number;
   private readonly revocations: Revocation[];
   private readonly onClose: (rows: DocumentRows) => void;

@@ -23,7 +23,10 @@ import type { Authorship } from "./authors.ts";
 import type { Content, Contents } from "./contents.ts";
 import { surplusOf, type Version } from "./versions.ts";
 
-/** A version is kept before the first edit of a connection, but not more often than this. */
+/**
+ * Before a connection's first edit, the document's state is saved as a version, unless the last version is younger than
+ * this.
+ */
 const FIRST_EDIT_MS = 60_000;
 /** Time between versions while clients edit. */
 const VERSION_MS = 600_000;
@@ -37,7 +40,10 @@ export interface DocumentState {
   readonly edits: number;
   readonly checksum: number;
   readonly changedMs: number;
-  /** A reference to the stored form, or its bytes if the document has changed since it was last written to disk. */
+  /**
+   * A reference to the serialized document on disk. If the document has changed since it was last written, this holds
+   * the serialized bytes instead.
+   */
   readonly content: Content | Uint8Array;
 }
 
@@ -56,20 +62,20 @@ export class StoredDocument {
   authors: readonly Authorship[] = [];
   /** How often the document has been restored. A deletion does not reset this count. */
   restores = 0;
-  /** The estimated size in bytes: the stored form when it was last written, plus the updates since. */
+  /** The estimated size in bytes: the serialized document as it was last written, plus all updates since. */
   size = 0;
   /**
-   * The stored form from before the latest edits. It is kept as long as the newest version's reverse delta starts from
-   * it.
+   * The serialized document from before the latest edits. Old versions are rebuilt by applying deltas backwards from
+   * this state. So it stays on disk until the document is written again.
    */
   base: Content | undefined;
   /**
-   * The stored form that the latest edits have made outdated. It stays on disk until the next checkpoint, and a member that cannot
-   * apply those edits, because its own stored form is damaged, asks for it.
+   * The serialized document from before the latest edits, which stays on disk until the next checkpoint. A member whose
+   * own copy is damaged asks for this one, because it needs that state to apply the edits.
    */
   former: { readonly stamp: string; readonly ref: ValueRef } | undefined;
   private readonly contents: Contents;
-  /** The current stored form on disk, or undefined if the document has changed since it was stored. */
+  /** The serialized document on disk, or undefined if the document has changed since it was written. */
   private content: Content | undefined;
   private doc: Doc | undefined;
 
@@ -92,8 +98,8 @@ export class StoredDocument {
   }
 
   /**
-   * False once the document is deleted. The object then stays to keep the ids of the deleted content, because otherwise
-   * any old copy would bring it back.
+   * False once the document is deleted. This object then remains as a tombstone with the ids of the deleted content.
+   * Without those ids, a client with an old copy would bring the content back.
    */
   get exists(): boolean {
     return this.edits > 0;
@@ -107,12 +113,14 @@ export class StoredDocument {
     return this.doc !== undefined;
   }
 
-  /** Identifies the content of the document on all members. */
+  /** A string that identifies the document's current content. It is the same on all members. */
   get stamp(): string {
     return `${this.edits} ${this.checksum}`;
   }
 
-  /** The reference of the stored form; undefined if the document has changed since it was stored. */
+  /**
+   * The reference to the serialized document on disk, or undefined if the document has changed since it was written.
+   */
   get storedRef(): ValueRef | undefined {
     return this.content?.ref;
   }
@@ -155,13 +163,13 @@ export class StoredDocument {
     this.content = undefined;
     if (content !== undefined) this.former = { stamp: this.stamp, ref: content.ref };
     if (this.versions.length > 0) this.base ??= content;
-    // The outdated stored form is kept only while the delta of the newest version starts there.
+    // Free the outdated copy on disk, unless it is `base`, from which old versions are rebuilt.
     if (content !== undefined && content !== this.base) this.contents.release(content);
     this.resize(this.size + update.length);
     this.edits++;
     this.checksum = crc32c(update, 0, update.length, this.checksum);
-    // A version is identified by its time, so make this edit later than the last version. The log's time does not
-    // ensure that: it is the same for a whole batch, and stands still after a clock was ahead.
+    // A version is identified by its time, so give this edit a later time than the last version. The log's timestamps
+    // are not enough: all entries of a batch share one, and they stand still after a clock was ahead.
     this.changedMs = Math.max(timeMs, (this.versions.at(-1)?.timeMs ?? -1) + 1);
   }
 
@@ -190,7 +198,7 @@ export class StoredDocument {
     this.doc = new Doc(this.contents.options);
   }
 
-  /** Writes the stored form again from the open document, in place of a damaged one. */
+  /** Replaces the document's damaged copy on disk by serializing the open document again. */
   rewrite(): void {
     this.contents.values.replace(this.content!.ref, this.pack());
   }
@@ -208,8 +216,8 @@ export class StoredDocument {
     this.store();
     const content = this.contents.add(reverseDelta(this.open(), this.open()));
     this.addVersion({ timeMs: this.changedMs, label, content });
-    // Remove surplus versions oldest first. Each removal replaces the older neighbour's object, which must not still be
-    // waiting for its own removal.
+    // Remove surplus versions oldest first. Removing a version replaces the object of the next older version. In
+    // another order, `surplus` could refer to objects that were already replaced.
     const surplus = surplusOf(this.versions);
     for (const version of this.versions.filter((each) => surplus.includes(each))) {
       const at = this.versions.indexOf(version);
@@ -223,7 +231,7 @@ export class StoredDocument {
     this.count(version, 1);
   }
 
-  /** Writes the stored form to the disk, unless it is there. @throws ValueLost */
+  /** Writes the serialized document to disk, unless the copy there is up to date. @throws ValueLost */
   store(): Content {
     if (this.base !== undefined) {
       const [doc, base] = [this.open(), this.contents.tryRead(this.base)];
@@ -260,9 +268,12 @@ export class StoredDocument {
   }
 
   /**
-   * Extends the reverse delta of the version at index `at`, so that it starts from a later state. `step` leads from
-   * that state back to where the delta has started so far. If the delta or the step is damaged, the new delta is
-   * fetched from another member, so that damage to old versions never holds up an edit.
+   * Each version is stored as a delta that leads back to it from a later state. This method moves the starting point of
+   * the delta at index `at` to a still later state. `step` is the delta from the new starting point back to the old
+   * one.
+   *
+   * If either delta is damaged, the result is fetched from another member, so that damage to old versions never holds
+   * up an edit.
    */
   private extend(at: number, step: Uint8Array | undefined): void {
     const { contents } = this;

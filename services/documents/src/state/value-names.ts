@@ -10,10 +10,16 @@ import type { ValueName, ValueRef } from "@quorate/consensus";
 
 import type { StoredDocument } from "./stored-document.ts";
 
-/** `state` is a {@link StoredDocument.stamp}, or for the delta of an older version the time of the next version. */
+/**
+ * Identifies a document's value on disk to other members. `state` is normally a {@link StoredDocument.stamp}. For the
+ * delta of any version but the newest, it is the time of the next newer version.
+ */
 type Id = readonly [document: string, state: string | number, versionMs: number | null];
 
-/** The names of the values of one document. Its base has none, because storing the document replaces the base. */
+/**
+ * Returns the names by which other members can be asked for a document's values on disk. `StoredDocument.base` needs no
+ * name, because it is dropped when the document is written again.
+ */
 export function namesOf(document: StoredDocument): ReadonlyMap<ValueRef, ValueName> {
   const { name, stamp, storedRef, versions, base } = document;
   const names = new Map<ValueRef, ValueName>();
@@ -21,7 +27,8 @@ export function namesOf(document: StoredDocument): ReadonlyMap<ValueRef, ValueNa
     names.set(ref, { id: JSON.stringify(id), label: `${label} ${JSON.stringify(name)}` });
   };
   for (const [at, { content, timeMs }] of versions.entries()) {
-    // While there is a base, the newest delta starts at a state that no other member knows.
+    // If `base` is set, the newest version's delta starts at a state that only this member has on disk, so no other
+    // member can supply that delta.
     const start = versions[at + 1]?.timeMs ?? (base === undefined ? stamp : "");
     add(content.ref, [name, start, timeMs], `version ${timeMs} of document`);
   }
@@ -29,7 +36,9 @@ export function namesOf(document: StoredDocument): ReadonlyMap<ValueRef, ValueNa
   return names;
 }
 
-/** The name of the document in an id, which another member has sent. Undefined if that is not an id. */
+/**
+ * Extracts the document's name from a value id that another member has sent. Returns undefined if the id is malformed.
+ */
 export function documentOf(id: string): string | undefined {
   try {
     const [name] = JSON.parse(id) as unknown[]; // Any other JSON throws here, or fails the check below.
@@ -39,7 +48,7 @@ export function documentOf(id: string): string | undefined {
   }
 }
 
-/** The reference of the value with this id among the values of a document that is stored. */
+/** Finds the on-disk value that has this id among a document's values, and returns its reference. */
 export function refOf(document: StoredDocument, id: string): ValueRef | undefined {
   for (const [ref, name] of namesOf(document)) if (name.id === id) return ref;
   const { name, former } = document;

@@ -8,8 +8,8 @@ export interface Version {
   /** The operator's label, or "" for a version that was kept automatically. */
   readonly label: string;
   /**
-   * The reverse delta that leads to this version from the next newer one. For the newest version, it leads from the
-   * document's stored form.
+   * The delta that rebuilds this version from the next newer version. The newest version is rebuilt from the document
+   * as it was last written to disk.
    */
   readonly content: Content;
 }
@@ -31,8 +31,8 @@ export function surplusOf(versions: readonly Version[]): readonly Version[] {
 }
 
 /**
- * Returns the version whose removal leaves the shortest gap in proportion to its age. It is never the oldest or the
- * newest.
+ * Returns the version that is least missed: removing it leaves the shortest gap in time, relative to the version's age.
+ * The oldest and the newest version are never chosen.
  */
 function mostDispensable(versions: readonly Version[]): Version {
   const newest = versions.at(-1)!.timeMs;

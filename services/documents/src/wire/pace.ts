@@ -3,11 +3,11 @@
  * because the protocol has no message that makes an editor resend an edit later.
  */
 
-/** A message counts once more towards the rate for each this many bytes. */
+/** A long message counts as one extra message towards the rate limit for every 4096 bytes. */
 const MESSAGE_BYTES = 4096;
 /**
- * The allowed burst, in seconds' worth of the rate. A client needs it when it connects and sends a few messages for
- * each document.
+ * A client may send this many seconds' worth of messages in one burst. It needs that when it connects, because it then
+ * sends a few messages for each document.
  */
 const BURST_SECONDS = 10;
 

@@ -17,7 +17,10 @@ const SECTIONS: Readonly<Record<string, string>> = {
 /** Settings in which a number stands for nanoseconds. */
 const DURATION = /^grpc-keepalive-|watch-progress-notify-interval$/;
 
-/** The flag names of those settings in sections whose flag is not simply the prefix plus the name. */
+/**
+ * Most settings in a section of the file correspond to the flag with the section's prefix and the setting's name. This
+ * table has the flag names of the exceptions.
+ */
 const FLAGS: Readonly<Record<string, string>> = {
   "allowed-cn": "client-cert-allowed-cn",
   "allowed-hostname": "client-cert-allowed-hostname",
@@ -26,7 +29,7 @@ const FLAGS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Returns the settings that are not empty, with the names and values that they have as flags.
+ * Reads a configuration file, and returns its non-empty settings as pairs of a flag name and a value.
  * @throws ServerError if the file is not a mapping in YAML.
  */
 export function readConfigFile(file: string): readonly (readonly [string, string])[] {

@@ -9,8 +9,8 @@ export type Treatment =
   /** The flag is refused, unless its value is empty, `false` or `off`. */
   | { readonly type: "refused"; readonly remedy: string }
   /**
-   * The flag has no effect. `actual` is the flag value that describes what the member does anyway, if there is such a
-   * value.
+   * The flag has no effect. `actual` is the value of the flag that would describe Quorate's fixed behaviour, if there
+   * is such a value.
    */
   | { readonly type: "internal"; readonly reason: string; readonly actual: string | undefined };
 
@@ -48,7 +48,8 @@ const REFUSED: Readonly<Record<string, string>> = {
 };
 
 /**
- * The flags that have no effect, keyed by the reason. In `flag=value`, the value describes what the member does anyway.
+ * The flags that have no effect, keyed by the reason. An entry `flag=value` means that Quorate always behaves as if the
+ * flag had that value.
  */
 const INTERNAL: Readonly<Record<string, string>> = {
   "checkpoints follow the size of the log (QUORATE_CHECKPOINT_BYTES), and replace the files before them":

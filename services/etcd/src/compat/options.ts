@@ -8,11 +8,11 @@ import { parseDuration } from "@quorate/service/settings";
 import { FLAGS, SWITCHES } from "./flags.ts";
 import { usage } from "./usage.ts";
 
-/** The prefix of experimental settings, which later releases of etcd drop from the name. */
+/** The prefix of experimental flags. Later releases of etcd have the same flags without it. */
 const EXPERIMENTAL = /^experimental-/;
 /**
- * `ETCD_` variables that are not settings: those that Kubernetes sets for a Service whose name begins with etcd, and
- * etcd's own ETCD_UNSUPPORTED_ARCH.
+ * Matches `ETCD_` environment variables that are not settings. Kubernetes sets such variables for a Service whose name
+ * begins with "etcd", and etcd itself has ETCD_UNSUPPORTED_ARCH.
  */
 const FOREIGN_VARIABLE = /_(SERVICE_(HOST|PORT)|PORT($|_\d))|^ETCD_UNSUPPORTED_ARCH$/;
 
@@ -29,7 +29,7 @@ export class EtcdOptions {
   /** The given settings that have no effect, grouped by the reason. */
   private readonly unused = new Map<string, Set<string>>();
 
-  /** One line for each reason why settings have no effect. */
+  /** The warnings about given settings that have no effect, with one line for each reason. */
   get notes(): readonly string[] {
     return Array.from(this.unused, ([reason, names]) => {
       return `${[...names].join(", ")} ${names.size === 1 ? "has" : "have"} no effect: ${reason}`;

@@ -83,8 +83,8 @@ function protocolOf(options: EtcdOptions): SecureContextOptions {
 }
 
 /**
- * Builds the check for the allowed common names or host names, which returns the reason for refusing a certificate.
- * Returns undefined if all names are allowed.
+ * Returns a function that checks a certificate against the allowed common names or host names, and gives the reason for
+ * a refusal. If all names are allowed, there is no such function and the result is undefined.
  */
 function allowedNames(
   options: EtcdOptions,

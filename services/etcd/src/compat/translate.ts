@@ -85,8 +85,8 @@ export function translate(
     const value = options.get(flag);
     if (value !== undefined) flags[setting] = value;
   }
-  // A given heartbeat interval was chosen to suit etcd's default election timeout, so use that timeout instead of the
-  // node's shorter default.
+  // The user has chosen the heartbeat interval to suit etcd's default election timeout. So use that timeout, instead of
+  // Quorate's shorter default.
   if ("heartbeatMs" in flags) flags["electionMs"] ??= "1000";
   const listed = options.list("advertise-client-urls");
   const advertised =
@@ -114,8 +114,8 @@ export function presetsIn(environment: NodeJS.ProcessEnv): Flags {
     services: "etcd",
     // As in etcd, the scheme of each URL decides whether it is encrypted.
     insecure: true,
-    // Certificates that were made for etcd name no operator, so etcd's clients count as operators unless
-    // `QUORATE_OPERATORS` is set.
+    // Certificates that were made for etcd do not mark anyone as a Quorate operator. So all of etcd's clients count as
+    // operators, unless `QUORATE_OPERATORS` is set.
     etcdClientsAreOperators: environment["QUORATE_OPERATORS"] === undefined,
   };
 }

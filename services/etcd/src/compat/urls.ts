@@ -64,7 +64,10 @@ export function listOf(cluster: readonly Member[]): string {
   return cluster.map((member) => `${member.name}=${formatAddress(member)}`).join(",");
 }
 
-/** Whether a client can connect to a URL. Scripts often advertise the address to listen on, such as 0.0.0.0. */
+/**
+ * Whether a client can connect to a URL. Scripts often advertise the listening address, such as 0.0.0.0, which clients
+ * cannot use.
+ */
 export function isReachable({ host, port }: ServerUrl): boolean {
   return port > 0 && host !== "0.0.0.0" && host !== "::";
 }
@@ -79,7 +82,10 @@ export function urlIn(flag: string, text: string): ServerUrl {
   throw usage(`--${flag}: "${text}" must be http://HOST:PORT or unix://PATH, or https or unixs`);
 }
 
-/** As in Go, `localhost` is its IPv4 address, and 0.0.0.0 includes IPv6 if the machine has it. */
+/**
+ * Returns the URL to listen on. As in Go, `localhost` means 127.0.0.1, and 0.0.0.0 also covers IPv6 if the machine has
+ * it.
+ */
 function forListening(url: ServerUrl): ServerUrl {
   if (url.host === "localhost") return { ...url, host: "127.0.0.1" };
   if (url.host !== "0.0.0.0") return url;

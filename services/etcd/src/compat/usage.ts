@@ -1,6 +1,6 @@
 import { ServerError } from "@quorate/service/settings";
 
-/** The error for flags of etcd that a member cannot follow. */
+/** Creates the error for etcd flags that are invalid or that Quorate does not support. */
 export function usage(reason: string): ServerError {
   return new ServerError({ code: "usage", reason });
 }

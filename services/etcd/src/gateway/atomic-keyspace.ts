@@ -46,7 +46,7 @@ const LOCK_MS = 5;
 const LOCKED_READ_MS = 7000;
 const READ_KEYS = 10_000;
 const READ_BYTES = 8 << 20;
-/** Maximum number of keys in all ranges that a transaction has read. */
+/** A transaction may read at most this many keys, summed over all its ranges. */
 const CHECKED_KEYS = 100_000;
 /**
  * Extra memory for prepared transactions that only delete or read keys, so that they still work when the store is full.
@@ -120,8 +120,8 @@ export class AtomicKeyspace {
       writes.every(({ value }) => value === undefined) &&
       this.store.preparedBytes + this.pendingBytes < RESERVE_BYTES;
     if (this.isFull(this.pendingBytes) && !usesReserve) return "full";
-    // Limit the keys in the read ranges, because every member validates all of them in one step, which blocks its event
-    // loop.
+    // Limit the number of keys that the transaction has read. Every member validates them all at once, which blocks its
+    // event loop.
     const keys = reads.reduce((sum, read) => sum + this.store.countOf(boundsOf(read)), 0);
     if (keys > CHECKED_KEYS) return "tooLarge";
     const work = {
@@ -136,7 +136,8 @@ export class AtomicKeyspace {
     const outcome = await this.execute(command);
     this.pendingBytes -= bytes;
     if (outcome.type !== "done") return "unknown";
-    // The command's only error is that authentication is enabled, because clients of transactions have no etcd user.
+    // The command can only fail because etcd's authentication is enabled. Clients of atomic transactions have no etcd
+    // user, so they are then refused.
     if (outcome.result.type === "error") return "restricted";
     if (outcome.result.type !== "prepare") return "unknown";
     if (outcome.result.prepared) return "prepared";
@@ -146,7 +147,7 @@ export class AtomicKeyspace {
   }
 
   /**
-   * Commits or aborts a prepared transaction. `attempt` is the attempt that has committed.
+   * Commits or aborts a prepared transaction. `attempt` identifies the commit request that succeeded.
    * @throws Error if the outcome of the command is unknown.
    */
   async settle(tx: string, outcome: "committed" | "aborted", attempt: string): Promise<void> {

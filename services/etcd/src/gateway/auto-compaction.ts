@@ -17,7 +17,10 @@ export type Retention =
   /** Keeps the given number of recent revisions. */
   | { readonly type: "revision"; readonly revisions: number };
 
-/** Number of checks per retention period. With ten, history is kept up to a tenth longer than requested. */
+/**
+ * How often per retention period to check whether compaction is due. With ten checks, history is kept up to a tenth
+ * longer than requested.
+ */
 const LOOKS = 10;
 const HOUR_MS = 3_600_000;
 /** Interval between checks in revision mode. It is five minutes, as in etcd. */

@@ -29,8 +29,8 @@ const REFUSED: Readonly<Record<Refusal, Answer>> = {
 };
 const TIMEOUT: Answer = [Status.unavailable, "etcdserver: request timed out"];
 /**
- * The errors for a command whose outcome is unknown. etcd's clients know that the command may have been executed after
- * each of them.
+ * The errors to report for a command whose outcome is unknown. etcd's clients understand each of these errors as "the
+ * command may have been executed".
  */
 const UNKNOWN: Readonly<Record<Extract<Outcome<never>, { type: "unknown" }>["reason"], Answer>> = {
   leaderLost: REFUSED.unavailable,
@@ -39,8 +39,8 @@ const UNKNOWN: Readonly<Record<Extract<Outcome<never>, { type: "unknown" }>["rea
 };
 
 /**
- * First pause before a call that met a prepared transaction's lock is retried. Such transactions usually end within one
- * round trip between the nodes.
+ * The first pause before retrying a call whose keys are locked by a prepared transaction. It is short, because such
+ * transactions usually end within one round trip between the nodes.
  */
 const LOCK_MS = 5;
 /**
@@ -152,8 +152,8 @@ export class Calls {
   }
 
   /**
-   * Whether users or roles have changed since the caller of a rejected command was identified. If so, the command is
-   * retried: it had no effect, and it may have been rejected only because this member's view of the users was stale.
+   * Whether users or roles have changed since we identified the caller of a rejected command. If so, the rejection may
+   * be due only to this member's stale list of users. A rejected command has no effect, so it is then retried.
    */
   private isOutdated(call: ServerCall, caller: Caller, isRenewal: boolean): boolean {
     const now = this.callers.of(call, isRenewal);
@@ -161,7 +161,10 @@ export class Calls {
   }
 }
 
-/** Retries a call that met a prepared transaction's lock after a pause, or fails it if it has waited too long. */
+/**
+ * Handles a call whose keys are locked by a prepared transaction. It retries the call after a pause, or fails it if the
+ * call has waited too long.
+ */
 function afterLock(call: ServerCall, waitedMs: number, again: (waitedMs: number) => void): void {
   if (waitedMs >= LOCKED_CALL_MS) return fail(call, FAILURES.locked);
   // The pauses grow, because each attempt of a write adds an entry to the log.

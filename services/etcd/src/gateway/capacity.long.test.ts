@@ -30,7 +30,7 @@ test("a member accepts no more concurrent puts than its quota holds, and then al
     }),
   );
   assert.ok(Math.max(...accepted) <= MOST_PUTS, `accepted puts: ${accepted.join(", ")}`);
-  // Pending puts may take less space than was counted for them.
+  // Fill again, because the quota check may have overestimated the size of puts that were still pending.
   await fill(clients[0]!);
   for (const client of clients) {
     // After a linearizable read, the member has applied all puts.

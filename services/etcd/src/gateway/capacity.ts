@@ -83,7 +83,7 @@ export class Capacity {
     return calls.pendingBytes + addedBytes <= this.roomBytes && !store.alarms.has(ALARM.noSpace);
   }
 
-  /** Names of the alarms because of which this member rejects writes. */
+  /** Names of the active alarms that make this member reject writes. */
   get alarms(): readonly string[] {
     const corrupt = this.store.alarms.has(ALARM.corrupt) ? ["CORRUPT"] : [];
     return this.exceeded ? ["NOSPACE", ...corrupt] : corrupt;

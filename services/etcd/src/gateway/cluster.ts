@@ -191,8 +191,7 @@ export class ClusterService {
 
   private change(call: ServerCall, change: MembershipChange, onDone: () => void): void {
     const { calls, memberList, maxLearners = Infinity, change: changeMembers } = this.options;
-    // Do a linearizable read first, because this member may have just started and not know yet that authentication is
-    // enabled.
+    // Do a linearizable read first. A member that has just started may not know yet that authentication is enabled.
     calls.whenReadable(call, needsRoot, () => {
       const learners = memberList.members.filter(({ isLearner }) => isLearner).length;
       const addsLearner = change.type === "add" && change.as === "learner";

@@ -54,7 +54,7 @@ const COMMAND_OVERHEAD = 1;
 /** Compacted history is removed in the background, for a few milliseconds at a time. */
 const SWEEP_EVERY_MS = 50;
 const SWEEP_MS = 5;
-/** Number of changes that the sweeper handles between two checks of the clock. */
+/** While compacted history is removed, the clock is checked after every 1024 changes. */
 const SWEEP_CHANGES = 1024;
 
 export class GatewayCore {
@@ -106,7 +106,7 @@ export class GatewayCore {
     });
   }
 
-  /** Number of calls that wait for the group. */
+  /** Number of calls that wait for the replicated group to answer. */
   get pending(): number {
     return this.groupCalls.size;
   }

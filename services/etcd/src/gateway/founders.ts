@@ -17,8 +17,8 @@ import type { Member } from "@quorate/service";
 import type { MemberUrls } from "./members.ts";
 
 /**
- * A longer `--initial-cluster-token` is hashed, because the cluster token with its suffix may have at most 128
- * characters.
+ * An `--initial-cluster-token` that is longer than this is replaced by its hash. We append a suffix to it, and the
+ * result may have at most 128 characters.
  */
 const GIVEN_LENGTH = 100;
 
@@ -32,7 +32,7 @@ export function foundingToken(given: string, founders: readonly ServerUrl[]): st
   return `${token}@${founders[0]!.isSecure ? "https" : "http"}-${hashOf(urls.join())}`;
 }
 
-/** Returns the strings that etcd's computation of ids uses as the founders' peer URLs and as the token. */
+/** Returns the inputs for etcd's formula for member ids: each founding member's peer URLs, and the cluster token. */
 export function idSources(
   clusterToken: string,
   founders: readonly Member[],

@@ -115,7 +115,7 @@ export class TestCluster {
     return member;
   }
 
-  /** The member that all running members follow. */
+  /** Waits until all running members follow the same leader, and returns that leader. */
   leader(): Promise<Member> {
     return until("all members follow one leader", () => {
       const running = [...this.members.values()];

@@ -28,8 +28,8 @@ export class KvResponder {
   }
 
   /**
-   * Responds with a result that was computed from the store's current state. A large result pins that state while it is
-   * sent.
+   * Responds with a result that was computed from the store's current state. For a large result, that state is kept
+   * readable until the response has been sent.
    */
   respond(call: ServerCall, result: OpResult | Failure): void {
     const rest = this.begin(call, result);

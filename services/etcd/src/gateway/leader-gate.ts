@@ -32,7 +32,7 @@ export interface StreamHandler extends CallHandler {
 /** etcd's message while there is no leader. */
 const NO_LEADER = "etcdserver: no leader";
 const STOPPED = "etcdserver: server stopped";
-/** Number of ticks without a leader after which streams end, as in etcd. */
+/** Streams that require a leader are ended after this many consecutive checks have found none, as in etcd. */
 const PATIENCE = 3;
 
 const refused: StreamHandler = { onMessage: () => {}, onEnd: () => {}, end: () => {} };
@@ -80,8 +80,8 @@ export class LeaderGate {
   }
 
   /**
-   * Registers a unary method whose calls may wait indefinitely, such as for a lock. The gate ends these calls whenever
-   * it ends streams.
+   * Registers a unary method whose calls may wait indefinitely, such as for a lock. Such calls are treated like
+   * streams: they are ended on shutdown, on a fault, or when a required leader is missing.
    */
   waiting(path: string, handler: UnaryHandler): void {
     this.unary(path, (call, message) => {

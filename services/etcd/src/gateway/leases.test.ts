@@ -139,7 +139,7 @@ test("a lease expires with its keys unless it is kept alive", async () => {
   const left = await leader.grant(2);
   await leader.put("kept", "v", { lease: kept.id });
   await leader.put("left", "v", { lease: left.id });
-  // A follower watches its own applied state. After a linearizable read, that includes the puts.
+  // Do a linearizable read first. A watch on a follower starts at that follower's state, which must include the puts.
   assert.equal((await follower.range("left")).count, 1);
   const watch = follower.watch();
   watch.create("left");

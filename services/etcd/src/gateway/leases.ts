@@ -31,7 +31,10 @@ import { type LeaderGate, type StreamHandler } from "./leader-gate.ts";
 import { beginMessage, type Responder, type Steps } from "./responder.ts";
 import { type RenewalBatches } from "./renewal-batches.ts";
 
-/** A keep-alive stream is not read while it has this many pending renewals, or this many bytes of unread responses. */
+/**
+ * We stop reading a keep-alive stream while this many of its renewals are pending, or while its client has
+ * `UNREAD_BYTES` of responses still to read.
+ */
 const MOST_RENEWALS = 1000;
 const UNREAD_BYTES = 1 << 20;
 

@@ -11,7 +11,7 @@ import { type ServerCall, Status, type StatusCode } from "@quorate/grpc";
 import type { EtcdStore } from "../state/store.ts";
 import { inSteps } from "./steps.ts";
 
-/** Pause between two attempts to sweep while a reader still needs the compacted history. */
+/** Pause between two attempts to remove compacted history while a reader still needs it. */
 const RETRY_MS = 50;
 
 /** Calls `respond` after the work, unless the call has ended. */

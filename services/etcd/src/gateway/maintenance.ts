@@ -162,10 +162,10 @@ export class MaintenanceService {
   /** Streams a snapshot of the store. It contains every acknowledged write, unless the cluster has no majority. */
   private async snapshot(call: ServerCall): Promise<void> {
     await this.group.read("linearizable", READ_MS).catch(() => undefined);
-    // The local read waits until a large command that is being applied in slices has finished.
+    // Use a local read, because it waits until any large command that is only partly applied has finished.
     this.group.whenReadable("local", ({ type }) => {
       if (type !== "readable") return call.finish(Status.unavailable, "etcdserver: server stopped");
-      // Check the permission again, because the first check may have used users from before the linearizable read.
+      // Check the permission again, because the linearizable read may have brought changes to users or roles.
       if (call.done || this.calls.refuses(call, needsRoot)) return;
       const database = this.store.database();
       new SnapshotStream(call, this.group, database, this.header(), ETCD_VERSION).continue();

@@ -9,7 +9,7 @@ import { type MemberUrls, newId, MemberList, type MemberListOptions } from "./me
 
 type Listed = MemberListOptions["group"]["members"];
 
-/** A member list for members that the test changes. */
+/** Creates a member list, and a way for the test to change the members behind it. */
 function memberListOf(self: string, founders: ReadonlyMap<string, MemberUrls>, token: string) {
   let members: Listed = [];
   let configuration = {};

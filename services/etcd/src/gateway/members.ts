@@ -77,7 +77,10 @@ export class MemberList {
     return this.own;
   }
 
-  /** Returns the address to store in the log for a member. The id is appended if it cannot be derived. */
+  /**
+   * Returns the address to store in the log for a member. The member's id is appended to it, unless all nodes can
+   * compute that id themselves.
+   */
   addressOf({ node, id }: Pick<KnownMember, "node" | "id">, address: string): string {
     const isDerived = this.derivedId(node) === id;
     return isDerived ? address : address + NOTE + id;

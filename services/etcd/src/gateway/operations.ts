@@ -11,8 +11,8 @@ import type { Calls } from "./calls.ts";
 import type { LeaderGate } from "./leader-gate.ts";
 
 /**
- * Functions that return the reason why a client is not an operator. Where a function is absent, only etcd's own
- * authentication applies.
+ * The checks for calls that only operators may make. Each returns the reason why a client is not an operator. If a
+ * check is absent, only etcd's own authentication applies to those calls.
  */
 export interface Denials {
   /** The check for calls about this store's users, roles, snapshots, alarms, hashes and leader. */

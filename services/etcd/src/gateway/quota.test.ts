@@ -81,7 +81,7 @@ test("compacted history is removed without further writes, however large its tra
     const { header } = await client.call("KV/Txn", txnRequestMessage, txnResponseMessage, txn);
     revision = header!.revision;
   }
-  // The size is not compared with `before`, because the previous test's history may be swept at the same time.
+  // The size is not compared with `before`, because the previous test's compacted history may still be being removed.
   const grown = cluster.members.get("n1")!.store.sizes().total;
   assert.ok(grown > 400_000, `${grown} bytes of history`);
   const compaction = { revision, physical: false };

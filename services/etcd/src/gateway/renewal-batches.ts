@@ -6,8 +6,8 @@
 import type { Clock } from "@quorate/service";
 
 /**
- * A renewal counts as periodic, and may be delayed, if at least this long has passed since its stream's previous
- * renewal.
+ * A lease renewal that comes at least this long after the previous one on its stream counts as periodic. Only periodic
+ * renewals are delayed for batching.
  */
 const PERIOD_MS = 1000;
 /** The longest time for which a renewal is delayed: a tenth of `PERIOD_MS`. */
@@ -23,8 +23,8 @@ export class RenewalBatches {
   }
 
   /**
-   * Returns the function through which one stream submits its renewals, which stay in order. A stream's first renewal,
-   * and each one in a quick series, is submitted at once, because the client may be waiting for it.
+   * Returns a function through which one keep-alive stream submits its renewals, in order. The stream's first renewal
+   * is not delayed, and neither are renewals in quick succession, because the client may be waiting for them.
    */
   forStream(): (submit: () => void) => void {
     let lastAt = Infinity;

@@ -15,8 +15,8 @@ import { isPause, type Pause } from "../state/walk.ts";
 import { abort } from "./long-work.ts";
 
 /**
- * The work of one response, as a generator. It yields after about a millisecond of work, or yields a promise to wait
- * for, which must never reject.
+ * The work of sending one response, as a generator. It yields after about a millisecond of work. It can also yield a
+ * promise to wait for, which must never reject.
  */
 export type Steps = Generator<Pause, void>;
 
@@ -35,8 +35,7 @@ const ROUND_MS = 5;
 const UNSENT_BYTES = 256 << 10;
 const CHECK_MS = 1000;
 /**
- * How long a client that reads nothing may keep compacted history from being removed. After that, its response is
- * aborted.
+ * A response is aborted if its client has read nothing for this long and it keeps compacted history from being removed.
  */
 const STALLED_MS = 60_000;
 /** The largest message that etcd sends. */
@@ -64,7 +63,8 @@ export class Responder {
   }
 
   /**
-   * Runs a response's steps from the next round on, until they finish or the call ends, and then releases the pin.
+   * Schedules a response's steps, which run until they finish or the call ends. `pin` keeps the store's state readable
+   * meanwhile, and is released at the end.
    * @param onEnd - Called after the pin has been released.
    */
   start(call: ServerCall, pin: Pin, steps: Steps, onEnd?: () => void): void {
@@ -117,8 +117,8 @@ export class Responder {
   }
 
   /**
-   * Aborts the responses whose call has ended, whose pinned state was replaced, or whose stalled client blocks the
-   * removal of compacted history.
+   * Aborts a response in three cases: its call has ended, a snapshot has replaced the state that it reads, or its
+   * client has stalled and blocks the removal of compacted history.
    */
   private check(): void {
     for (const response of this.responses) {
@@ -149,7 +149,10 @@ export class Responder {
   }
 }
 
-/** Begins a message in parts. Returns false, and ends the call, if it is too large for gRPC. */
+/**
+ * Starts a gRPC message that will be sent in parts. If the message is too large for gRPC, this ends the call and
+ * returns false.
+ */
 export function beginMessage(call: ServerCall, length: number): boolean {
   if (length <= MESSAGE_BYTES) call.beginMessage(length);
   else {

@@ -266,7 +266,7 @@ test("metrics have etcd's names", async () => {
   assert.equal(value("etcd_debugging_mvcc_slow_watcher_total"), 0);
   assert.equal(value("etcd_server_proposals_pending"), 0);
   assert.equal(value("etcd_debugging_mvcc_current_revision"), member.store.revision);
-  // The other series of etcd's published alerts and dashboard.
+  // These are the remaining metrics that etcd's published alerts and dashboard use.
   const series = [
     "etcd_disk_backend_commit_duration_seconds_bucket",
     "etcd_disk_wal_fsync_duration_seconds_bucket",

@@ -61,15 +61,15 @@ export interface EtcdServerOptions {
    * and the minimum lease TTL grow with it.
    */
   readonly electionMs?: number | undefined;
-  /** Timeout of calls that wait for the group. Default: 5 s plus two election timeouts, as in etcd. */
+  /** Timeout for calls that wait for the replicated group. Default: 5 s plus two election timeouts, as in etcd. */
   readonly requestTimeoutMs?: number;
   /** The clock for all timers except the request timeout. Default: the system clock. */
   readonly clock?: Clock;
   /** The clock that measures `requestTimeoutMs`. Tests supply their own. */
   readonly requestClock?: Clock;
   /**
-   * How long the member may be without a leader before it ends the streams that require one. It can take up to a third
-   * longer. Default: three election timeouts, as in etcd.
+   * How long the member may be without a leader before it ends the streams that require a leader. The check is
+   * periodic, so the streams may end up to a third later. Default: three election timeouts, as in etcd.
    */
   readonly leaderlessMs?: number;
   /** How much history automatic compaction keeps. By default, only clients compact. */
@@ -175,7 +175,7 @@ export class EtcdServer {
     return !this.core.capacity.hasRoomBeside(addedBytes);
   }
 
-  /** The alarms because of which this member rejects writes: `NOSPACE`, `CORRUPT`. */
+  /** The active alarms that make this member reject writes: `NOSPACE`, `CORRUPT`. */
   get alarms(): readonly string[] {
     return this.core.capacity.alarms;
   }
@@ -184,7 +184,7 @@ export class EtcdServer {
     return this.core.capacity.size;
   }
 
-  /** Number of calls that wait for the group, and of watchers. */
+  /** The number of calls that wait for the replicated group, and the number of watchers. */
   get load(): { readonly pending: number; readonly watchers: number } {
     return { pending: this.core.pending, watchers: this.core.watches.hub.size };
   }
@@ -219,8 +219,8 @@ export class EtcdServer {
   }
 
   /**
-   * Shuts down gracefully: tells clients to go away, answers the calls that they have already sent for up to `graceMs`,
-   * and then closes.
+   * Shuts down gracefully. Clients are told to go away, and their running calls get up to `graceMs` to finish. Then the
+   * server closes.
    */
   async close(graceMs: number): Promise<void> {
     this.stopReportingHealth();
@@ -228,8 +228,8 @@ export class EtcdServer {
     this.compaction?.close();
     const closed = Promise.all([this.server.close(graceMs), this.httpServer.close(graceMs)]);
     this.core.gate.drain();
-    // Also wait for pending commands, because they may outlast their calls, as when a cancelled call leaves a lock's
-    // queue.
+    // Also wait for commands whose call has already ended. For example, a cancelled Lock call still has to delete its
+    // key from the lock's queue.
     await Promise.all([closed, drain(() => this.core.pending > 0, graceMs)]);
     this.core.close();
     await this.http.close();

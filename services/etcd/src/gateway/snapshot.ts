@@ -35,7 +35,10 @@ export class SnapshotStream {
   private parts: Uint8Array[] = [];
   private partBytes = 0;
   private sent = 0;
-  /** The timer for `STALLED_MS`. It is set only while the stream waits for the client to read. */
+  /**
+   * The timer that ends the call if the client reads nothing for `STALLED_MS`. It is set only while the stream waits
+   * for the client.
+   */
   private stalled: NodeJS.Timeout | undefined;
 
   constructor(
@@ -52,14 +55,14 @@ export class SnapshotStream {
     this.version = version;
     this.steps = planned(database);
     call.onCancel = () => this.release();
-    // `onDrain` also fires when the stream is not waiting for it, during a slice or between two, so continue only if it
-    // is stalled.
+    // Continue only if the stream is waiting for the client to read. `onDrain` also fires at other times, when sending
+    // is already under way.
     call.onDrain = () => {
       if (this.stalled !== undefined) this.continue();
     };
   }
 
-  /** Sends the next slice of the snapshot, and arranges for the rest to follow as fast as the client reads. */
+  /** Sends the snapshot for a few milliseconds, and arranges for the rest to follow as fast as the client reads. */
   continue(): void {
     clearTimeout(this.stalled);
     this.stalled = undefined;

@@ -124,7 +124,10 @@ export const BUGS: readonly PlantedBug[] = [
   },
 ];
 
-/** Removes the comparison from the transaction with which a call leaves the queue of a lock. */
+/**
+ * Removes the condition from the transaction that deletes a cancelled Lock call's key, so that the key is always
+ * deleted.
+ */
 function withUnguardedDeletion(command: Uint8Array): Uint8Array {
   if (command[0] !== TAG.txn) return command;
   const txn = txnRequestMessage.decode(command, 1);

@@ -36,7 +36,7 @@ export class History {
   /** The model's state at each revision. An empty store has revision 1. */
   private readonly states: State[] = [[], []];
   private readonly changes: (readonly Pair[])[] = [[], []];
-  /** Requests that have not caused a revision yet, keyed by their encoded bytes. */
+  /** The requests that have not been matched to a new revision of the store yet, keyed by their encoded bytes. */
   private readonly requests = new Map<string, Transaction[]>();
   private readonly run: EtcdRun;
   private readonly leases: LeaseChecker;

@@ -19,7 +19,7 @@ import {
 } from "./model.ts";
 import { foundIn, type KvResponse, rangeOf, txnOf } from "./requests.ts";
 
-/** What the parts of one client share. */
+/** The objects that one simulated client's KV, watch and lock parts share. */
 export interface ClientParts {
   readonly run: EtcdRun;
   readonly channel: Channel;
@@ -38,7 +38,9 @@ function anyKeys(random: Random): string {
 
 export class KvClient {
   private readonly parts: ClientParts;
-  /** The last request with an unknown outcome. A retry is another request: both may be executed. */
+  /**
+   * The last request whose outcome is unknown. Retrying it counts as a second request, because both may be executed.
+   */
   private unanswered: Transaction | undefined;
 
   constructor(parts: ClientParts) {

@@ -1,7 +1,7 @@
 /**
- * Checks that no lease expires early. Clocks drift and jump, so the rule is that the TTL must have passed on some
- * leader's clock since the client sent the last acknowledged renewal. Only the time during which that node had a leader
- * counts.
+ * Checks that no lease expires early. Clocks drift and jump, so each node's own clock is used, and it counts only while
+ * the node knows a leader. A lease may expire once some leader has counted a full TTL since the client sent its last
+ * acknowledged renewal.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -12,12 +12,12 @@ import type { EtcdRun } from "./frames.ts";
 
 export const TTL_SECONDS = 3;
 /**
- * Gateways check for a leader only at intervals. The whole interval in which a leader appears therefore counts as time
- * with a leader.
+ * The interval at which a gateway checks whether there is a leader. If a leader appears during an interval, the whole
+ * interval counts as time with a leader.
  */
 const SAMPLE_MS = 60;
 
-/** A point in time, given as the milliseconds that each node has counted so far. */
+/** A point in time, as one number for each node: the milliseconds during which that node has had a leader so far. */
 type Moment = readonly number[];
 
 class NodeTime {
@@ -25,9 +25,9 @@ class NodeTime {
   /** The value of `countedMs` when this node last was the leader. */
   ledMs = 0;
   private lastMs: number | undefined;
-  /** Start and end of the last long interval between two steps. */
+  /** Start and end of the last gap between two steps of this node that was longer than `SAMPLE_MS`. */
   private gapMs: readonly [number, number] = [0, 0];
-  /** All time up to this point has been either counted or skipped. */
+  /** The node's clock time up to which `countedMs` is up to date. */
   private untilMs = 0;
   private hadLeader = false;
 
@@ -53,7 +53,7 @@ export class LeaseChecker {
   private readonly run: EtcdRun;
   private readonly times: ReadonlyMap<NodeId, NodeTime>;
   private readonly renewals = new Map<string, Moment>();
-  /** The moment of each expiry; undefined for a revoked lease. */
+  /** For each lease that has ended, the moment when it expired, or undefined if it was revoked. */
   private readonly ends = new Map<string, Moment | undefined>();
 
   constructor(run: EtcdRun) {

@@ -63,11 +63,11 @@ export class LockClient {
       else channel.call(METHODS.leaseRevoke, { id: this.lease });
       this.forget();
     }
-    // After a release, this is the late write of a former holder.
+    // If the lock has been released, this tests a late write by a former holder.
     this.kv.send({ guard, success: [put], failure: [] });
   }
 
-  /** Whether a call for the lock has no response yet. */
+  /** Whether a Lock call is still waiting for its response. */
   get isWaiting(): boolean {
     return this.waiting !== undefined;
   }

@@ -20,8 +20,8 @@ import { rangeOf } from "./requests.ts";
 interface Watch {
   readonly key: string;
   /**
-   * The first revision that has not been received. It is 0 until a watch that starts at the current revision is
-   * confirmed.
+   * The first revision that the client has not received. For a watch that starts at the current revision, it is 0 until
+   * the server confirms the watch.
    */
   next: number;
   fragments: Pair[];
@@ -37,7 +37,10 @@ export class WatchClient {
   private readonly watches: readonly Watch[];
   private readonly confirmed = new Set<Watch>();
   private stream: ClientCall<WatchRequest> | undefined;
-  /** Whether the stream has paused or its node has installed a snapshot, so that synced watches may fall behind. */
+  /**
+   * Whether watches that were up to date are allowed to fall behind. They are once the stream was paused, or its node
+   * has installed a snapshot.
+   */
   private mayLag = false;
 
   constructor(parts: ClientParts, keys: readonly string[]) {
@@ -76,8 +79,8 @@ export class WatchClient {
   }
 
   /**
-   * Describes a watch that has not reached `revision` through events or a progress notification. Returns undefined if
-   * all have.
+   * Checks that every watch has reached `revision`, through events or a progress notification. Returns a description of
+   * a watch that has not, or undefined.
    */
   missing(revision: number): string | undefined {
     const late = this.watches.find(({ next }) => next <= revision);

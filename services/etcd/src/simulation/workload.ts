@@ -121,8 +121,8 @@ export class EtcdWorkload implements ServiceWorkload<EtcdStore, Frame, Frame> {
   }
 
   /**
-   * Describes what has not happened yet after the faults, or returns undefined. No lease is renewed by then, so all
-   * leases must expire and every lock call must end.
+   * The liveness check after the faults have ended. Clients no longer renew leases by then, so all leases must expire
+   * and every Lock call must end. Returns a description of what has not happened yet, or undefined.
    */
   missing(core: readonly NodeId[]): string | undefined {
     const revision = (this.finalRevision ??= this.history.revision);
@@ -136,7 +136,7 @@ export class EtcdWorkload implements ServiceWorkload<EtcdStore, Frame, Frame> {
   }
 }
 
-/** The production store, which reports each command to the checkers. */
+/** The production store, extended to report each command to the checkers. */
 class ObservedStore extends EtcdStore {
   private readonly observer: Pick<EtcdWorkload, "onApplied">;
 

@@ -41,8 +41,8 @@ export class BoltReader {
   /** The buckets and their content, by name. */
   private readonly buckets: Map<string, Uint8Array> = new Map();
   /**
-   * Number of pages that may still be read. Each page occurs only once in a valid file, so this stops the reader from
-   * looping in a damaged one.
+   * How many more pages may be read. A valid file refers to each page only once, so running out means that a damaged
+   * file has led the reader into a loop.
    */
   private left: number;
 

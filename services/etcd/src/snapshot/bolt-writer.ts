@@ -48,7 +48,7 @@ interface PlannedTree {
   readonly start: number;
 }
 
-/** Two meta pages, an empty list of free pages, and the root bucket. */
+/** Number of pages at the start of every file: two meta pages, an empty list of free pages, and the root bucket. */
 const FIXED_PAGES = 4;
 const FREELIST_PAGE = 2;
 const ROOT_PAGE = 3;
@@ -120,8 +120,8 @@ export class BoltWriter {
     const page = new PageBuilder(ROOT_PAGE, PAGE.leaf, this.trees.length, PAGE_BYTES);
     for (const { bucket, levels, start } of this.trees) {
       const key = Buffer.from(bucket.name);
-      // A bucket's value is the id of its root page and a counter that etcd does not use. An empty bucket has its only
-      // page inline, after these.
+      // A bucket's value has two fields: the id of its root page, and a counter that etcd does not use. In an empty
+      // bucket, the only page follows these fields inline.
       const isEmpty = levels[0]!.length === 0;
       const value = new Uint8Array(isEmpty ? 16 + PAGE_HEAD : 16);
       const view = new DataView(value.buffer);
@@ -149,7 +149,7 @@ function pagesOf({ bytes }: PlannedPage): number {
   return Math.ceil(bytes / PAGE_BYTES);
 }
 
-/** Id of the root, which is the last page of its tree. */
+/** Returns the id of a tree's root page, which is written last. */
 function lastPage(levels: PlannedTree["levels"], start: number): number {
   const all = levels.flat();
   return all.slice(0, -1).reduce((id, page) => id + pagesOf(page), start);

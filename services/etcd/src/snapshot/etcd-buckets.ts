@@ -72,7 +72,7 @@ function* keyRows(
   // Deletions at the compacted revision are included, because a watch may start there. etcd has kept them since 3.5.16.
   const isWanted = (segment: Segment, slot: number): boolean =>
     isReadable(segment, slot, compactRevision);
-  // The plan needs only the lengths of the values, so it reads none.
+  // The planning pass needs only the lengths of the values, so it uses zeros instead of reading them.
   let zeros = new Uint8Array(0);
   for (const step of walk(keyspace, revision, isWanted, !isPlan)) {
     if (isPause(step)) {
@@ -96,9 +96,11 @@ function* keyRows(
 }
 
 /**
- * Builds a placeholder row for a compacted revision that has no change, like the row that `--bump-revision` adds. It is
- * needed because etcdutl takes a snapshot's revision from its last row. The row is a deletion of the empty key, which
- * no watch covers. etcd's HashKV omits it, though 3.4.23 does so only if some key exists.
+ * Builds a placeholder row for a compacted revision that has no change. etcdutl needs it, because it takes a snapshot's
+ * revision from the last row. Its own `--bump-revision` adds the same kind of row.
+ *
+ * The row deletes the empty key, which no watch covers. etcd's HashKV ignores the row, although 3.4.23 does so only if
+ * some key exists.
  */
 function revisionRow(revision: number): Row {
   const key = new Writer();
@@ -182,7 +184,7 @@ function readKeys(database: BoltReader, keyspace: Keyspace): void {
     const pair = keyValueMessage.decode(row.value);
     const { createRevision, version, lease } = pair;
     demand(isDeletion || version > 0, "an existing key has no version");
-    // The value may be a view of the page, because the store copies it.
+    // The value need not be copied out of the page, because the store copies it.
     const { revision, sub } = at;
     const key = binaryOf(pair.key);
     const value = isDeletion ? new Uint8Array(0) : pair.value;

@@ -36,13 +36,13 @@ export function importSnapshot(path: string): ImportedSnapshot | undefined {
   const isRestored = restored?.database === join(path);
   const database = { size: file.size - (isRestored ? 0 : HASH_BYTES), read: file.read.bind(file) };
   const hash = isRestored ? hashOfRows(database, restored.clusterId) : hashOf(database);
-  // Refuse any other database without a checksum. It was copied from a data directory, so its last writes may only be
-  // in the log beside it.
+  // Require a checksum unless etcdutl has restored the database. A database without one was copied from a data
+  // directory, and may lack the last writes, which were only in etcd's log.
   if (!isRestored && !hash.equals(file.read(database.size, HASH_BYTES))) {
     throw new Error("wrong checksum, or not made by etcdctl snapshot save");
   }
-  // Derive the key that signs users' tokens from the hash, so that every member that restores the file gets the same
-  // key. The snapshot's id does not reveal it.
+  // Derive the key for signing users' tokens from the snapshot's hash, so that all members that restore the file get
+  // the same key. The key cannot be computed from the snapshot's id.
   const secret = createHash("sha256").update("tokens").update(hash).digest("hex");
   const store = new EtcdStore();
   store.load(database, secret, file.disk);

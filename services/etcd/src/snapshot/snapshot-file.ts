@@ -29,8 +29,8 @@ export class SnapshotFile implements BoltSource {
   }
 
   /**
-   * Reads bytes from the file. The file is opened for each read, because we never learn when the last value has been
-   * read and it could be closed.
+   * Reads bytes from the file. The file is opened anew for each read, because nobody tells us when it could be closed
+   * for good.
    */
   read(offset: number, length: number): Uint8Array {
     const bytes = Buffer.alloc(length);
@@ -44,7 +44,10 @@ export class SnapshotFile implements BoltSource {
     return bytes;
   }
 
-  /** The snapshot as a `ValueDisk`. It can serve only one store, which must not release any value. */
+  /**
+   * Presents the snapshot as a disk that holds a store's large values. Only one store may use it, and that store must
+   * not release any value.
+   */
   get disk(): ValueDisk {
     const file: ValueFile = {
       name: "snapshot",

@@ -31,7 +31,7 @@ function fileOf(writer: BoltWriter): Buffer {
   return file;
 }
 
-/** Keys of any length, some of which need pages of their own. */
+/** Generates keys with values of various lengths. Some are so long that they need pages of their own. */
 const contents = fc.uniqueArray(
   fc.record({
     key: fc.uint8Array({ minLength: 1, maxLength: 40 }),

@@ -1,6 +1,6 @@
 /**
  * The alarms that clients have raised, by member. Alarms that a member detects itself, such as a full store, are not
- * replicated, because they clear without a command.
+ * kept here, because they clear by themselves and need no replication.
  */
 
 import { bool, type Codec, encode, list, struct, text, uint } from "@quorate/kernel";

@@ -23,7 +23,7 @@ export class Events {
   cost = 0;
   /** Total size of the events' keys and values, without previous values. */
   bytes = 0;
-  /** Keeps the changes readable. The pin belongs to the list's creator, who must release it. */
+  /** Keeps the events' changes from being removed by compaction. Whoever created the list must release this pin. */
   readonly pin: Pin;
   private readonly prevKv: boolean;
   /**
@@ -38,7 +38,7 @@ export class Events {
     this.prevKv = prevKv;
   }
 
-  /** Whether all events can be read in one step. */
+  /** Whether there are so few events that they can all be read without pausing. */
   get isSmall(): boolean {
     return this.cost <= 4 * STEP_COST;
   }

@@ -112,8 +112,8 @@ interface Touched {
 }
 
 /**
- * The keys and ranges that a branch changes; `undefined` if it puts a key twice, or puts a deleted
- * key.
+ * Collects the keys that a transaction's branch puts and the ranges that it deletes. Returns `undefined` if the branch
+ * puts a key twice, or both puts and deletes it.
  */
 function touchedBy(ops: readonly RequestOp[]): Touched | undefined {
   const puts = new Set<Binary>();

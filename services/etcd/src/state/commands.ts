@@ -65,8 +65,8 @@ export function requestCommand(kind: RequestKind, request: Uint8Array): Uint8Arr
 /** The command with which the leader expires the leases whose TTL has passed on its clock. */
 export interface LeaseExpiry {
   /**
-   * The leases, each with the number of renewals that the leader had seen when it expired. A lease that has been
-   * renewed since is kept.
+   * The leases to expire, each with its number of renewals as the leader knew it. A lease whose number has grown since
+   * was renewed in time, and is kept.
    */
   readonly leases: readonly { readonly id: string; readonly renewals: number }[];
 }
@@ -83,18 +83,21 @@ export function prepareCommand(work: PreparedWork): Uint8Array {
 /** The command that commits or aborts a prepared transaction. */
 export interface Settlement {
   readonly tx: string;
-  /** The attempt that has committed; "" if the transaction was aborted. */
+  /** The id of the commit request (attempt) that succeeded, or "" if the transaction was aborted. */
   readonly committed: string;
 }
 
 export const settlement: Codec<Settlement> = struct<Settlement>({ tx: text, committed: text });
 
-/** Encodes the user behind a command. It follows the `as` tag, and precedes the command that the user requests. */
+/**
+ * Encodes the user on whose behalf a command runs. In the log it comes after the tag `as`, and before the command
+ * itself.
+ */
 export const callerCodec: Codec<Caller> = struct<Caller>({ user: text, authRevision: uint });
 
 /**
- * The codecs of the commands that have their own encodings. The remaining commands carry a client's request, and {@link
- * versionOf} accepts them whatever their bytes are.
+ * The codecs of the commands that have their own encodings. The other commands carry a client's protobuf request, which
+ * {@link versionOf} does not validate.
  */
 const CODECS = new Map<number | undefined, Pick<Codec<unknown>, "read">>([
   [TAG.leaseExpire, leaseExpiry],
@@ -164,8 +167,8 @@ function command<T>(tag: number, codec: Codec<T>, value: T): Uint8Array {
 }
 
 function tagged(tag: number, body: Uint8Array): Uint8Array {
-  // Use Node's buffer pool, which is ten times as fast as a separate allocation. Sharing a block is harmless, because
-  // commands are soon copied into a batch.
+  // Allocate from Node's buffer pool, which is ten times as fast as a separate allocation. The command keeps the pool's
+  // block alive only briefly, because it is soon copied into a batch.
   const bytes = Buffer.allocUnsafe(body.length + 1);
   bytes[0] = tag;
   bytes.set(body, 1);

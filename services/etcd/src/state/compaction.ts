@@ -13,8 +13,8 @@ import { type LogPosition } from "./log.ts";
 import { Segment, SEGMENT_BYTES, SEGMENT_SLOTS } from "./segment.ts";
 
 /**
- * A segment is worth rewriting if at least one in this many of its slots is superseded, or if its superseded large
- * values amount to that fraction of its memory.
+ * Rewriting a segment of the history must free enough to be worthwhile. Either a quarter of its changes are superseded,
+ * or its superseded large values are at least a quarter as big as the segment's memory.
  */
 const WORTHWHILE = 4;
 
@@ -37,9 +37,7 @@ export class Sweeper {
     this.credit = 0;
   }
 
-  /**
-   * Whether all unreadable changes are removed, except in segments that are not worth rewriting.
-   */
+  /** Whether removal has finished. Compacted changes may remain in segments where rewriting would free too little. */
   get idle(): boolean {
     return !this.pending;
   }
@@ -75,7 +73,7 @@ export class Sweeper {
   }
 
   /**
-   * Replaces the next segment by a copy that has only its readable changes. The copy is merged with the preceding
+   * Replaces a segment of the history by a copy without the compacted changes. The copy is merged with the preceding
    * segment if both are small.
    */
   private rewrite(keyspace: Keyspace, segment: Segment): void {
@@ -85,7 +83,8 @@ export class Sweeper {
       const { slot } = place;
       if (isReadable(segment, slot, compactRevision)) kept.push(place);
       else if (segment.refAt(slot) !== 0) keyspace.values.release(segment.refAt(slot));
-      // An unreadable change that is the newest of its key must be a deletion, so the key itself can be forgotten.
+      // If a key's newest change is compacted away, that change must be a deletion. So the key can be removed from the
+      // indexes too.
       else if (segment.isNewestAt(slot, Infinity)) keyspace.forget(segment.keyAt(slot));
     }
     if (kept.length === 0) return log.replace(this.next, 1, undefined);
@@ -132,8 +131,8 @@ function byteLengthOf(places: readonly LogPosition[]): number {
 }
 
 /**
- * Whether a change is readable: it is at or after the compacted revision, or is its key's version
- * at that revision.
+ * Whether a change survives compaction. It does if it is at or after the compacted revision, or if it holds the value
+ * that its key had at that revision.
  */
 export function isReadable(segment: Segment, slot: number, compactRevision: number): boolean {
   if (segment.modAt(slot) >= compactRevision) return true;

@@ -7,7 +7,7 @@ import type { View } from "./view.ts";
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** The key-value pair that a missing key counts as in comparisons. */
+/** Comparisons treat a missing key as if it were this key-value pair. */
 const ABSENT: KeyValue = {
   key: "",
   createRevision: 0,

@@ -14,7 +14,7 @@ function failure(code: number, text: string): Failure {
   return Object.freeze({ type: "error", code, message: `etcdserver: ${text}` });
 }
 
-/** Wraps an error as stepwise work that finishes at once. */
+/** Returns a generator that finishes at once with this error, for callers that expect work in steps. */
 // oxlint-disable-next-line require-yield -- it has no pause
 export function* failing(error: Failure): Work<Failure> {
   return error;

@@ -23,8 +23,8 @@ export interface HashResult {
 }
 
 /**
- * Hashes history up to a revision, 0 for the current one. Reads all changes, which takes seconds
- * for gigabytes, in steps of bounded cost.
+ * Hashes the history up to a revision, where 0 means the current one. This reads all changes and takes seconds for
+ * gigabytes, so it runs in short steps.
  */
 export function* hashInSteps(
   keyspace: Keyspace,
@@ -37,8 +37,8 @@ export function* hashInSteps(
   const writer = new Writer();
   writeBinary(writer, "key");
   let hash = crc32c(writer.view());
-  // Match etcd, which omits the changes that a compaction at the hashed revision would remove, unless that compaction
-  // would remove everything.
+  // etcd hashes only the changes that would survive a compaction at the hashed revision, so we do the same. The
+  // exception is when no key would survive.
   const keptAt = anyLiving(keyspace, hashRevision) ? hashRevision : compactRevision;
   const isHashed = (segment: Segment, slot: number): boolean =>
     segment.modAt(slot) > compactRevision ||

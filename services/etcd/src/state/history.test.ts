@@ -59,7 +59,7 @@ test("compaction releases the memory of old versions and deleted keys", () => {
 
 test("after compactions, only segments of the log are in memory", () => {
   const store = new EtcdStore();
-  // Stable keys share their segments with one that is deleted later, as in Kubernetes.
+  // Mix long-lived keys with keys that are deleted later, so that they share segments of the history, as in Kubernetes.
   for (let i = 0; i < 5000; i++) store.apply(put(`stable/${i}`));
   for (let round = 0; round < 20; round++) {
     store.apply(round % 2 === 0 ? remove(`stable/${round * 100}`) : put(`stable/${round}`));
@@ -137,7 +137,7 @@ test("removal does not affect responses, changes, hashes and digests", () => {
   const random = new Random(11);
   const swept = new EtcdStore();
   const kept = new EtcdStore();
-  // An open snapshot prevents removal in the other store.
+  // Keep a snapshot open on the second store, which prevents it from removing compacted history.
   const snapshot = kept.snapshot();
   for (let round = 0; round < 12; round++) {
     for (let i = 0; i < 3000; i++) {

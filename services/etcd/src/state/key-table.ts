@@ -21,7 +21,7 @@ export type KeyId = number;
 const PARTS = 64;
 const PART_BITS = 6;
 const FIRST_KEYS = 4;
-/** Bytes that a part needs for each key of its capacity: a sequence number, a hash, and two slots of its hash table. */
+/** Memory for each key that a hash table has room for, in bytes: a sequence number, a hash, and two slots. */
 const KEY_BYTES = 8 + 4 + 2 * 4;
 /** The hash seed differs in each process, so that clients cannot prepare keys with colliding hashes. */
 const SEED = randomInt(2 ** 32) | 0;

@@ -23,8 +23,8 @@ import { KeyTree } from "./tree.ts";
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 /**
- * Number of keys that long work examines before it pauses, which is about 10 ms of deletions. Shorter slices would
- * leave a busy member too little time for such work.
+ * Long work pauses after examining this many keys, which takes about 10 ms for deletions. With more frequent pauses,
+ * such work would get too little time on a busy member.
  */
 const SLICE_KEYS = 5000;
 
@@ -52,17 +52,17 @@ export class Keyspace {
   history = 0;
   /** Size of all existing keys and their values in bytes. */
   liveBytes = 0;
-  /** Number of open snapshots and holds. While there are any, nothing is removed from the log. */
+  /** Number of open snapshots and of unreleased {@link hold} calls. While there are any, no history is removed. */
   pins = 0;
   /**
-   * The `Pin`s of readers that take many steps. Unlike a snapshot, a pin blocks the sweeper only if there has been a
-   * compaction since the pin was taken.
+   * The readers that take many steps and need their history to stay (see `Pin`). Such a reader delays the removal of
+   * history only if a compaction came after the reader began.
    */
   readonly readers: Set<{ readonly isInTheWay: boolean; isLost: boolean }> = new Set();
-  /** Keys that were examined since the last pause, by any command or reader. */
+  /** Number of keys that any command or reader has examined since work last paused. */
   private examined = 0;
 
-  /** Whether nothing may be removed from the log now. */
+  /** Whether a snapshot or a reader currently keeps compacted history from being removed. */
   get isPinned(): boolean {
     return this.pins > 0 || [...this.readers].some((reader) => reader.isInTheWay);
   }
@@ -72,7 +72,7 @@ export class Keyspace {
     return this.spend((segment.readCostAt(slot) / STEP_COST) * SLICE_KEYS);
   }
 
-  /** Counts examined keys against the current slice, and returns whether the work must pause now. */
+  /** Counts examined keys, and returns whether so many were examined that the work must pause now. */
   spend(keys: number): boolean {
     this.examined += keys;
     if (this.examined < SLICE_KEYS) return false;
@@ -141,8 +141,8 @@ export class Keyspace {
   }
 
   /**
-   * Keeps all changes and their values readable until the hold is ended, even if a snapshot replaces this state
-   * meanwhile.
+   * Keeps all changes and their values readable until the caller ends the returned hold, even if a snapshot replaces
+   * this state meanwhile.
    */
   hold(): Hold {
     const values = this.values.hold();

@@ -19,21 +19,21 @@ import type { Lease } from "./leases.ts";
 import type { EtcdResult } from "./results.ts";
 
 /**
- * The expected state of a lease after the commands examined so far. `uncertain` means that it may have ended, or that
- * its number of renewals is not known.
+ * The predicted state of a lease after the queued commands that were examined so far. `uncertain` means that the lease
+ * may have ended, or that its number of renewals is not known.
  */
 type Expected = Pick<Lease, "ttl" | "renewals"> | "uncertain";
 
 export class LeasePreview implements Preview<EtcdResult> {
   private readonly keyspace: Keyspace;
-  /** The expected states of the leases that the examined commands affect. */
+  /** The predicted state of each lease that is affected by the queued commands examined so far. */
   private readonly leases = new Map<string, Expected>();
   /**
-   * For each lease, the users whose queued commands attach keys to it. Another user may then lack the permission to
-   * renew the lease.
+   * For each lease, the users whose queued commands attach keys to it. Renewing a lease needs permission for all its
+   * keys, so another user's renewal may then be refused.
    */
   private readonly writers = new Map<string, Set<string>>();
-  /** Whether prediction has stopped, because any later command might be rejected. */
+  /** Whether we have stopped predicting results, because from here on any queued command might be rejected. */
   private hasEnded: boolean;
 
   constructor(keyspace: Keyspace) {

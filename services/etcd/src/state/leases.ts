@@ -22,7 +22,10 @@ export interface Lease {
   readonly id: string;
   /** TTL in seconds. */
   readonly ttl: number;
-  /** How often the lease has been renewed. An expiry only takes effect if it names this count. */
+  /**
+   * How often the lease has been renewed. A command to expire the lease carries this count, and is ignored if the count
+   * has changed.
+   */
   readonly renewals: number;
   /** Keys attached to the lease. */
   readonly keys: Set<Binary>;
@@ -31,7 +34,7 @@ export interface Lease {
 export class LeaseTable {
   /** Sum of the hashes of all leases. */
   hash = 0;
-  /** The queues of the locks and elections that etcd's client libraries build from keys with leases. */
+  /** The queues of locks and elections. etcd's client libraries implement both as keys that are attached to leases. */
   readonly locks: LockQueues = new LockQueues();
   private readonly byId: Map<string, Lease> = new Map();
   /** Estimated memory of all attached keys. */
@@ -41,7 +44,7 @@ export class LeaseTable {
     return this.byId.size;
   }
 
-  /** Estimated memory in bytes. A lease has a set of keys and a timer. */
+  /** Estimated memory of all leases in bytes, including each lease's set of keys and its timer. */
   get footprint(): number {
     return this.byId.size * LEASE_BYTES + this.keyBytes;
   }

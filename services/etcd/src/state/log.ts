@@ -13,7 +13,9 @@ import { invariant } from "@quorate/kernel";
 import { type Binary } from "../wire/binary.ts";
 import { type Ancestry, type Change, Segment, SEGMENT_BYTES, SEGMENT_SLOTS } from "./segment.ts";
 
-/** The position of a change in the log. It is only valid until the sweeper rewrites its segment. */
+/**
+ * The position of a change in the store's history. It becomes invalid when its segment is rewritten after a compaction.
+ */
 export interface LogPosition {
   readonly segment: Segment;
   readonly slot: number;
@@ -30,8 +32,8 @@ export class ChangeLog {
   /** Total size in bytes of the large values of all changes. */
   storedBytes = 0;
   /**
-   * Finds a change's segment by `floor(sequence / SEGMENT_SLOTS)`. A segment that was merged from several occurs under
-   * several numbers.
+   * The segments by `floor(sequence / SEGMENT_SLOTS)`, to find a change by its sequence number. A segment that was
+   * merged from several has several entries.
    */
   private readonly directory: Map<number, Segment> = new Map();
   /** The segment to which changes are appended. */
@@ -62,8 +64,8 @@ export class ChangeLog {
   }
 
   /**
-   * Returns the segment that takes the next change, whose key and value have this many bytes. Starts a new segment if
-   * the last one is full.
+   * Returns the segment to which the next change is appended, and starts a new segment if the last one is full.
+   * `byteLength` is the size of the change's key and value.
    */
   private tailFor(byteLength: number): Segment {
     const { tail } = this;
@@ -128,7 +130,10 @@ export class ChangeLog {
     return segment.compareKey(segment.slotOf(sequence), key);
   }
 
-  /** Computes the jump pointer for the change that follows `place` in its key's history. */
+  /**
+   * Computes the jump pointer for the key's next change after `place`. A jump pointer leads to a much earlier change of
+   * the same key, to speed up searches.
+   */
   private jumpFrom(place: LogPosition): number {
     const { segment, slot } = place;
     const sequence = segment.sequenceAt(slot);

@@ -128,7 +128,7 @@ class Model {
     );
   }
 
-  /** The operations that a transaction will run, with those of nested transactions in brackets. */
+  /** Returns the operations that a transaction will run. A nested transaction appears as a nested result. */
   path(request: TxnRequest): {
     succeeded: boolean;
     ops: (RequestOp | ReturnType<Model["path"]>)[];
@@ -266,7 +266,8 @@ class Run {
       limit: random.below(4) - 1,
       revision: back,
       sortOrder: random.below(3),
-      // Sort by key only, because with another target and no sort order, the limit would apply before sorting.
+      // Sort by key only. With another sort target and no sort order, the store would apply the limit before sorting,
+      // as etcd does.
       sortTarget: 0,
       countOnly: random.chance(1, 6),
       minModRevision: random.chance(1, 4) ? random.below(model.revision + 1) : 0,

@@ -10,10 +10,12 @@ export class OperationCounts {
   put = 0;
   delete = 0;
   range = 0;
-  /** Number of accesses to the store that had more than one operation. */
+  /**
+   * Number of requests that ran more than one operation. A transaction's comparisons count as a request of their own.
+   */
   txn = 0;
 
-  /** Counts the operations of one access. */
+  /** Counts the operations that one request has run. */
   add(puts: number, deletes: number, ranges: number): void {
     this.put += puts;
     this.delete += deletes;
@@ -25,7 +27,7 @@ export class OperationCounts {
     this.add(1, 0, readsOf(request));
   }
 
-  /** Runs a transaction and then counts its operations. Its comparisons count as a separate access. */
+  /** Runs a transaction and then counts its operations. Its comparisons are counted as a separate request. */
   *ofTxn(request: TxnRequest, work: Work<TxnResult | Failure>): Work<TxnResult | Failure> {
     const result = yield* work;
     if (result.type === "error") return result;

@@ -27,7 +27,7 @@ export function refuseLease(keyspace: Keyspace, lease: string): Failure | undefi
   return FAILURES.leaseNotFound;
 }
 
-/** Puts a value. The lease must exist, and so must the key if its value or lease is kept. */
+/** Puts a value. The request's lease must exist. With `ignoreValue` or `ignoreLease`, the key must exist too. */
 export function put(keyspace: Keyspace, request: PutRequest): PutResult {
   const { key } = request;
   let { value, lease } = request;

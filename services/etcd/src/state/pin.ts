@@ -12,14 +12,20 @@ export class Pin {
   /** Set when a snapshot has replaced the store's state. The pinned keyspace must not be read any more. */
   isLost = false;
 
-  /** @param compactRevision - The keyspace's compacted revision, or that of another pin that has not been released. */
+  /**
+   * @param compactRevision - The revision from which history must stay readable. It is the keyspace's compacted
+   *   revision, unless it is copied from another pin that is still held.
+   */
   constructor(keyspace: Keyspace, compactRevision: number = keyspace.compactRevision) {
     this.keyspace = keyspace;
     this.compactRevision = compactRevision;
     keyspace.readers.add(this);
   }
 
-  /** Whether this pin blocks the sweeper, which it does once there has been a later compaction. */
+  /**
+   * Whether this pin keeps history from being removed. That is the case once a compaction has happened after the pin
+   * was taken.
+   */
   get isInTheWay(): boolean {
     return this.compactRevision < this.keyspace.compactRevision;
   }

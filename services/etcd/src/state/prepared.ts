@@ -82,7 +82,7 @@ export class PreparedTable {
     return [...this.works.values()];
   }
 
-  /** Locks the keys of `work`, which must be free for it. */
+  /** Records a prepared transaction and locks its keys. No other transaction may hold a conflicting lock. */
   add(work: PreparedWork): void {
     this.works.set(work.tx, work);
     this.footprint += footprintOf(work);
@@ -113,8 +113,8 @@ export class PreparedTable {
   }
 
   /**
-   * Whether `work` needs a key that is locked. It goes over the locks only once, because one pass for each of its keys
-   * could take seconds.
+   * Whether a transaction needs a key that another prepared transaction has locked. The locks are scanned only once,
+   * because a scan for each of the transaction's keys could take seconds.
    */
   blocks({ reads, writes }: PreparedWork): boolean {
     const { written, read } = this;

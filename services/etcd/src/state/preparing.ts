@@ -9,8 +9,10 @@ import { type LogPosition } from "./log.ts";
 import { type PreparedRead, type PreparedWork } from "./prepared.ts";
 
 /**
- * Validates a transaction and locks its keys. Returns false, without any effect, if a key has changed since it was read
- * or is locked, if a lease is missing, or if another attempt has prepared the transaction.
+ * Validates a transaction and locks its keys. Returns false, without any effect, in these cases:
+ * - a key is locked, or has changed since it was read;
+ * - a lease is missing;
+ * - another commit request has already prepared the transaction.
  */
 export function prepare(keyspace: Keyspace, work: PreparedWork): boolean {
   const { prepared } = keyspace;

@@ -24,7 +24,7 @@ export interface RangeResult<List extends KeyValues = KeyValues> {
 
 const NONE: KeyValues = [];
 
-/** Returns an error if a revision cannot be read by a request that sees `now`. */
+/** Returns an error if `revision` is compacted, or is later than the state `now`. */
 export function checkRevision(now: View, revision: number): Failure | undefined {
   if (revision <= 0) return undefined;
   if (revision > now.revision) return FAILURES.futureRevision;
@@ -92,7 +92,10 @@ function passes(request: RangeRequest, { segment, slot }: LogPosition): boolean 
 
 type Order = (a: LogPosition, b: LogPosition) => number;
 
-/** Returns the first `most` puts in the requested order. Puts that compare equal stay in key order. */
+/**
+ * Sorts the puts that hold a range's values as requested, and returns at most `most` of them. Puts that compare equal
+ * stay in key order.
+ */
 function* sorted(
   keyspace: Keyspace,
   request: RangeRequest,

@@ -138,8 +138,9 @@ const results: Codec<EtcdResult> = union<EtcdResult>({
 });
 
 /**
- * The encoding in which results are stored. A large result is stored as the `resultLost` error, because its pairs may
- * have been compacted by then. A member that receives such a result in a snapshot therefore reports an unknown outcome.
+ * The encoding in which results are stored, for example in snapshots. A large result is replaced by the `resultLost`
+ * error, because its key-value pairs may be compacted by the time it is encoded. A member that gets that error from a
+ * snapshot reports the outcome as unknown.
  */
 export const resultCodec: Codec<EtcdResult> = {
   write: (writer, result) => results.write(writer, isLarge(result) ? FAILURES.resultLost : result),

@@ -21,9 +21,9 @@ import { type Binary, binaryOf, copyBinary } from "../wire/binary.ts";
 export const SEGMENT_SLOTS = 1024;
 /** A segment is full when its keys and values have this many bytes. */
 export const SEGMENT_BYTES = 262_144;
-/** One step of a long read ends when the {@link Segment.readCostAt} of its changes adds up to this. */
+/** A long read pauses each time the {@link Segment.readCostAt} of the changes that it has read adds up to this. */
 export const STEP_COST: number = 1 << 20;
-/** The read cost that one disk access adds. */
+/** The cost of one disk access, in the unit of {@link Segment.readCostAt}. */
 const DISK_COST = STEP_COST / 16;
 
 /**
@@ -95,27 +95,29 @@ export interface Ancestry {
 }
 
 export class Segment {
-  /** Sequence number of slot 0 in a dense segment. */
+  /** Sequence number of the change in slot 0, as long as compaction has removed no change from this segment. */
   readonly first: number;
   /** Number of used slots. */
   count = 0;
-  /** Number of slots with a deletion, or with a later change to the same key. */
+  /** Number of changes that are deletions, or that a later change to the same key has superseded. */
   superseded = 0;
   /** Total size in bytes of the large values of all slots, and of those in superseded slots. */
   storedBytes = 0;
   supersededBytes = 0;
-  /** Sequence numbers by slot, ascending; `undefined` while the segment is dense. */
+  /**
+   * The sequence number of each slot, ascending. It is `undefined` as long as the numbers are consecutive from `first`.
+   */
   sequences: number[] | undefined;
   private revisions: Float64Array;
   private numbers: Uint32Array;
   /**
-   * Each slot's create revision, version and next change. It is `undefined` as long as every slot is a put and the only
-   * change to its key.
+   * For each change, its key's create revision and version, and the revision of the key's next change. To save memory,
+   * it is `undefined` as long as every change here is a put and the only change to its key.
    */
   private history: Float64Array | undefined;
   /**
-   * Each slot's links to earlier changes of its key. It is `undefined` as long as no slot has an earlier change that is
-   * readable.
+   * For each change, its links to earlier changes of the same key. To save memory, it is `undefined` as long as no
+   * change here has a readable predecessor.
    */
   private ancestry: Float64Array | undefined;
   /** The reference and length of each slot's large value. It is `undefined` as long as no slot has a large value. */

@@ -16,12 +16,14 @@ import type { Pause } from "./walk.ts";
 
 export type KeyValues = readonly KeyValue[] | Selection;
 
-/** The items of a large result in pages, each of which is one step of work, with the pauses between them. */
+/**
+ * The items of a large result, in pages. Each page takes one step of work to read, and a `Pause` stands between steps.
+ */
 export type Pages<T> = Iterable<readonly T[] | Pause>;
 
 /** Estimated memory of a pair in bytes, besides its key and value. */
 const PAIR_BYTES = 128;
-/** Size of one page: the memory for the pairs that are read in one step. */
+/** A large result is read in pages of key-value pairs. This is the memory of one page. */
 const PAGE_BYTES = 256 << 10;
 /**
  * Read-ahead limits. The large values of several pages are loaded from disk together, up to this many bytes or pairs.
@@ -30,14 +32,14 @@ const AHEAD_BYTES = 4 << 20;
 const AHEAD_PAIRS = 4096;
 
 /**
- * The remaining allowance for pairs that one request may copy into its result. Beyond it, the result becomes a {@link
- * Selection}.
+ * Tracks how many more key-value pairs one request may copy into its result. A result that needs more becomes a {@link
+ * Selection}, whose pairs are read only while they are sent.
  */
 export class Room {
   private bytes: number = PAGE_BYTES;
   private cost: number = STEP_COST;
 
-  /** Charges a pair against the allowance, and returns whether it still fits. */
+  /** Counts a key-value pair against the request's limit for copied pairs, and returns whether the pair still fits. */
   take({ segment, slot }: LogPosition, keysOnly: boolean): boolean {
     this.bytes -= PAIR_BYTES + segment.keyLengthAt(slot);
     if (!keysOnly) {
@@ -50,14 +52,17 @@ export class Room {
 
 export interface Source {
   readonly keyspace: Keyspace;
-  /** Iterates over the selected puts. Every call must yield the same puts. */
+  /**
+   * Iterates over the positions of the result's key-value pairs in the history. Every call must yield the same
+   * positions.
+   */
   readonly places: () => Stepwise<LogPosition>;
   readonly keysOnly: boolean;
 }
 
 /**
- * A large result whose pairs have not been copied out of the store. It is readable until the next command is applied,
- * or for as long as a `Pin` from before that command exists.
+ * A large result whose key-value pairs have not been copied out of the store. It is readable only until the next
+ * command is applied, unless a `Pin` that was taken before that command is still held.
  */
 export class Selection {
   readonly length: number;

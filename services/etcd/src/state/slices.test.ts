@@ -12,7 +12,7 @@ import { EtcdStore } from "./store.ts";
 const KEYS = 10_501;
 const ALL = { key: "k", rangeEnd: "l" };
 
-/** Builds a store whose keys were put out of order, and which has history left to sweep. */
+/** Builds a store whose keys were put out of order, and whose compacted history has not been removed yet. */
 function filled(): EtcdStore {
   const store = new EtcdStore();
   const keys = Array.from({ length: KEYS }, (_, i) =>

@@ -16,7 +16,7 @@ import {
 } from "./requests.fixture.ts";
 import { EtcdStore } from "./store.ts";
 
-/** The snapshot without large values, which a checkpoint contains. */
+/** Returns a store's snapshot as a checkpoint contains it, which is without the large values. */
 function rowsOf(store: EtcdStore): Buffer {
   const source = store.snapshot();
   const pieces: Uint8Array[] = [];

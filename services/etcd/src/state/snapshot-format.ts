@@ -40,7 +40,7 @@ const KIND = {
   keys: 9,
 } as const;
 
-/** Number of keys that are examined for one row. */
+/** Number of keys that are examined to write one row of the snapshot's key index. */
 const KEYS_PER_ROW = 64 * LEAF_KEYS;
 const LEASES_PER_ROW = 1000;
 
@@ -139,7 +139,10 @@ export class KeyspaceRows implements RowSource {
     return this.nextKey === undefined ? undefined : this.writeKeys(writer, this.nextKey);
   }
 
-  /** Writes the sequence numbers of the newest changes of the next keys. */
+  /**
+   * Writes one row of the key index, starting at the key `from`. For each key, the row holds the sequence number of its
+   * newest change.
+   */
   private writeKeys(writer: Writer, from: Binary): number {
     const { tree, log } = this.keyspace;
     const sequences = new Float64Array(KEYS_PER_ROW);
@@ -180,7 +183,7 @@ export class KeyspaceReader implements RowSink {
   private lastSequence = 0;
   private lastRevision = 0;
   private lastSub = -1;
-  /** Number of changes that are the newest of their key, and not in the index yet. */
+  /** Number of keys whose newest change has been read from the snapshot, but which are not in the key index yet. */
   private unindexed = 0;
   private lastKey: Binary | undefined;
 

@@ -1,6 +1,6 @@
 /** A stable merge sort that pauses regularly, since sorting a million keys takes seconds. */
 
-/** The number of keys that one step examines or changes. */
+/** Long work pauses after it has examined or changed this many keys. */
 export const STEP_KEYS = 1000;
 
 /**
@@ -43,7 +43,7 @@ function* merge<T>(
   while (i < a.length && j < b.length) {
     if (mustPause?.(a[i]!, b[j]!) === true) yield;
     all.push(order(b[j]!, a[i]!) < 0 ? b[j++]! : a[i++]!);
-    // A step may do 16 times as many comparisons as changes, because a comparison is much cheaper.
+    // Pause only after 16 times `STEP_KEYS` comparisons, because comparing keys is much cheaper than changing them.
     if (all.length % (16 * STEP_KEYS) === 0) yield;
   }
   return all.concat(a.slice(i), b.slice(j));

@@ -83,7 +83,10 @@ export interface LeaseInfo {
   readonly id: string;
   /** TTL in seconds. */
   readonly ttl: number;
-  /** How often the lease has been renewed. An expiry only takes effect if it names this count. */
+  /**
+   * How often the lease has been renewed. A command to expire the lease carries this count, and is ignored if the count
+   * has changed.
+   */
   readonly renewals: number;
 }
 
@@ -135,9 +138,13 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return new LeasePreview(this.keyspace);
   }
 
-  // The following methods are reads for gateways. They see nothing of a command that is still being applied in slices.
+  // The following methods are reads for gateways. A large command is applied in several steps, and these reads see none
+  // of its changes until it has finished.
 
-  /** Pins everything that is readable now, for stepwise reads and large results. The caller must release the pin. */
+  /**
+   * Keeps the current state readable despite later compactions, for long reads and large results. The caller must
+   * release the returned pin.
+   */
   pin(): Pin {
     return new Pin(this.keyspace);
   }
@@ -153,7 +160,10 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return result.type === "error" ? result : { ...result, kvs: listOf(result.kvs) };
   }
 
-  /** Opens a range request on the present state. If commands are applied before its last step, it needs a {@link pin}. */
+  /**
+   * Starts a range read of the current state, which runs in steps. If commands are applied between the steps, the
+   * caller must hold a {@link pin}.
+   */
   rangeInSteps(request: RangeRequest): Work<RangeResult | Failure> {
     if (this.alarms.has(ALARM.corrupt)) return failing(FAILURES.corrupt);
     const view = this.view();
@@ -218,7 +228,10 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return this.keyspace.leases.list();
   }
 
-  /** Returns a view of the current keys. It has no pin, so read it within one step. */
+  /**
+   * Returns a view of the current keys. Nothing protects it from compaction, so finish reading it before the next
+   * command is applied.
+   */
   view(): View {
     return new View(this.keyspace, this.revision);
   }
@@ -311,8 +324,8 @@ export class EtcdStore implements StateMachine<EtcdResult> {
   }
 
   /**
-   * Opens the current state as a database that etcd can restore. Do not call it while a command is being applied in
-   * slices.
+   * Opens the current state as a database that etcd can restore. Do not call it while a large command is only partly
+   * applied.
    */
   database(): DatabaseWriter {
     return new DatabaseWriter(this.keyspace);
@@ -343,7 +356,7 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return this.keyspace.digest();
   }
 
-  /** Executes a command if its user may request it. */
+  /** Executes a command if its user has the necessary permissions. */
   private admit(command: Uint8Array): Begun {
     const [caller, request] = splitCaller(command);
     const { auth, alarms } = this.keyspace;
@@ -487,7 +500,9 @@ export class EtcdStore implements StateMachine<EtcdResult> {
     return { type: "leaseExpire", revision: keyspace.revision, expired };
   }
 
-  /** Whether a key under the lease belongs to a prepared transaction, or will be put there by one. */
+  /**
+   * Whether a prepared transaction has locked a key that is attached to the lease, or will attach a key to the lease.
+   */
   private holdsLocked(lease: Lease): boolean {
     const { prepared } = this.keyspace;
     if (prepared.size === 0) return false;
@@ -498,7 +513,8 @@ export class EtcdStore implements StateMachine<EtcdResult> {
 }
 
 /**
- * As in etcd, a single put checks its lease before its key, and a transaction the other way round.
+ * Returns the error of a put outside a transaction, if any. As in etcd, such a put checks its lease before its key,
+ * whereas a put in a transaction checks the key first.
  */
 function refuseInOrder(
   keyspace: Keyspace,

@@ -119,8 +119,8 @@ export class KeyTree {
   }
 
   /**
-   * Calls `visit` with the newest change of each key from `from` up to `end`, if there is one, until it returns false.
-   * The tree must not change during the call.
+   * Visits the keys from `from` up to `end`, or to the last key if `end` is undefined. `visit` gets each key's newest
+   * change, and returns false to stop. The tree must not change during the call.
    */
   scan(from: Binary, end: Binary | undefined, visit: (newest: LogPosition) => boolean): void {
     this.scanNode(this.root, from, end, visit);

@@ -35,9 +35,11 @@ interface Path {
 }
 
 /**
- * The lowest start of an open-ended range that the transaction has deleted so far. As in etcd, the check for keys that
- * are both put and deleted ignores such ranges, so a later put may ask to keep a value that no longer exists. We reject
- * that put. (etcd 3.4 panics instead, on every member and again at every restart.)
+ * The lowest key from which the transaction has deleted everything so far, with an open-ended range.
+ *
+ * etcd's check for keys that are both put and deleted ignores such ranges, and so does ours. A later put could
+ * therefore ask to keep a value that no longer exists. We reject that put. (etcd 3.4 panics instead, on every member
+ * and again at every restart.)
  */
 interface Emptied {
   from: Binary | undefined;
@@ -105,8 +107,8 @@ function refuseRanges(view: View, path: Path): Failure | undefined {
 }
 
 /**
- * In a transaction, a negative revision does not stand for the current one, as it does in a single
- * request.
+ * Returns the error for a range read inside a transaction, if any. Unlike in a standalone read, a negative revision
+ * does not simply mean the current one: it can count as compacted.
  */
 function refuseRange(view: View, revision: number): Failure | undefined {
   if (revision < 0 && revision < view.keyspace.compactRevision) return FAILURES.compacted;

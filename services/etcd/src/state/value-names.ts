@@ -1,6 +1,7 @@
 /**
- * What the replica needs to repair a damaged value of the store: a name for it that all members understand, and the values
- * that a command reads. A value is named by its change, which every member keeps until the history is compacted.
+ * Support for repairing a damaged value of the store from another member. It gives each value a name that all members
+ * understand, and finds the values that a command will read. A value is named after the change that wrote it, which
+ * every member keeps until the history is compacted.
  */
 
 import type { ValueName, ValueRef } from "@quorate/consensus";
@@ -15,9 +16,11 @@ import type { LogPosition } from "./log.ts";
 import { type KeyRange, View } from "./view.ts";
 
 /**
- * Only this many keys and bytes of a range are read from the disk to check them, because the check must finish in one
- * step. That covers everything that a plain range copies into its result. A command that compares, sorts or filters a
- * larger range can still meet new damage halfway, and the member then needs a snapshot.
+ * Before a command is applied, this many keys and bytes of each range are read from disk to check them for damage. The
+ * limit exists because the check cannot pause. It covers everything that a plain range copies into its result.
+ *
+ * A command that compares, sorts or filters a larger range can still meet new damage halfway. The member then needs a
+ * snapshot.
  */
 const CHECKED_KEYS = 2048;
 const CHECKED_BYTES = 512 << 10;
@@ -71,7 +74,10 @@ function readForPut(keyspace: Keyspace, { key, prevKv, ignoreValue }: PutRequest
   if (prevKv || ignoreValue) readRange(keyspace, { key, rangeEnd: "" });
 }
 
-/** Reads for both branches, because the state in which the transaction is applied may differ from the one in which it is proposed. */
+/**
+ * Reads the values that either branch of a transaction needs. We cannot know the branch yet, because the state may
+ * change before the transaction is applied.
+ */
 function readForTxn(keyspace: Keyspace, { compare, success, failure }: TxnRequest): void {
   for (const each of compare) if (each.target === COMPARE_TARGET.value) readRange(keyspace, each);
   for (const op of [...success, ...failure]) {
@@ -106,8 +112,8 @@ function readRange(keyspace: Keyspace, range: KeyRange, revision: number = 0): v
 }
 
 /**
- * Builds a value's name from its change's revision, position and hash. The hash covers the key and the value, so a
- * member whose state has diverged cannot pass its own value on.
+ * Builds the name by which members ask each other for a value: the revision, position and hash of the change that wrote
+ * it. The hash covers the key and the value, so a member whose state has diverged cannot supply a wrong value.
  */
 function idOf({ segment, slot }: LogPosition): string {
   return `${segment.modAt(slot)} ${segment.subAt(slot)} ${segment.hashAt(slot) >>> 0}`;

@@ -52,7 +52,10 @@ export class View {
     return newest && this.putOf(newest);
   }
 
-  /** The puts of the keys that exist in a range, in the order of the keys. */
+  /**
+   * Iterates over the keys that exist in a range, in order. For each, it yields the position of the put that holds its
+   * value.
+   */
   walk({ key, rangeEnd }: KeyRange): Stepwise<LogPosition> {
     if (rangeEnd !== "") return this.scan(key, endOf(rangeEnd));
     const put = this.get(key);
@@ -60,8 +63,8 @@ export class View {
   }
 
   /**
-   * Counts the keys in a range. It takes the current count from the tree and corrects it for the changes since this
-   * view, which are usually fewer than the keys.
+   * Counts the keys in a range as of this view. It starts from the current count, and corrects that for the changes
+   * made since the view. There are usually fewer such changes than keys.
    */
   *count(range: KeyRange): Work<number> {
     const { keyspace } = this;

@@ -5,12 +5,12 @@ import type { LogPosition } from "./log.ts";
 import { type Segment, STEP_COST } from "./segment.ts";
 
 /**
- * What a long read yields between two steps. If it is a promise, the reader must wait until it resolves, when the next
- * values have been loaded from disk.
+ * What a long read yields between two steps. A promise means that the next values are being loaded from disk, and the
+ * caller must wait for it before continuing.
  */
 export type Pause = Promise<void> | undefined;
 
-/** Values are loaded in groups of this size. */
+/** Large values are loaded from disk ahead of time, in batches of this many bytes. */
 const AHEAD_BYTES = 4 << 20;
 
 export function isPause(step: object | undefined): step is Pause {

@@ -19,7 +19,10 @@ export interface EncodedHeader {
 }
 
 const HEADER = 0x0a;
-/** Once a response has reached this length, further lists of pairs are left as gaps instead of being written. */
+/**
+ * Once a response has this many bytes, further lists of key-value pairs are not written into the buffer. They are
+ * inserted later, while the response is sent.
+ */
 const WRITTEN_BYTES = 1 << 20;
 
 /**
@@ -36,8 +39,8 @@ interface Gap {
 export class ResponseWriter extends Writer {
   readonly gaps: Gap[] = [];
   /**
-   * Total encoded length of the pairs that belong in the gaps. It is needed for the length prefixes, which precede the
-   * pairs.
+   * Total encoded length of the key-value pairs that were left out, to be inserted while sending. The length prefixes
+   * of the enclosing messages must already include it.
    */
   gapBytes = 0;
 }

@@ -6,14 +6,17 @@
 import { newTimestamp } from "../participants/labels.ts";
 import { within } from "../time.ts";
 
-/** Maximum length of a run's turn to retry, so that a slow run does not hold up the others. */
+/** Runs that rolled back to break a deadlock retry one at a time. Each holds up the next for at most this long. */
 const TURN_MS = 500;
 
 /** Deadlock state that all runs of one client share. */
 export class Contention {
   /** When a run last yielded (rolled back to break a deadlock), by `performance.now`. */
   yieldedMs: number = -Infinity;
-  /** The tail of the queue of runs that wait to retry. It resolves when the last run's turn is over. */
+  /**
+   * The end of the queue of runs that wait to retry after a deadlock. It resolves when the last run in the queue has
+   * had its turn.
+   */
   lastTurn: Promise<void> = Promise.resolve();
 }
 
@@ -27,8 +30,8 @@ export class Contender {
    */
   inAdvance: readonly string[] = [];
   /**
-   * Statements that this run has yielded to without being sure that it blocked them. If such a statement still waits
-   * afterwards, another session is blocking it.
+   * The waiting statements for which this run has already rolled back, on the suspicion that it was blocking them. If
+   * such a statement is still waiting afterwards, another session must be blocking it.
    */
   readonly guesses: Set<string> = new Set();
   private endTurn: (() => void) | undefined;
@@ -44,8 +47,9 @@ export class Contender {
   }
 
   /**
-   * Called after a yield. Waits until the runs that yielded earlier have finished, but for at most half of the
-   * remaining time. If all runs retried at once, most would queue for the same locks and yield again to each older run.
+   * Called after this run has rolled back to break a deadlock. It waits for the runs that rolled back earlier, but for
+   * at most half of the remaining time. If all runs retried at once, most would queue for the same locks and have to
+   * roll back again.
    */
   async takeTurn(deadlineMs: number): Promise<void> {
     if (this.endTurn !== undefined) return;

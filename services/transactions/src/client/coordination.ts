@@ -22,13 +22,18 @@ export interface Coordination {
   readonly participants: Connections;
   /** Returns the transaction that has committed with this idempotency key, if any. */
   committedWith(key: string, deadlineMs: number): Promise<TxId | undefined>;
-  /** Starts an attempt. Returns the functions that name its transaction and read from key spaces. */
+  /**
+   * Starts an attempt. Returns two functions: one names the attempt's transaction, and the other reads from key spaces.
+   */
   begin(plan: Plan): Promise<Pick<TransactionOptions, "name" | "readKeys">>;
   /** Runs after the application's work, while the branches still accept queries. */
   afterWork(tx: Transaction, plan: Plan): Promise<void>;
-  /** Runs the step that prepares the branches. */
+  /** Calls `step`, which prepares the transaction's branches. */
   prepare(step: () => Promise<void>): Promise<void>;
-  /** Returns the calls with which the commit protocol reaches the ledger. */
+  /**
+   * Returns the functions through which the commit protocol records a decision in the ledger (the store of commit
+   * decisions).
+   */
   ledgerFor(tx: Transaction, plan: Plan): Pick<CommitDriver, "commit" | "abort" | "ledgerOf">;
   /**
    * Updates the list of participants after a failed attempt. Returns whether an outdated list caused the error.
@@ -41,8 +46,8 @@ export interface Coordination {
     plan: Plan,
   ): Promise<boolean>;
   /**
-   * If `tx` failed because of the choice of its deciding database, returns the database that should decide the next
-   * attempt.
+   * If `tx` failed because the wrong database was chosen to store its commit decision, returns the database to use for
+   * the next attempt.
    */
   betterDecider(tx: Transaction, error: unknown, plan: Plan): string | undefined;
   /** Returns a transaction's outcome. A transaction that is still undecided is aborted first. */

@@ -32,7 +32,7 @@ interface Database {
 export class KeyTable {
   private readonly participants: Connections;
   private readonly name: string;
-  /** Time of the next removal of old keys, by `performance.now`. */
+  /** When expired idempotency keys are next removed, by `performance.now`. */
   private sweepMs = 0;
 
   /** @param name - The participant whose database holds the key table. */
@@ -51,7 +51,7 @@ export class KeyTable {
       const [row] = await database.rows(
         `SELECT tx FROM quorate_keys WHERE digest = '${digestOf(key)}'`,
       );
-      // A failed sweep is ignored, because the next sweep deletes the same expired keys.
+      // Ignore a failure to delete expired keys, because the next attempt deletes them too.
       if (performance.now() >= this.sweepMs) void this.sweep(database).catch(() => {});
       return row && String(row["tx"]);
     } catch (error) {

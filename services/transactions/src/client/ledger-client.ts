@@ -23,7 +23,7 @@ import { SilentNodes } from "./silent-nodes.ts";
 
 export interface ClusterView {
   readonly ledger: string;
-  /** Whether the node that answered leads the ledger's group. */
+  /** Whether the node that answered is the leader of the replicated group that stores the commit decisions. */
   readonly isLeader: boolean;
   /** The current time on the node that answered, in milliseconds. */
   readonly timeMs: number;
@@ -105,7 +105,10 @@ const REGISTER = "/transactions/register";
 const POLL_MS = 100;
 /** After this time without an answer, the client tries another node. */
 const NODE_MS = 8000;
-/** Timeout of a request that commits a batch of transactions. After it, each transaction is sent on its own. */
+/**
+ * Timeout for a request that commits several transactions together. After a timeout, each transaction is sent again in
+ * its own request.
+ */
 const SHARED_MS = 2000;
 
 export class LedgerClient {
@@ -116,8 +119,8 @@ export class LedgerClient {
   /** Chooses the node for each request: the leader if it is known, otherwise the node that answered last. */
   private readonly failover: Failover;
   /**
-   * The ledger named in the last {@link ClusterView}. The client keeps using it until all endpoints belong to other
-   * clusters.
+   * The id of the cluster's ledger (its record of commit decisions), from the last {@link ClusterView}. The client
+   * changes it only when all endpoints turn out to belong to other clusters.
    */
   private ledger: string | undefined;
   private readonly onlyLedger: string | undefined;
@@ -154,8 +157,8 @@ export class LedgerClient {
   }
 
   /**
-   * Returns a view that includes every registration completed before this call. Unlike {@link describe}, it needs a
-   * quorum.
+   * Describes the cluster, including every participant that was registered before this call. Unlike {@link describe},
+   * it needs a quorum.
    */
   describeLatest(deadlineMs: number): Promise<ClusterView> {
     return this.ask("/transactions/latest", undefined, clusterSchema, deadlineMs);
@@ -171,7 +174,7 @@ export class LedgerClient {
       const answer = await this.exchange(endpoint, "/transactions", undefined, deadlineMs);
       if (v.parse(clusterSchema, answer).isLeader) this.failover.prefer(index);
     } catch {
-      // Every node can answer, so a failure here does not matter.
+      // Ignore the failure. Finding the leader is only an optimization, since every node can answer requests.
     }
   }
 
@@ -246,9 +249,10 @@ export class LedgerClient {
   }
 
   /**
-   * Prepares a branch of another cluster's transaction, and resolves to the vote. The request is retried only if a node
-   * of the wrong cluster rejected it. Otherwise a duplicate could arrive after the commit and prepare the branch again,
-   * and recovery would then commit it a second time.
+   * Prepares a branch of another cluster's transaction, and resolves to the vote.
+   *
+   * The request is retried only if it reached a node of the wrong cluster. Any other retry could create a duplicate
+   * that arrives after the commit. That would prepare the branch again, and recovery would commit it a second time.
    * @throws BadRequest, OtherCluster, or Error without an answer in time
    */
   async prepareBranch(
@@ -361,8 +365,8 @@ export class LedgerClient {
   ): Promise<unknown> {
     const headers = {
       ...(ledger !== undefined && { [LEDGER_HEADER]: ledger }),
-      // Send the operator token to our own cluster, because its view includes the participants' addresses only for
-      // operators.
+      // Send the operator token, but only to our own cluster. A node includes the participants' addresses in its answer
+      // only for operators.
       ...((body === undefined || path === REGISTER) && this.isOwn && operatorHeaders(endpoint)),
     };
     const waitMs = Math.min(NODE_MS, Math.max(1, deadlineMs - performance.now()));

@@ -38,7 +38,8 @@ export async function removeReadOnly(
     const decides = needsDecider && name === decider;
     if (vote === "written" || (decides && vote === "unwritten")) continue;
     branches.delete(name);
-    // End this branch now, because the commit opens a new branch to store the decision and may need this connection.
+    // End the deciding database's read-only branch now. The commit opens a new branch there to store the decision, and
+    // may need this connection.
     if (decides) endReadOnly([branch], "aborted");
     else removed.push(branch);
   }

@@ -72,12 +72,12 @@ export class Run<T> {
   private readonly coordination: Coordination;
   private readonly contender: Contender;
   /**
-   * Requirements that the pools discovered in earlier attempts, such as isolation levels. Later attempts start with
-   * them.
+   * What the connection pools found out in earlier attempts, such as the isolation level that the application asks for.
+   * Later attempts use these settings from the start.
    */
   private readonly needs: Needs = { levels: new Map(), isPatient: false };
   private plan: Plan;
-  /** The error that made this run switch to another deciding database. */
+  /** The error that made this run choose another database to store its commit decision. */
   private obstacle: unknown;
 
   /** @throws Error for invalid options */
@@ -195,7 +195,10 @@ export class Run<T> {
     );
   }
 
-  /** Whether another attempt may succeed, perhaps with another decider or with updated participants. */
+  /**
+   * Whether another attempt may succeed. It may need an updated list of participants, or another database to store the
+   * decision.
+   */
   private async mayRetry(error: unknown, progress: Progress): Promise<boolean> {
     const { coordination, plan } = this;
     const { tx } = progress;
@@ -214,8 +217,8 @@ export class Run<T> {
 
   private finalError(error: unknown, progress: Progress): unknown {
     const { obstacle } = this;
-    // Two databases cannot prepare. Report the first error, because the first choice of deciding database was the
-    // better one.
+    // Two databases cannot prepare, and only one can be exempt by storing the decision. Report the first error, because
+    // our first choice of deciding database was the better one.
     if (error instanceof CannotPrepare && obstacle instanceof CannotPrepare) {
       return explained(obstacle, obstacle.participant, []);
     }

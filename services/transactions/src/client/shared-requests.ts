@@ -24,15 +24,20 @@ interface Waiting {
 
 /** Maximum number of transactions in one request. */
 const MAX_TRANSACTIONS = 100;
-/** Transactions with more JSON than this are sent alone, so that a shared request stays within the limit of the nodes. */
+/**
+ * A transaction with more bytes of JSON than this is not batched, so that a batch stays within the nodes' limit for a
+ * request.
+ */
 const SHARED_BYTES = 8 << 10;
-/** The longest wait for transactions that are being prepared. */
+/** How long a batch of commits waits, at most, for other transactions that are still being prepared. */
 const GATHER_MS = 5;
 
 export class SharedRequests {
   private readonly ledger: Commits;
   private readonly waiting: Waiting[] = [];
-  /** Commits with key spaces that were requested in this turn of the event loop. */
+  /**
+   * The commits that were requested in this turn of the event loop and involve key spaces. They are batched separately.
+   */
   private readonly withKeys: Waiting[] = [];
   private isSending = false;
   /** Number of transactions that are being prepared. */
@@ -106,7 +111,8 @@ export class SharedRequests {
       };
     });
     this.onPrepared = undefined;
-    // Wait one turn of the event loop, in which the transaction that was prepared last requests its commit.
+    // Wait one turn of the event loop, so that the transaction that has just been prepared can add its commit to the
+    // batch.
     await turn();
   }
 }

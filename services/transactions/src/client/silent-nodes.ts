@@ -21,8 +21,8 @@ export class SilentNodes {
   }
 
   /**
-   * Returns the index of the next node after `index` that is not silent, wrapping around. If all nodes are silent it
-   * returns `index`, because that node may have timed out only because the request's deadline was near.
+   * Returns the index of the next node after `index` that has not timed out, wrapping around. If all nodes have timed
+   * out, it returns `index`: that node may be fine, and its request may just have had little time left.
    */
   next(endpoints: readonly string[], index: number): number {
     const cycle = endpoints.map((_, step) => (index + 1 + step) % endpoints.length);

@@ -24,14 +24,14 @@ export interface Scenario {
   readonly outcomeMs?: number;
   /** When the branches confirm their commit. */
   readonly settledMs?: number;
-  /** Number of transactions with a longer time limit that request their commits first. */
+  /** Number of other transactions that request their commits before this one. They have a longer time limit. */
   readonly ahead?: number;
 }
 
 export interface Ending {
   readonly outcome: string;
   readonly pending: readonly string[];
-  /** The time between the time limit and the end of `run`. */
+  /** How long after its time limit `run` ended. */
   readonly lateMs: number;
 }
 

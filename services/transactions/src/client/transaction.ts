@@ -72,7 +72,7 @@ export class Transaction {
   private readonly remoteSpaces = new Map<string, KeyspaceWork>();
   /** The latest query to each participant, for as long as it is running. */
   private readonly queries = new Map<string, Promise<unknown>>();
-  /** Participants that were not registered when the work used them. */
+  /** The participant names that the application's work has used although they were not registered. */
   private missing: readonly string[] = [];
   private isClosed = false;
   private readonly needs: Needs;
@@ -205,8 +205,8 @@ export class Transaction {
   }
 
   /**
-   * Whether a temporary failure occurred, so that a retry may succeed even if the application turned the failure into
-   * another error.
+   * Whether a temporary failure occurred. A retry may then succeed, even if the application caught the failure and
+   * threw a different error.
    * @internal
    */
   get hasTemporaryFailure(): boolean {
@@ -225,8 +225,8 @@ export class Transaction {
   }
 
   /**
-   * Calls the application's work and awaits its result. The `await` belongs here because ORMs start a query only when
-   * it is awaited.
+   * Calls the application's work and awaits its result. ORMs start a query only when it is awaited, so the `await` must
+   * happen here, while this transaction is still the current one.
    * @internal
    */
   async perform<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
@@ -306,7 +306,10 @@ export class Transaction {
     }
   }
 
-  /** Sends a query from `tx.postgres` or `tx.mariadb`, which belongs to none of the pools' savepoints. */
+  /**
+   * Sends a query that comes from `tx.postgres` or `tx.mariadb` rather than from a pool. It runs outside the savepoints
+   * that emulate the pools' transactions.
+   */
   private bareQuery<T extends DatabaseType, Result>(
     name: string,
     type: T,
@@ -326,12 +329,12 @@ export class Transaction {
     if (this.isClosed) return Promise.reject(new Error("the transaction has ended"));
     const known = this.branches.get(name) ?? this.begin(name, type);
     this.branches.set(name, known);
-    // `begin` has checked the type.
+    // The cast is safe, because `begin` has checked the participant's type.
     return known as Promise<BranchOf<T>>;
   }
 
   private async beginRemote(name: string, work: KeyWorkRequest): Promise<Branch> {
-    // `begin` checks the type.
+    // The cast is safe, because `begin` checks the participant's type.
     const branch = (await this.begin(name, "keyspace")) as BranchOf<"keyspace">;
     branch.work = work;
     return branch;

@@ -43,7 +43,10 @@ export interface TransactionsOptions {
 export class Transactions {
   private readonly addresses: ReadonlyMap<string, ParticipantAddress>;
   private readonly withCluster: WithCluster | undefined;
-  /** Exists even when a cluster is configured, because it recovers the transactions that ran without the cluster. */
+  /**
+   * Coordinates the transactions that a database decides. It exists even when a cluster is configured, because it also
+   * recovers earlier transactions that ran without the cluster.
+   */
   private readonly withoutCluster: WithoutCluster;
   private readonly running = new AsyncLocalStorage<Transaction | undefined>();
   /** The calls in progress, which `close` waits for. */
@@ -78,8 +81,8 @@ export class Transactions {
   }
 
   /**
-   * The transaction whose `work` function the caller is running in, even if that transaction has ended. Undefined
-   * outside {@link run}.
+   * The transaction within whose `work` function the calling code runs, even if that transaction has ended. It is
+   * undefined outside {@link run}.
    * @example
    * await transactions.current?.postgres("shop").query("INSERT INTO audit VALUES ('order')");
    */

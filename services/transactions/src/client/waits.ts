@@ -24,14 +24,15 @@ import { Yielded } from "../participants/temporary.ts";
 import type { Contender } from "./contender.ts";
 
 /**
- * How long an attempt waits before it suspects a deadlock. The first probe comes after `probeMs`, and the interval then
- * doubles. Deadlocks tend to come in series, so both times are shorter after a yield.
+ * How long an attempt waits before it suspects a deadlock. After `probeMs` it first checks whether it blocks others,
+ * and the interval then doubles. Deadlocks tend to come in series, so the times are shorter after a recent rollback for
+ * one.
  */
 const PATIENCE = {
   usual: { probeMs: 20, connectionMs: 1000 },
   afterYield: { probeMs: 2, connectionMs: 100 },
 } as const;
-/** How long after a yield the shorter times in `PATIENCE.afterYield` apply. */
+/** After a run has rolled back to break a deadlock, the shorter times in `PATIENCE.afterYield` apply for this long. */
 const AFTER_YIELD_MS = 2000;
 const LONGEST_PROBE_MS = 250;
 
@@ -45,7 +46,7 @@ interface Wait {
  * Watches one attempt's waits for locks and connections, and makes the attempt yield if they may be part of a deadlock.
  */
 export class Waits {
-  /** Rejects when the attempt yields, and never resolves. */
+  /** Rejects when the attempt must roll back to break a possible deadlock. It never resolves. */
   readonly yielded: Promise<never>;
   private reject!: (error: Yielded) => void;
   private readonly run: Contender;
@@ -72,8 +73,8 @@ export class Waits {
   /** Waits until a branch in a database has begun. @throws Yielded */
   async connection(name: string, begun: Promise<Branch>): Promise<Branch> {
     const { run, databases } = this;
-    // A branch that begins after the work only stores the decision. It is not remembered, because the next attempt may
-    // choose another deciding database.
+    // A branch that begins after the application's work only stores the commit decision. Do not add it to the databases
+    // that a retry opens in advance, because the retry may store its decision elsewhere.
     if (!this.isStopped) databases.add(name);
     const check = (): void => {
       if (this.connections === 0 || run.inAdvance.includes(name)) return;
@@ -97,8 +98,8 @@ export class Waits {
   async statement<T>(name: string, branch: Branch, send: () => Promise<T>): Promise<T> {
     if (!isDatabaseBranch(branch)) return send();
     this.idle.delete(branch);
-    // A transaction in a single database cannot close a cycle across databases, so it needs no label that makes others
-    // yield to it.
+    // Label the statement with the transaction's age, so that younger transactions give way in a deadlock. A
+    // transaction in only one database needs no label, because it cannot close a cycle across databases.
     if (this.databases.size > 1) branch.label = this.label;
     const wait = { name, isOver: false };
     const stop = repeatWithBackoff(this.patience.probeMs, () => this.probeIdleBranches(wait));
@@ -116,7 +117,7 @@ export class Waits {
     }
   }
 
-  /** Sends no further statement or probe. */
+  /** Prevents all further statements and deadlock checks on this attempt's connections. */
   stop(): void {
     this.isStopped = true;
   }

@@ -28,7 +28,7 @@ const VIEW_MS = 30_000;
 
 interface Known {
   readonly view: ClusterView;
-  /** When the client fetched the view, by `performance.now`. */
+  /** When the client fetched this description of the cluster, by `performance.now`. */
   readonly atMs: number;
 }
 
@@ -41,7 +41,7 @@ export class WithCluster implements Coordination {
   /** The addresses that the application has given. */
   private readonly own: ReadonlyMap<string, Candidate>;
   private known: Known | undefined;
-  /** The cluster's own key spaces in the last view. */
+  /** The names of the cluster's own key spaces, as the cluster last reported them. */
   private keyspaces: readonly string[] = [];
 
   constructor(
@@ -64,7 +64,7 @@ export class WithCluster implements Coordination {
 
   async begin({ deadlineMs, decidedBy }: Plan): ReturnType<Coordination["begin"]> {
     const { view, atMs } = await this.cluster(deadlineMs);
-    // The deadline in the transaction's name is converted to the nodes' clock.
+    // A transaction's name contains its deadline. Convert that deadline from our clock to the nodes' clock.
     const id = newTxId(view.ledger, view.timeMs + deadlineMs - atMs);
     const { participants } = this;
     return {
@@ -126,7 +126,8 @@ export class WithCluster implements Coordination {
   async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
     const { ledger, decider } = parseTxId(tx)!;
     if (decider === undefined) return (await this.ledger.abort(tx, deadlineMs)).outcome;
-    // Drop the cached view, because the transaction's age is measured against the nodes' current time.
+    // Drop the cached description of the cluster, because we need the nodes' current time to compute the transaction's
+    // age.
     this.known = undefined;
     const { view } = await this.cluster(deadlineMs);
     // Refuse another cluster's transaction, because a participant of the same name may be a different database there.
@@ -194,7 +195,8 @@ export class WithCluster implements Coordination {
       return await this.requests.commit(request, deadlineMs);
     } catch (error) {
       if (!(error instanceof OtherCluster) || this.ledger.lostAnswers !== lostAnswers) throw error;
-      // No answer was lost, so the transaction's own ledger never received the request and cannot commit it.
+      // Every request was definitely rejected or not delivered, so the transaction's own cluster never got the commit
+      // request and cannot commit it.
       return { outcome: "aborted", reason: "foreign", by: "" };
     }
   }

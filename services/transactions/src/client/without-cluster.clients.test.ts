@@ -339,7 +339,7 @@ test("errors name the participant, the outcome and a step that works without a r
     transactions.run(work, { timeoutMs: 1000 }),
     /nothing was committed: .*plain.*raise timeoutMs/,
   );
-  // The flags of the test's server override the statement.
+  // The test's server is started with flags that override the `ALTER SYSTEM` statement.
   await server.start();
   await transactions.run(work);
   assert.deepEqual(await counts(plain, plain2, m), [1, 1, 1]);

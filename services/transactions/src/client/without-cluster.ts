@@ -32,19 +32,19 @@ import { newTxId, type Transaction } from "./transaction.ts";
 /** Maximum number of connections to each participant for recovery. */
 const RECOVERY_CONNECTIONS = 2;
 /**
- * Interval between removals of old marker rows. It is long because every application instance does this, and each
- * removal scans the whole table.
+ * Interval between removals of old marker rows, which record committed branches. It is long because every instance of
+ * the application does this, and each removal scans the whole table.
  */
 const SWEEP_MS = 300_000;
 /**
- * How long the first transactions wait for all databases to be checked, and how long `close` waits for recovery's first
- * polls.
+ * A short wait with two uses. The first transactions wait this long for all databases to be checked. `close` waits this
+ * long for recovery to poll each database once.
  */
 const START_MS = 1000;
 const POLLED_MS = 10;
 /**
- * Placeholder ledger name for an attempt whose deciding database has not passed its check. Such an attempt cannot
- * commit.
+ * A transaction's name contains an id of the database that decides it. This placeholder is used while that database has
+ * not passed its initial check. A transaction with such a name cannot commit.
  */
 const UNKNOWN = "0";
 
@@ -52,8 +52,8 @@ export class WithoutCluster implements Coordination {
   readonly participants: Connections;
   private readonly directory: Directory;
   /**
-   * Recovery has its own connections. In a shared pool it could queue behind transactions that are waiting for the very
-   * branches it has to end.
+   * Recovery has its own connections. In a shared pool, all connections could be taken by transactions that wait for
+   * the locks of the very branches that recovery has to end.
    */
   private readonly forRecovery: Connections;
   private readonly recovery: DatabaseRecovery;
@@ -117,7 +117,8 @@ export class WithoutCluster implements Coordination {
     if (tx.hasKeys) throw needsCluster("a key space");
     if (key !== "") await this.keys.insert(tx, key, branchId(tx.id, tx.decider!));
     const { id, decider = "" } = tx;
-    // The ledger names differ if the deciding database was replaced during the attempt.
+    // The transaction's name contains an id of the deciding database. It no longer matches if that database was
+    // replaced during the attempt.
     if (this.directory.known(decider)?.ledger !== parseTxId(id)!.ledger) {
       throw new TransactionAborted(id, "lost", decider);
     }
@@ -151,8 +152,8 @@ export class WithoutCluster implements Coordination {
 
   async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
     const { ledger, decider = "" } = parseTxId(tx)!;
-    // Refuse only if the deciding database is known to be another one. If it does not answer yet, keep asking it below
-    // until the deadline.
+    // Refuse only if we know that our database of this name is not the one that decided the transaction. If the
+    // database does not answer yet, keep asking it below until the deadline.
     const found = within(deadlineMs, this.participants.get(decider, ledger));
     if (
       await found.then(
@@ -178,8 +179,8 @@ export class WithoutCluster implements Coordination {
   }
 
   /**
-   * Waits until at least one of the databases has passed its check. At the start, it also waits briefly for all of
-   * them.
+   * Waits until at least one of the databases has passed its initial check. Right after the client has started, it also
+   * waits briefly for the checks of all the others.
    * @throws the first database's error if all checks fail
    */
   private async checkSome(names: readonly string[]): Promise<void> {
@@ -190,9 +191,10 @@ export class WithoutCluster implements Coordination {
   }
 
   /**
-   * Chooses the database that stores the commit decision. A database without prepared transactions comes first, because
-   * deciding is all it can do. PostgreSQL comes next, because it cannot prepare after `NOTIFY`. On a tie, the database
-   * that the work uses first wins, which saves a branch.
+   * Chooses the database that stores the commit decision, and therefore need not prepare. In order of preference:
+   * - a database without prepared transactions, which cannot take part in any other way;
+   * - PostgreSQL, which cannot prepare after `NOTIFY`;
+   * - on a tie, the database that the work uses first, which saves a branch.
    */
   private chooseDecider(first: string | undefined): string {
     const { directory } = this;

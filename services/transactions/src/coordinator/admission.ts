@@ -20,8 +20,8 @@ export class Admission {
   }
 
   /**
-   * Waits briefly for a node that has just started to catch up. Resolves to the reason why its ledger must not be shown
-   * yet, or to "" if it may be shown.
+   * Waits briefly for this node to catch up with the log after its start. Resolves to "" if it has, and otherwise to
+   * the reason for refusing clients.
    */
   async whyNotCaughtUp(): Promise<string> {
     if (!this.group.hasCaughtUp) await this.group.read("local", CATCH_UP_MS).catch(() => {});

@@ -22,8 +22,8 @@ import { ForeignBranches } from "./foreign-branches.ts";
 
 const BODY_BYTES = 3 << 19;
 /**
- * Reads above these limits are encoded one per turn of the event loop, because several in one turn would block the
- * node.
+ * The response to a read with more keys or bytes than this takes long to encode. Only one such response is encoded per
+ * turn of the event loop, so that the node is not blocked.
  */
 const SHORT_READ = { keys: 100, bytes: 64 << 10 };
 /** Stop validating at the first problem, because a request body may have hundreds of thousands of them. */
@@ -55,8 +55,8 @@ const workSchema = v.strictObject({
 });
 
 /**
- * Rejects key spaces in the list of participants. The ledger does not check their names, so a commit at an unknown key
- * space would stay pending forever.
+ * Validates a name in the list of participants, which must not be a key space. Nothing else would check that such a key
+ * space exists, and a commit at an unknown one would stay pending forever.
  */
 const registered = v.pipe(
   text,
@@ -207,7 +207,10 @@ function branchRoutes(
   ];
 }
 
-/** Rejects requests that name another ledger. */
+/**
+ * Wraps a route so that it rejects requests that are meant for another cluster, according to the ledger name in their
+ * header.
+ */
 function forLedger(ledger: Pick<Coordinator["ledger"], "name">, route: Route): Route {
   const answer: Route["answer"] = (request) => {
     const wanted = request.headers[LEDGER_HEADER] ?? ledger.name;

@@ -10,8 +10,8 @@ import type { Keyspace, KeyWork } from "../participants/keyspace.ts";
 
 const PREFIX = "foreign:";
 /**
- * The attempt number of every foreign branch. It is constant because a client sends the prepare of a foreign branch
- * only once.
+ * Key spaces tell repeated commit requests apart by an attempt number. For another cluster's branch it is always 1,
+ * because the client sends the prepare only once.
  */
 const ATTEMPT = "1";
 

@@ -5,7 +5,10 @@ import { answerOf, hasCause, type Participant, shutDown } from "./participant.ts
 
 export interface Checked {
   readonly identity: string;
-  /** False for a database without prepared transactions. It can take part only as the deciding database. */
+  /**
+   * False for a database without prepared transactions. It can then take part only as the database that stores the
+   * commit decision.
+   */
   readonly canPrepare: boolean;
   readonly warnings: readonly string[];
 }

@@ -11,7 +11,10 @@ export type Vote = "written" | "unwritten" | "unwritable";
 export interface DatabaseBranch extends Branch {
   /** The SQL comment that is put in front of the application's further statements; see labels.ts. */
   label: string;
-  /** Runs before the first statement of a serializable transaction, and may wait like a statement. */
+  /**
+   * Takes a lock that orders this branch among the database's other serializable transactions. It is called before the
+   * first statement, and may block like one.
+   */
   takeTicket?(): Promise<void>;
   /**
    * Returns other sessions' statements that wait, or may be waiting, for this branch's locks. Call it only while the

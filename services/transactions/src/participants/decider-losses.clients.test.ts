@@ -82,7 +82,8 @@ for (const [decider, other] of [
   test(`a commit that ${decider} has lost is listed until it is acknowledged`, async () => {
     await registerOrders();
     const tx = branchId(manager.newTx(-1), decider);
-    // Write only the marker row of a committed branch, because recovery would roll back a prepared branch.
+    // Fake a committed branch by writing only its marker row. A really prepared branch would be rolled back by
+    // recovery.
     const branch: Committable = await { orders, stock }[other].begin(manager.newTx(), limits);
     await branch.query(
       `INSERT INTO quorate_branches (branch, state) VALUES ('${tx}.${other}', 'follows')`,
@@ -124,7 +125,8 @@ test(
     const id = manager.newTx();
     const tx = branchId(id, "orders");
     const branch = await prepared(tx);
-    // Resetting the session loses the branch in the same way as a commit that arrives while the session closes.
+    // Reset the session. That makes MariaDB lose the branch, just as it does when a commit arrives while the session is
+    // closing.
     const { held } = branch as unknown as { readonly held: { reset(): Promise<void> } };
     await held.reset();
     await decide(id, "orders", "stock");

@@ -21,7 +21,10 @@ export interface ParticipantAddress {
 }
 
 export interface Known extends Checked {
-  /** The ledger name that appears in the names of the transactions that this database decides. */
+  /**
+   * An id of this database that is part of the name of every transaction that it decides. It takes the place of a
+   * cluster's ledger name.
+   */
   readonly ledger: string;
 }
 
@@ -86,8 +89,8 @@ export class Directory {
   }
 
   /**
-   * If the error shows that a participant's database was replaced or has lost our tables, discards the result of its
-   * check so that it is checked again. Returns whether the error shows that.
+   * Checks whether an error means that a participant's database was replaced or has lost our tables. If so, it returns
+   * true, and the participant is checked again before its next use.
    */
   forgetAfter(error: unknown, name: string): boolean {
     const isReplaced =

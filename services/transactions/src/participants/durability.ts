@@ -15,10 +15,10 @@ export function mariaDbWarnings(variables: ReadonlyMap<string, string>): readonl
     if (value === undefined || safe.includes(value)) return;
     warnings.push(lossWarning(`${name}=${value}`, event, `${name}=${safe[0]}`));
   };
-  // With 3, MariaDB syncs at least as often as with 1.
+  // The value 3 is safe too: with it, MariaDB syncs at least as often as with 1.
   expect("innodb_flush_log_at_trx_commit", "crash", "1", "3");
   if (variables.get("log_bin") === "ON") expect("sync_binlog", "crash", "1");
-  // MySQL has one of the two names, depending on its plugin.
+  // MySQL uses one of these two prefixes, depending on which semi-sync plugin it has.
   for (const prefix of ["rpl_semi_sync_master", "rpl_semi_sync_source"]) {
     if (variables.get(`${prefix}_enabled`) !== "ON") continue;
     expect(`${prefix}_wait_point`, "fail-over", "AFTER_SYNC");

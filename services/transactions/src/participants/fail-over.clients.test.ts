@@ -75,7 +75,8 @@ async function failOverAfter<T>(lost: () => Promise<T>): Promise<T> {
 test("confirmed commits that a fail-over has lost are listed as contrary", async () => {
   await order();
   const lost = await failOverAfter(async () => [await order(), await order()]);
-  // Recovery looks for losses before it confirms a later commit.
+  // Commit another transaction and wait for its confirmation. Recovery checks for lost commits before it confirms a new
+  // one.
   await order();
   const { transactions: listed } = await manager.server.list();
   const states = listed.map(({ tx, state, branches }) => [tx, state, branches.at(-1)]);
@@ -139,7 +140,7 @@ test("a deciding database without its standby does not delay the recovery of oth
   await requireStandby("s1");
   try {
     await until("a decision waits for the standby", async () => {
-      // Decisions succeed until the setting applies.
+      // Keep giving recovery a decision to write, because its writes succeed until the new setting takes effect.
       if (alice.prepared.size === 0) alice.prepared.set(branchId(manager.newTx(-1), "orders"), 0);
       const waiting = "SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
       return (await admin.query(waiting)).rowCount !== 0;

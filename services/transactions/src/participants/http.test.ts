@@ -15,7 +15,7 @@ async function serve(
   const server = http.createServer(listener).listen(0, "127.0.0.1");
   t.after(() => server.close().closeAllConnections());
   await once(server, "listening");
-  // The server listens on a port, not on a pipe.
+  // The cast is safe, because the server listens on a TCP port.
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return new HttpParticipant({
     name: "billing",

@@ -109,8 +109,8 @@ export class HttpParticipant implements Participant {
       throw new Error(refusal.success ? refusal.output.error : `status ${response.status}`);
     } catch (error) {
       const failure = new ParticipantError(name, `${path} failed: ${messageOf(error)}`, error);
-      // A timeout while preparing is marked as temporary, because another attempt may succeed in time. Other timeouts
-      // are not, so that recovery goes on to the next branch.
+      // Mark a timeout while preparing as temporary, because another attempt may succeed in time. Other timeouts are
+      // not marked, because a temporary error would make recovery skip the service's remaining branches.
       const isLate =
         (path === "prepare" || path === "identity") &&
         error instanceof Error &&
@@ -125,7 +125,9 @@ export class HttpBranch implements Branch {
   private readonly tx: TxId;
   private readonly post: (path: string, body: object) => Promise<unknown>;
   private readonly work: unknown[] = [];
-  /** Whether the prepare got no answer. The service may then execute it after the rollback. */
+  /**
+   * Whether the prepare request got no answer. If so, the service may still execute it later, even after our rollback.
+   */
   private isUnanswered = false;
 
   constructor(tx: TxId, post: (path: string, body: object) => Promise<unknown>) {

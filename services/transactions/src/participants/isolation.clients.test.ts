@@ -19,7 +19,7 @@ const CHANGE = "UPDATE items SET amount = amount - 1";
 const INSERT = "INSERT INTO items VALUES (2, -1)";
 const PATIENT = { timeoutMs: 60_000 };
 
-/** The statements of a read in PostgreSQL. */
+/** The statements with which a transaction reads in PostgreSQL, for each way of requesting isolation. */
 const READS = {
   "the option serializable": [SELECT],
   SERIALIZABLE: ["SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", SELECT],
@@ -40,8 +40,8 @@ beforeEach(async () => {
 });
 
 /**
- * Sums the amounts in the databases. In modes other than the `isolation` option, MariaDB gets the locking read that its
- * SERIALIZABLE level would make.
+ * Sums the amounts in the databases. Unless the test uses the `isolation` option, MariaDB is read with locks, as its
+ * SERIALIZABLE level would do.
  */
 async function sum(tx: Transaction, mode: Mode, ...names: readonly string[]): Promise<number> {
   let total = 0;
@@ -95,7 +95,7 @@ for (const [mode, other, write, isSerializable] of [
   const rows = write === INSERT ? "new rows" : "existing rows";
 
   test(`${fact} write skew across databases, with ${rows}`, async () => {
-    // Each transaction takes 1 if the sum is 2.
+    // Each transaction subtracts 1 if it sees a sum of 2.
     await transactions.run(async (first) => {
       const seen = await sum(first, mode, "a", other);
       await interfere(other, async (second) => {
@@ -128,7 +128,8 @@ for (const [other, write] of [
   ["m", INSERT],
 ] as const) {
   test(`the option serializable prevents write skew across a and ${other}, with ${write}`, async () => {
-    // Each transaction takes 1 if the sum is 2. Unless one of them has to wait, both read before either writes.
+    // Each transaction subtracts 1 if it sees a sum of 2. Both read before either writes, unless one is blocked by the
+    // other.
     const take = (from: string, ...order: readonly string[]) =>
       transactions.run(async (tx) => {
         const seen = await sum(tx, OPTION, ...order);

@@ -1,6 +1,6 @@
 /**
- * Rollbacks that MariaDB loses while the session that prepared the branch closes. A reset leaves a session in the same
- * state until it is closed, so these tests do not depend on timing.
+ * Tests rollbacks that MariaDB loses if they arrive while the session that prepared the branch is closing. The tests
+ * reset the session instead, which keeps it in that same state, so they do not depend on timing.
  */
 
 import assert from "node:assert/strict";
@@ -54,7 +54,8 @@ test("a lost rollback is listed and repeated until its locks are free", onlyMari
 test("a rollback is repeated if its marker row cannot be read", onlyMariaDb, async (t) => {
   const tx = manager.newTx();
   const branch = await closing(t, tx);
-  // Locking the table would wait for the branch, so the participant gets a database without that table.
+  // Locking the marker table would wait for the prepared branch. So make the table unreadable in another way: give the
+  // participant a database that lacks it.
   await admin.query("CREATE DATABASE empty");
   await admin.query("GRANT ALL ON empty.* TO bank");
   const { url, password } = server;

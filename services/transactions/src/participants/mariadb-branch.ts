@@ -14,8 +14,8 @@ import { isTemporary } from "./temporary.ts";
 import { mariaDbVote } from "./votes.ts";
 
 /**
- * At this level InnoDB locks every row and gap that a branch reads until the branch ends. So, unlike in PostgreSQL,
- * serializable transactions need no `takeTicket` to order them.
+ * At this level InnoDB locks every row and gap that a branch reads until the branch ends. So, unlike in PostgreSQL, no
+ * extra lock (`takeTicket`) is needed to order serializable transactions.
  */
 const SERIALIZABLE = "SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE";
 /** Matches `SET TRANSACTION`, and captures the isolation level and the access mode. */
@@ -26,7 +26,8 @@ const INTERRUPTED = new Set([
   "ER_SERVER_SHUTDOWN",
   "ER_CONNECTION_KILLED",
   "ER_QUERY_INTERRUPTED",
-  // These two report an error during the commit. A rollback would be reported as ER_XA_RBROLLBACK instead.
+  // After these two errors the commit may have happened. If the server had rolled back, it would report
+  // ER_XA_RBROLLBACK instead.
   "ER_XAER_RMERR",
   "ER_ERROR_DURING_COMMIT",
 ]);
@@ -44,8 +45,8 @@ export class MariaDbBranch implements DatabaseBranch {
   /** Whether the application has made the branch `READ ONLY`. */
   private isUnwritable = false;
   /**
-   * Set when a result shows a write, or after an error on which the server may have rolled the branch back. The branch
-   * must then be prepared, which reveals such a rollback.
+   * Whether the branch must be prepared and cannot count as read-only. It is set after a write, and after an error that
+   * may have made the server roll the branch back. Preparing reveals such a rollback.
    */
   private mustPrepare = false;
   private readonly isSerializable: boolean;
@@ -199,7 +200,7 @@ export class MariaDbBranch implements DatabaseBranch {
     try {
       await this.query(`INSERT INTO quorate_branches (branch, state) VALUES ${rows.join(", ")}`);
     } catch (error) {
-      // The error keeps its code, by which `commit` recognises that nothing was committed.
+      // Change only the message. `commit` needs the error's code to recognise that nothing was committed.
       if (error instanceof Error && codeOf(error) === "ER_DUP_ENTRY") {
         error.message = `${participant}: a transaction of this name has already committed or aborted (${error.message})`;
       }

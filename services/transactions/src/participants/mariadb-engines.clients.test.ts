@@ -107,7 +107,7 @@ test(
     await assert.rejects(addTo("items"), { code: "ER_LOCK_WAIT_TIMEOUT" });
     await addTo("notes");
     await admin.query("XA COMMIT 'x'");
-    // The commit has overwritten the addition.
+    // The prepared branch has lost its lock, so its commit has overwritten the other session's update.
     assert.deepEqual(await rows("SELECT count FROM notes"), [{ count: 70 }]);
     await assertRefused("ROCKSDB");
   },

@@ -6,9 +6,9 @@ import type { BlockedStatement } from "./database-branch.ts";
 import { LABEL } from "./labels.ts";
 
 /**
- * Returns the labelled statements that may be waiting for this idle session's locks. Only users with the `PROCESS`
- * privilege can see which session waits for which. So if any session waits for a lock, this returns every labelled
- * statement that is running in the database.
+ * Returns the statements of other Quorate transactions that may be waiting for this idle session's locks. The result is
+ * a guess, because seeing who waits for whom needs the `PROCESS` privilege. If any session waits for a lock, all such
+ * statements that are running in the database are returned.
  */
 export async function blockedStatements(
   connection: Connection,

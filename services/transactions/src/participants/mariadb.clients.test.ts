@@ -39,7 +39,7 @@ test(
     const branch = await prepared(tx);
     await resetSession(branch);
     await manager.commit(tx, "stock");
-    // The answer is OK, so only the marker row shows the loss.
+    // The server answers OK, so only the missing marker row shows that the commit was lost.
     await assert.rejects(branch.settle("committed"));
     assert.deepEqual([await countItems(), await rows("XA RECOVER")], [0, []]);
     const state = async () => (await manager.server.show(tx))?.branches[0]?.state;
@@ -263,7 +263,7 @@ test("the victim of a deadlock commits nothing, even if the application ignores 
   };
   await Promise.allSettled([both("a", "b"), both("b", "a")]);
   const counts = (await rows("SELECT count FROM items")).map(({ count }) => Number(count));
-  // The victim's work has run again.
+  // The deadlock victim's work has run a second time.
   assert.deepEqual([locked, counts, alice.balance], [3, [2, 2], 98]);
 });
 

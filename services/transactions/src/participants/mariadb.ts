@@ -59,15 +59,15 @@ const WRITABLE =
   "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
 const READ_ONLY = "SELECT @@global.read_only AS setting";
 /**
- * A `SELECT` that waits at most 2 s for a table lock. A read may queue behind `ALTER TABLE` or `OPTIMIZE TABLE`, which
- * in turn wait for recovery to end the prepared branches. The first SQL comment sets the limit in MariaDB, the second
- * in MySQL.
+ * A `SELECT` that waits at most 2 s for a table lock. Without a limit, recovery could deadlock: its read may queue
+ * behind an `ALTER TABLE` or `OPTIMIZE TABLE` that waits for recovery to end prepared branches. The first SQL comment
+ * sets the limit in MariaDB, the second in MySQL.
  */
 const LIMITED_SELECT =
   "/*M! SET STATEMENT lock_wait_timeout = 2 FOR */ SELECT /*+ SET_VAR(lock_wait_timeout = 2) */";
 /**
- * Reads a marker row without waiting for locks, because a table lock may itself be waiting for the branches that
- * recovery ends next.
+ * Reads a marker row without waiting for locks. The read could otherwise queue behind a table lock that is itself
+ * waiting for recovery to end other branches.
  */
 const MARKER_NOW = `SET STATEMENT lock_wait_timeout = 0 FOR
   SELECT branch FROM quorate_branches WHERE branch = ? AND state = 'follows'`;
@@ -214,9 +214,11 @@ export class MariaDbParticipant implements Participant {
   }
 
   /**
-   * Checks whether MariaDB has lost a rollback, and if so prepares an empty branch of the same name. The server lists
-   * that branch, and rolling it back also ends the lost transaction. The trick does not work for a lost commit, because
-   * `XA COMMIT` of an empty branch is a rollback.
+   * Checks whether MariaDB has lost a rollback: the branch is no longer listed, but its transaction is still prepared.
+   * If so, this prepares an empty branch of the same name. That branch is listed, and rolling it back also ends the
+   * lost transaction.
+   *
+   * The trick does not work for a lost commit, because `XA COMMIT` of an empty branch is a rollback.
    * @param wasEmpty - Whether the rollback just sent was for such an empty branch.
    * @throws ParticipantError if the rollback was lost
    */
@@ -227,7 +229,7 @@ export class MariaDbParticipant implements Participant {
       ["SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"],
       [MARKER_NOW, [branchId(tx, this.name)]],
     ]).catch(() => undefined);
-    // If the marker row cannot be read, the rollback is repeated once.
+    // If the marker row cannot be read, assume that the rollback was lost, unless it was already a repetition.
     if (markers === undefined ? wasEmpty : markers.length === 0) return;
     const name = xid(tx, this.name);
     try {
@@ -272,8 +274,8 @@ export class MariaDbParticipant implements Participant {
   }
 
   /**
-   * Deletes marker rows one at a time by primary key. A `DELETE` locks every row that it examines, so it would wait for
-   * the rows of prepared branches, and even with a list of names it may scan the whole table.
+   * Deletes marker rows one at a time by primary key. A single `DELETE` for all of them might scan the whole table. It
+   * locks every row that it examines, so it would then wait for the rows of prepared branches.
    */
   private async remove(branches: readonly string[]): Promise<void> {
     if (branches.length === 0) return;
@@ -290,8 +292,8 @@ export class MariaDbParticipant implements Participant {
 
   async decide(tx: TxId): Promise<Outcome> {
     const branch = branchId(tx, this.name);
-    // The insert waits for the row lock of a branch that is committing. The second, random row is always new, so the
-    // statement also waits for a replica's acknowledgement.
+    // The insert waits for the row lock of a branch that is committing. The second, random row makes sure that the
+    // statement always writes something, so that it also waits for a replica's acknowledgement.
     const refuse = `INSERT IGNORE INTO quorate_branches (branch, state)
       VALUES (?, 'refused'), (?, 'refused')`;
     await this.rows(refuse, [branch, randomUUID()]);
@@ -326,8 +328,8 @@ export class MariaDbParticipant implements Participant {
     try {
       connection = await this.connect();
       timer = destroyAfter(socketOf(connection.connection), idleMs);
-      // Set the character set again, because a reset gives a MySQL session the server's character set instead of the
-      // driver's. MariaDB keeps the driver's, and skips the SQL comment marked for MySQL 8.
+      // Set the character set again, because resetting a MySQL session changes it to the server's default. MariaDB does
+      // not need this, and skips the part that is marked for MySQL 8.
       const charset = connection.config.charsetNumber;
       // With `wait_timeout`, the server closes the session of a client that hangs, and rolls back its branch unless it
       // is prepared.
@@ -411,7 +413,7 @@ export class MariaDbParticipant implements Participant {
     try {
       return await this.query<PreparedRow>([["XA RECOVER"]], ANSWER_MS);
     } catch (error) {
-      // MySQL reports the missing privilege as a fatal error in a branch.
+      // If the user lacks the privilege for `XA RECOVER`, MySQL reports that with this misleading error code.
       if (codeOf(error) !== "ER_XAER_RMERR") throw this.explain(error);
       const reason = `the user may not list prepared branches: GRANT XA_RECOVER_ADMIN ON *.* TO ${this.url.username}`;
       throw new ParticipantError(this.name, reason, error);

@@ -52,7 +52,7 @@ const SCHEMES = new Map<string, ParticipantType>([
   ["quorate", "keyspace"],
   ["quorates", "keyspace"],
 ]);
-/** A password is read again after this time. */
+/** How long a password from a file or an environment variable is cached before it is read again. */
 const SECRET_MS = 1000;
 
 /** The type of the participant at an address. @throws ParticipantError */
@@ -95,9 +95,9 @@ export async function openParticipant(
 }
 
 /**
- * Whether a driver package is missing beside an installed Quorate. We check before importing because Node caches a
- * failed import, and so would not find the package once it is installed. In a bundle or under Yarn's Plug'n'Play the
- * driver may be elsewhere, so the answer is false there.
+ * Whether a database driver's package is certainly not installed. We check before importing, because Node caches a
+ * failed import and would not find the package after a later installation. In a bundle or under Yarn's Plug'n'Play we
+ * cannot tell, and return false.
  */
 function isAbsent(driver: string): boolean {
   const here = import.meta.url;

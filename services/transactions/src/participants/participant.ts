@@ -14,8 +14,8 @@ import {
 import { TimeLimit, within } from "../time.ts";
 
 /**
- * Converts one of the commit protocol's interfaces into the form that a participant implements, in which each `Reply`
- * is a promise.
+ * Converts an interface of the commit protocol, whose methods return a `Reply`, into one whose methods return promises.
+ * Participants implement the latter.
  */
 export type Promised<Port> = { [Name in keyof Port]: PromisedMethod<Port[Name]> };
 type PromisedMethod<Method> = Method extends (...values: infer Values) => Reply<infer T>
@@ -54,13 +54,19 @@ export interface BranchLimits {
 export interface ParticipantOptions {
   readonly name: string;
   readonly url: string;
-  /** The registered identity, with which each connection is compared. Undefined before the registration. */
+  /**
+   * The identity of the database as it was registered. Each new connection must lead to a database with this identity.
+   * It is undefined before the registration.
+   */
   readonly identity?: string | undefined;
   /** The current password. It may change, so participants read it again for each new connection. */
   readonly password: string | undefined;
   /** Maximum number of connections. */
   readonly connections: number;
-  /** Time for a database to answer a query outside a branch. Default: {@link QUERY_MS}; 5 s for a service. */
+  /**
+   * Timeout for a query that is not part of a branch. Default: {@link QUERY_MS} for a database, and 5 s for an HTTP
+   * service.
+   */
   readonly queryMs?: number;
 }
 
@@ -75,7 +81,10 @@ export class ParticipantError extends QuorateError {
   }
 }
 
-/** The error of a database that cannot prepare its branch, but could take part as the deciding database. */
+/**
+ * The error of a database that cannot prepare its branch. It could still take part as the database that stores the
+ * commit decision.
+ */
 export class CannotPrepare extends ParticipantError {}
 
 export const ENABLE_PREPARED =

@@ -12,19 +12,20 @@ import { lacksPreparedSlot } from "./temporary.ts";
 import { postgresVote, showsWrite } from "./votes.ts";
 
 /**
- * Resets the session settings, cursors, temporary tables and advisory locks of a branch. Returns a row unless the server
- * is a standby.
+ * SQL that resets the session settings, cursors, temporary tables and advisory locks that a branch has left behind. It
+ * returns a row only on a primary, not on a standby.
  */
 const CLEAN = `SET SESSION AUTHORIZATION DEFAULT; RESET ALL; CLOSE ALL; DISCARD TEMP;
   SELECT pg_advisory_unlock_all() WHERE NOT pg_is_in_recovery()`;
 /**
- * Restores the role and search path of the connection: a prepared transaction belongs to the current role, and other
- * roles cannot end it. Deferred triggers run first, with the settings of the application.
+ * SQL that restores the connection's role and search path before the prepare. A prepared transaction belongs to the
+ * current role, and other roles could not end it. Deferred triggers are run first, so that they still see the
+ * application's settings.
  */
 const RESTORE = "SET CONSTRAINTS ALL IMMEDIATE; RESET ROLE; RESET search_path";
 /**
- * Turns on `synchronous_commit` if it is off, because the decision must be on disk before other branches follow it. A
- * prepare is always flushed, whatever this setting says.
+ * SQL that turns on `synchronous_commit` if it is off, because a commit decision must be on disk before the other
+ * branches commit. A prepare does not need this, since it is always flushed.
  */
 const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
   WHERE current_setting('synchronous_commit') = 'off'`;
@@ -104,8 +105,8 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   async blocked(): Promise<readonly BlockedStatement[]> {
-    // Skip the probe while the branch cannot hold locks. The probe takes a snapshot, after which the application could
-    // no longer set the isolation level.
+    // Do not query for blocked statements while the branch cannot hold any locks. That query takes a snapshot, after
+    // which the application could no longer set the isolation level.
     return this.mayHoldLocks ? blockedStatements(this.connection()) : [];
   }
 
@@ -130,9 +131,9 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   async prepare(): Promise<void> {
-    // Open an empty transaction right after the prepare, so that a pooler such as PgBouncer leaves the server
-    // connection with us. Otherwise sessions that wait for this branch's locks could take all connections, and leave
-    // none for its commit.
+    // Open an empty transaction right after the prepare, so that a pooler such as PgBouncer lets us keep the server
+    // connection. Otherwise the sessions that wait for this branch's locks could take all connections, and the branch
+    // could not commit.
     const keep = `BEGIN; SET LOCAL idle_in_transaction_session_timeout = ${this.resetMs}`;
     try {
       await this.end("follows", `PREPARE TRANSACTION '${this.branch}'; ${keep}`, [this.branch]);
@@ -179,8 +180,8 @@ export class PostgresBranch implements DatabaseBranch {
     const insert = `INSERT INTO quorate_branches (branch, state) VALUES ${rows}`;
     const text = [RESTORE, insert, ...(state === "decides" ? [DURABLE] : []), statement].join("; ");
     const client = this.connection();
-    // If the wait for a synchronous standby is cancelled, the server only sends a warning. Recognise it by its routine,
-    // because its text depends on the server's language.
+    // If the wait for a synchronous standby is cancelled, the server only sends a warning. Recognise that warning by
+    // its `routine` field, because its text depends on the server's language.
     const onNotice = ({ routine }: { readonly routine: string | undefined }): void => {
       this.isOnlyLocal ||= routine === "SyncRepWaitForLSN";
     };
@@ -220,8 +221,8 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   /**
-   * Returns the query options that put the label, if any, in front of a statement. They also clear the statement's
-   * name, because a named statement cannot change its text.
+   * Returns the query options that put the branch's label (an SQL comment for deadlock detection) in front of a
+   * statement. They also clear the statement's name, because a named statement cannot change its text.
    */
   private labelled(text: string): object {
     return this.label === "" ? {} : { name: "", text: this.label + text };

@@ -30,13 +30,14 @@ const BLOCKED = `SELECT pg_stat_clear_snapshot();
     UNION SELECT waits.pid, waits.query FROM waits JOIN behind ON behind.pid = ANY(blockers)
   ) SELECT query FROM behind`;
 /**
- * Switches back to the login role for the probe, because the application's role may not be allowed to see the
- * statements. Rolling back to the savepoint restores the role, and keeps an error from aborting the transaction.
+ * SQL that switches to the login role before we query for blocked statements, because the application's role may not be
+ * allowed to see them. Rolling back to the savepoint restores the role, and keeps an error from aborting the
+ * transaction.
  */
 const ENTER = "SAVEPOINT quorate_probe; SET LOCAL ROLE NONE";
 const LEAVE = "ROLLBACK TO quorate_probe; RELEASE quorate_probe";
 
-/** The statements that wait for a lock of this idle session, directly or behind others. */
+/** Returns the statements that wait for this idle session's locks, either directly or queued behind other waiters. */
 export async function blockedStatements(
   client: pg.ClientBase,
 ): Promise<readonly BlockedStatement[]> {

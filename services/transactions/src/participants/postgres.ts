@@ -59,8 +59,8 @@ const PREPARED = `SELECT pg_is_in_recovery() AS standby,
 const WRITABLE =
   "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
 /**
- * Lock timeout for reading marker rows. A read may queue behind `VACUUM FULL`, which in turn waits for recovery to end
- * the prepared branches.
+ * Lock timeout for reading marker rows. Without it, recovery could deadlock: its read may queue behind a `VACUUM FULL`
+ * that waits for recovery to end prepared branches.
  */
 const READ_LOCK_MS = 2000;
 const OLDER_THAN = "at < now() - interval '1 ms' *";
@@ -107,8 +107,8 @@ export class PostgresParticipant implements Participant {
     this.identity = options.identity;
     this.queryMs = queryMs;
     this.pool = new pg.Pool({
-      // A subclass supplies the current password to each new connection, because the driver ignores a password function
-      // when it is given a URL.
+      // Use a subclass to give each new connection the current password. The driver's own way, a password function, is
+      // ignored when it is given a URL.
       Client: class extends pg.Client {
         constructor(config?: pg.ClientConfig) {
           super({ ...config, connectionString: withPassword(url, options.password) });

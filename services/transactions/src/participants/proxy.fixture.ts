@@ -26,7 +26,10 @@ export async function startProxy(t: TestContext, database: string): Promise<Prox
   return { url: url.href, hang: () => proxy.hang(), hangAt: (request) => proxy.hangAt(request) };
 }
 
-/** Checks each query of recovery on a connection that hangs. The participant has one connection and a short `queryMs`. */
+/**
+ * Checks that each of recovery's queries gets over a connection that hangs. The participant must have only one
+ * connection, and a short `queryMs`.
+ */
 export async function assertReplacesConnections(
   participant: Participant,
   hang: () => void,

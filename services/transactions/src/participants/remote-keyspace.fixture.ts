@@ -55,9 +55,9 @@ export async function startCluster(t: TestContext): Promise<Cluster> {
 
 export interface Port {
   readonly endpoint: string;
-  /** The cluster that answers; undefined while the node is starting, and has no routes. */
+  /** The cluster that answers at this port. Undefined simulates a node that is starting and has no routes yet. */
   cluster: Cluster | undefined;
-  /** Number of reads that clients have given up during a pause. */
+  /** Number of reads that clients abandoned while the port was paused. */
   lostReads: number;
   readonly pause: () => void;
   /** Ends the pause, and answers the requests that arrived during it. */

@@ -29,8 +29,8 @@ import {
 /** Time for each node to answer the check of an address. */
 const CHECK_MS = 4000;
 /**
- * A read times out this many milliseconds before its transaction does, so that the application gets the read's error,
- * which names the cause.
+ * A read times out this many milliseconds before its transaction does. The application then gets the read's error,
+ * which names the cause, instead of a general timeout.
  */
 const EARLY_MS = 10;
 
@@ -47,7 +47,7 @@ export class RemoteKeyspace implements Participant {
     this.name = name;
     this.address = readKeyspaceAddress(name, url);
     const { endpoints, tls, keyspace } = this.address;
-    // Nodes of other clusters reject each request that names this ledger.
+    // Every request names the registered cluster's ledger, so nodes of any other cluster reject it.
     const ledger = identity?.split("/")[0];
     checkIdentity({ name, identity }, `${ledger}/${keyspace}`);
     this.ledger = ledger;
@@ -89,8 +89,8 @@ export class RemoteKeyspace implements Participant {
    */
   async read(range: KeyRange, deadlineMs: number): Promise<KeyAnswer> {
     const endMs = deadlineMs - EARLY_MS;
-    // Let the requests time out slightly earlier, so that the next transaction does not start with a node that has not
-    // answered.
+    // Let the requests time out a little before the read does. The client then notes in time which node did not answer,
+    // and the next transaction starts with another.
     const requestsMs = endMs - EARLY_MS;
     const failures = new Map<string, unknown>();
     try {
@@ -100,8 +100,8 @@ export class RemoteKeyspace implements Participant {
       );
     } catch (error) {
       if (performance.now() < requestsMs) throw this.explain(error);
-      // The error has no `cause`. A temporary cause would trigger a retry in the remaining time, and the retry's error
-      // would replace this one.
+      // Give the error no `cause` on purpose. With a temporary cause, the run would retry in the little time left, and
+      // the retry's error would replace this more useful one.
       throw new ParticipantError(this.name, whyLate([...failures.values()]));
     }
   }

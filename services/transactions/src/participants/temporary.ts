@@ -45,8 +45,8 @@ export function isTemporary(error: unknown): boolean {
 }
 
 /**
- * Whether PostgreSQL has reached `max_prepared_transactions`. The routine is checked because the same code also means
- * "out of memory".
+ * Whether an error means that PostgreSQL has reached `max_prepared_transactions`. The error's `routine` field is
+ * checked too, because the same code also means "out of memory".
  */
 export function lacksPreparedSlot(error: unknown): boolean {
   // The cast is safe because only the driver's errors have this code.

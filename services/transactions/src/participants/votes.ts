@@ -9,8 +9,8 @@ import type pg from "pg";
 import type { Vote } from "./database-branch.ts";
 
 /**
- * Asks PostgreSQL whether the branch has written. A row lock counts as a write. So does a transaction that the
- * application has ended itself, so that the prepare reports that mistake.
+ * SQL that asks PostgreSQL whether the branch has written. A row lock counts as a write. If the application has ended
+ * the transaction itself, the answer is also "written", so that a prepare follows and reports that mistake.
  */
 const POSTGRES_VOTE = `SELECT CASE
   WHEN txid_current_if_assigned() IS NOT NULL OR current_setting('quorate.branch') = '' THEN 'written'
@@ -22,7 +22,10 @@ const POSTGRES_VOTE = `SELECT CASE
 const MARIADB_WRITES = `SHOW SESSION STATUS
   WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete') AND Value <> '0'`;
 
-/** Whether a query's result proves a write. If it does, the database need not be asked for its vote. */
+/**
+ * Whether a query's result proves that it has written. If so, we need not ask the database later whether the branch is
+ * read-only.
+ */
 export function showsWrite({ command, rowCount }: pg.QueryResult): boolean {
   return ["INSERT", "UPDATE", "DELETE", "MERGE"].includes(command) && rowCount !== 0;
 }

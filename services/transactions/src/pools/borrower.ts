@@ -19,10 +19,10 @@ export interface Lender<Connection extends object> {
   end(): Promise<void>;
 }
 
-/** The settings that each real connection has received. */
+/** For each real connection, the `SET` statements that were sent on it, by setting name. */
 const applied = new WeakMap<object, Map<string, string>>();
 
-/** Shares one lender among virtual connections, and closes it when the last of them closes. */
+/** Shares one pool of real connections among virtual connections, and closes the pool when the last of them closes. */
 export class SharedLender<Connection extends object> {
   private lender: Lender<Connection> | undefined;
   private count = 0;
@@ -42,8 +42,8 @@ export class SharedLender<Connection extends object> {
 export class Borrower<Connection extends object> {
   private readonly lender: Lender<Connection>;
   /**
-   * The real connection of an open transaction. It is kept after a failed statement, so that later statements cannot
-   * commit on their own.
+   * The real connection that is held while a transaction is open. It is kept even after a failed statement, because
+   * later statements would otherwise commit on their own.
    */
   private held: Connection | undefined;
   private last: Promise<unknown> = Promise.resolve();

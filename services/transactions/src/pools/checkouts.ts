@@ -1,4 +1,7 @@
-/** The connections that a pool hands out within runs. They have no sockets, so they do not count towards its size. */
+/**
+ * Tracks the virtual connections that a pool hands out inside `run`. They have no sockets, so they do not count towards
+ * the pool's size.
+ */
 
 import type { Transaction } from "../client/transaction.ts";
 

@@ -25,8 +25,8 @@ export interface MysqlDriver {
 /** Pool options that are ignored, because the participant's address takes their place. */
 const ADDRESS = new Set(["uri", "host", "port", "socketPath", "user", "password", "database"]);
 /**
- * Login flags that change query results, each with the URL parameter that sets it. Branches log in with the address
- * alone, so the pool's flags must match those of the address.
+ * The login flags that change query results, each with the URL parameter that sets it. A transaction's connections are
+ * configured only by the participant's URL, so the pool's options must not set these flags differently.
  */
 const LOGIN_FLAGS = new Map([
   [0x2, "flags=-FOUND_ROWS"],
@@ -115,7 +115,7 @@ function plainPool(database: Database, options: mysql.PoolOptions): mysql.Pool {
   const own = Object.entries(options).filter(([option]) => !ADDRESS.has(option));
   const pool = mysql.createPool({ ...Object.fromEntries(own), uri });
   const config = configOf(pool);
-  // This pool never connects. It only shows which options the address alone gives to branches.
+  // This pool never connects. It only tells us which options result from the URL alone, which is how branches connect.
   const branches = configOf(mysql.createPool({ uri }));
   for (const [flag, parameter] of LOGIN_FLAGS) {
     if (((Number(config["clientFlags"]) ^ Number(branches["clientFlags"])) & flag) === 0) continue;

@@ -10,8 +10,8 @@ import { type Database, Session } from "./session.ts";
 import { classify, type Statement, withoutTransaction } from "./statements.ts";
 
 /**
- * Where a client sends queries outside `run`: to its own socket, to a borrowed client, or nowhere, because the client
- * was checked out by a run and serves only that run.
+ * Where a client sends queries that are made outside `run`. It uses its own socket, or a borrowed client. A client that
+ * a run has checked out serves only that run, and has neither.
  */
 export type Outside =
   | { readonly type: "socket" }
@@ -135,8 +135,8 @@ export class RoutedClient extends pg.Client {
     statement: Statement,
     send: (client: pg.PoolClient) => Promise<Result>,
   ): Promise<Result> {
-    // The cast is safe: a client that belongs to a run never gets here, because `route` returns its transaction for
-    // every statement.
+    // The cast is safe. The only other kind of client that has no socket belongs to a run, and all its statements are
+    // routed to that run's transaction instead of coming here.
     const { borrower } = this.outside as Extract<Outside, { type: "borrowed" }>;
     return borrower.run(statement, this.session.settings, send);
   }
@@ -159,7 +159,7 @@ function resultOf(result: pg.QueryResult | string): pg.QueryResult {
   return { command: result, rowCount: null, oid: 0, rows: [], fields: [] };
 }
 
-/** Settles when the driver has passed the last message to the query. */
+/** Returns a promise that settles when the driver has finished delivering a cursor's or stream's results. */
 function endOf(query: Submittable): Promise<void> {
   const onReady = query.handleReadyForQuery.bind(query);
   const onError = query.handleError.bind(query);

@@ -15,11 +15,14 @@ import { ParticipantError } from "../participants/participant.ts";
 import type { Settings } from "./settings.ts";
 import { type DatabaseType, LEVELS, type Modes } from "./statements.ts";
 
-/** What earlier attempts of a run have found to be necessary. */
+/** Settings for a run's next attempt, learned from the failures of earlier attempts. */
 export interface Needs {
   /** Isolation levels by participant, if the default is too weak. */
   readonly levels: Map<string, NonNullable<Modes["level"]>>;
-  /** Whether statements wait {@link PATIENT_MS} instead of {@link IDLE_MS} for an idle savepoint. */
+  /**
+   * Whether other connections' statements wait longer for an idle savepoint to end: {@link PATIENT_MS} instead of
+   * {@link IDLE_MS}.
+   */
   isPatient: boolean;
 }
 
@@ -46,13 +49,13 @@ interface Waiter {
 }
 
 /**
- * How long a savepoint may be idle before other connections' statements go ahead. `PATIENT_MS` applies once the shorter
- * wait has failed an attempt.
+ * While one connection has a savepoint open, other connections' statements wait. They go ahead once the savepoint has
+ * been idle for this long. If that has made an attempt fail, the retry uses `PATIENT_MS` instead.
  */
 const IDLE_MS = 20;
 const PATIENT_MS = 1000;
 /**
- * The guard: a savepoint around a single statement, so that the statement's failure does not abort the whole branch.
+ * A savepoint that is put around a single statement, so that the statement's failure does not abort the whole branch.
  */
 const GUARD = "SAVEPOINT quorate_statement";
 const ISOLATION: Readonly<Record<DatabaseType, string>> = {
@@ -66,8 +69,8 @@ const OVERLAP =
 
 export class Savepoints {
   /**
-   * Set to {@link error} once that has been thrown to the application. After a failed rollback, the application may
-   * throw its own error before it sees ours.
+   * The value of {@link error} once it has been thrown to the application. It can stay undefined although there is an
+   * error: after a failed rollback, the application may throw its own error first.
    */
   reported: Error | undefined;
   /** Why the attempt must not commit. */
@@ -80,9 +83,12 @@ export class Savepoints {
   private isRunning = false;
   private rollbacks: Promise<unknown> | undefined;
   private timer: NodeJS.Timeout | undefined;
-  /** Whether {@link GUARD} is open. It is released with the next statement, which saves a round trip. */
+  /**
+   * Whether the {@link GUARD} savepoint around the previous statement is still open. It is released together with the
+   * next statement, which saves a round trip.
+   */
   private isGuarded = false;
-  /** The settings that the branch has received. */
+  /** The `SET` statements that were sent on the branch's connection, by setting name. */
   private readonly applied = new Map<string, string>();
 
   constructor(options: SavepointsOptions) {
@@ -222,8 +228,8 @@ export class Savepoints {
   }
 
   /**
-   * Checks that the branch has at least the requested isolation level. A branch's level cannot change, so the run must
-   * otherwise start again.
+   * Checks that the branch has at least the requested isolation level. If not, the run must start again, because a
+   * branch's level cannot be changed.
    * @throws Restart if the level is too weak
    */
   private async demand({ level }: Modes): Promise<void> {
@@ -285,8 +291,8 @@ export class Savepoints {
   }
 
   /**
-   * Starts the next waiting statement. Those of the newest savepoint come first; otherwise the oldest statement runs,
-   * once that savepoint is shared or has been idle long enough.
+   * Starts the next waiting statement. Statements of the newest savepoint go first. Other statements run oldest first,
+   * but only once that savepoint has been idle long enough, or is already shared with them.
    */
   private next(): void {
     if (this.isRunning || this.waiters.length === 0) return;

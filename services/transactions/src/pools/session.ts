@@ -23,7 +23,7 @@ export interface Database {
   readonly password: () => string | undefined;
 }
 
-/** The command tag that answers a statement which was emulated instead of being sent. */
+/** The command tag to return for a statement that we emulate instead of sending it to the database. */
 export type Command = "BEGIN" | "SET" | "COMMIT" | "ROLLBACK";
 
 const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = {
@@ -52,8 +52,8 @@ export function databaseOf(transactions: Transactions, name: string, type: Datab
 }
 
 /**
- * The error for an option that the pool has but the address lacks. Branches connect with the address alone, so they
- * would not get the option.
+ * Builds the error for an option that is set on the pool but missing from the participant's URL. A transaction's
+ * connections are configured only by that URL, so they would not get the option.
  * @param parameter - The URL parameter that sets the option.
  */
 export function missingParameter({ name }: Database, parameter: string): ParticipantError {
@@ -111,8 +111,8 @@ export class Session {
         "a branch cannot reset all settings: reset each by its name",
       );
     }
-    // The setting is only sent with the next query. A pool's hooks do not await their `SET` statements, so these must
-    // not fail here.
+    // Do not send the setting now, but with the next query. A pool's hooks do not await their `SET` statements, so
+    // these must not fail here.
     if (statement.type === "setting" && savepoint === undefined) return "SET";
     if (!tx.isWorking && statement.type !== "rollback") throw new ParticipantError(name, LATE);
     const savepoints = tx.savepointsOf(name, type);

@@ -26,7 +26,7 @@ export interface Checked {
   readonly id: TxId;
   readonly key: string;
   readonly participants: readonly string[];
-  /** The participants with a commit that no fault can undo. */
+  /** The participants at which the transaction has committed so durably that no fault can undo it. */
   readonly durable: Set<string>;
   /** The first outcome reported for the transaction. All later reports must agree with it. */
   first?: { readonly outcome: Outcome; readonly source: string; readonly isAnswer: boolean };

@@ -35,7 +35,7 @@ const QUERY_MS = 3000;
 const BEYOND_MS = 5000;
 
 export class SimulatedClient {
-  /** Whether it has returned or crashed. */
+  /** Whether this client has finished or crashed. */
   hasEnded = false;
   private hasCrashed = false;
   private readonly models: Models;

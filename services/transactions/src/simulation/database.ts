@@ -21,9 +21,9 @@ const REFUSED = new Fault("the database refuses");
 export class ModelDatabase {
   readonly name: string;
   readonly rows: ReplicatedRows;
-  /** A prepared branch that recovery may not end, as if it belonged to another user. */
+  /** A prepared branch that recovery is not allowed to end, as if it belonged to another database user. */
   forbidden: TxId | undefined;
-  /** Branches that were ended. A fail-over may have made them prepared again. */
+  /** The branches that were ever committed or rolled back. After a failover, some of them may be prepared again. */
   readonly ended: Set<TxId> = new Set();
   private readonly world: World;
   private readonly checker: Checker;

@@ -16,7 +16,7 @@ import type { Deliver, World } from "./world.ts";
 
 export class ModelKeyspace {
   readonly name: string = KEYS;
-  /** The attempt that has prepared each branch. */
+  /** For each prepared branch, the id of the commit request (attempt) that prepared it. */
   private readonly attempts = new Map<TxId, string>();
   private readonly world: World;
   private readonly checker: Checker;
@@ -42,7 +42,10 @@ export class ModelKeyspace {
     };
   }
 
-  /** Ends a branch. If the attempt that prepared it is not the one that committed, the branch is dropped. */
+  /**
+   * Commits or rolls back a branch. If a different commit request prepared the branch than the one that succeeded, the
+   * branch is dropped instead of committed.
+   */
   settle(tx: TxId, outcome: Outcome, attempt?: string): void {
     const prepared = this.attempts.get(tx);
     if (!this.attempts.delete(tx)) return;

@@ -7,7 +7,10 @@ import type { ServiceRun } from "@quorate/simulation";
 export const DATABASES: readonly string[] = ["orders", "stock"];
 export const KEYS = "keys";
 
-/** The ledger name of a deciding database, in runs without a cluster. */
+/**
+ * Returns the id that stands for a database in the names of the transactions that it decides, in runs without a
+ * cluster.
+ */
 export function ledgerOf(database: string): string {
   return database.padEnd(DATABASE_LEDGERS.length, "0");
 }

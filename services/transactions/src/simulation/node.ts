@@ -65,8 +65,8 @@ export class SimulatedNode {
   private readonly participants: Resources;
   private readonly clock: LedgerClock;
   /**
-   * Handlers for participants' replies that are in flight. Each reply travels over a simulated connection to the node,
-   * so that it is handled in one of the node's steps.
+   * The handlers for participants' replies that are still in flight. A reply is sent to the node over a simulated
+   * connection, so that the simulator runs its handler as an ordinary step of that node.
    */
   private readonly replies = new Map<number, () => void>();
   private lastReply = 0;

@@ -24,7 +24,7 @@ interface Write {
 }
 
 export class ReplicatedRows {
-  /** The standby receives nothing before this time of the run. */
+  /** The standby receives no writes until this simulated time. */
   stalledUntilMs = 0;
   private readonly world: World;
   private readonly isSynchronous: boolean;
@@ -50,7 +50,8 @@ export class ReplicatedRows {
   }
 
   /**
-   * The row as a write sees it. This includes earlier writes that are not visible yet, because a write waits for them.
+   * Returns a row as a new write would see it. That includes earlier writes that queries cannot see yet, because the
+   * new write would wait for them.
    */
   latest(tx: TxId): Row | undefined {
     return (this.writes.findLast(({ rows }) => rows.has(tx))?.rows ?? this.standby).get(tx);

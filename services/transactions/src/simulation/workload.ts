@@ -27,7 +27,10 @@ import { DATABASES, type Down, ledgerOf, type Run, type Up } from "./messages.ts
 import { type Models, SimulatedNode } from "./node.ts";
 import { World } from "./world.ts";
 
-/** How long all machines are suspended as a fault. It is longer than decisions and marker rows are kept. */
+/**
+ * The duration of the fault that suspends all machines. It is longer than the day for which decisions and marker rows
+ * are kept.
+ */
 const SUSPENSION_MS = 25 * 3_600_000;
 const FOREIGN = ledgerOf("foreign");
 
@@ -37,7 +40,7 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   private readonly checker: Checker;
   private readonly models: Models;
   private readonly isSynchronous: boolean;
-  /** The names under which clients can ask for outcomes. */
+  /** The names of the transactions whose outcomes clients can ask for. */
   private readonly names: TxId[] = [];
   private readonly clients: SimulatedClient[] = [];
   /**
@@ -164,8 +167,8 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   }
 
   /**
-   * Leaves a prepared branch in `stock` for another application, which shares that database and has committed in its
-   * own `orders`.
+   * Leaves behind a prepared branch of another application in the database `stock`. That application shares `stock`
+   * with ours, but has stored its commit decision in its own `orders` database.
    */
   private leaveForeignBranch(op: number): void {
     const { checker, world } = this;
@@ -227,8 +230,8 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   }
 
   /**
-   * Describes a branch that has not ended yet, if there is one. It also takes the manual steps that the guide leaves to
-   * an operator.
+   * Describes a branch that has not ended yet, or returns undefined. It also plays the operator, and ends by hand those
+   * branches that the guide says recovery cannot end.
    */
   private openBranch(ledger: Ledger): string | undefined {
     const databases = [...this.models.databases.values()];
@@ -243,8 +246,8 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
         open.push(`${tx} is prepared at ${participant.name}`);
         const { decider, deadlineMs } = parseTxId(tx)!;
         const outcome = this.checker.get(tx).first?.outcome ?? "aborted";
-        // A failover can bring back a branch that had ended. Its decision may be gone, because the branch was not
-        // listed when the decision was removed.
+        // A failover can make a branch prepared again after it had ended. Its decision may be gone by then, because the
+        // branch looked finished when the decision was removed.
         const hasReturned = participant instanceof ModelDatabase && participant.ended.has(tx);
         const isForgotten =
           decider === undefined
@@ -261,7 +264,10 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
     return blocked.length === 0 ? undefined : "recovery has lacked a privilege until now";
   }
 
-  /** Once all branches have ended, the ledger must list exactly those that a database has lost. */
+  /**
+   * Checks, after all branches have ended, that the ledger reports as lost exactly those branches that a database has
+   * really lost.
+   */
   private wrongReport(ledger: Ledger): string | undefined {
     for (const { tx, participant } of this.checker.missingBranches()) {
       const text = `${tx} has committed, but not at ${participant}`;

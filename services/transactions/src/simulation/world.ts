@@ -6,7 +6,7 @@ import type { Link } from "@quorate/simulation";
 
 import type { Request, Response, Run, Up } from "./messages.ts";
 
-/** Runs the handler of a reply in the process that has sent the request, unless that has crashed. */
+/** Runs the handler of a reply in the process that sent the request. It does nothing if that process has crashed. */
 export type Deliver = (text: string, handler: () => void) => void;
 
 /** An injected failure from a model, as opposed to an error in the code under test. */
@@ -19,7 +19,7 @@ const STALL_MS = 2000;
 
 export class World {
   readonly run: Run;
-  /** The random generator of the latest operation. */
+  /** The random generator that the simulator passed to the workload's latest operation. */
   random: Random = new Random(0);
   hasFaults = true;
   /** The time for which all machines were suspended. Their monotonic clocks do not count it. */

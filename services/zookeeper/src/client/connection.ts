@@ -30,7 +30,7 @@ export interface SessionKey {
 export interface ConnectionOptions {
   /** The session to resume. Default: a new one. */
   readonly session?: SessionKey | undefined;
-  /** After this time without a connection the session expires. */
+  /** The session timeout: the session expires after this long without a connection. */
   readonly sessionMs: number;
   /** The latest zxid that the client has seen. A server that is behind it does not accept the client. */
   readonly lastZxid: number;

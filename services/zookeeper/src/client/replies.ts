@@ -37,7 +37,8 @@ export function readChildren(body: JuteReader): readonly string[] {
 
 /**
  * Returns the index and error code of the operation that made a `multi` fail, or undefined if the `multi` succeeded. In
- * a failed `multi` every result is an error: code 0 before that operation, and "runtime inconsistency" after it.
+ * a failed `multi`, the operations before the culprit have error code 0, and those after it have "runtime
+ * inconsistency".
  */
 export function readFailure(
   body: JuteReader,

@@ -70,7 +70,8 @@ export class ConfiguredPorts {
   follow(configuration: string): void {
     const { flags, file, id, client } = this.config;
     if (flags.zookeeperReconfig !== true) return;
-    // A failure only causes a warning: the directory may be read-only, and the replicated log has the members too.
+    // A failure to write only causes a warning. The directory may be read-only, and the list of members is also in the
+    // replicated log.
     this.change(`write the dynamic configuration of ${file}`, () =>
       writeDynamicConfig(file, id, configuration),
     );

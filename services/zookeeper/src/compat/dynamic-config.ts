@@ -15,14 +15,17 @@ import { hasWildcards, lineOf, serversIn } from "../ensemble/configured-servers.
 import { ENCODING, parseProperties } from "./properties.ts";
 
 const POINTER = "dynamicConfigFile";
-/** Keys that the dynamic file replaces. */
+/** The keys that are removed from `zoo.cfg` when the dynamic configuration file is written. */
 const REPLACED = /^(server\.|group|weight|peerType|dynamicConfigFile)/;
-/** The client address also moves to the dynamic file, if this server's `server.N` line has one. */
+/**
+ * The keys of the client address. They are also removed from `zoo.cfg` if this server's `server.N` line includes a
+ * client address.
+ */
 const CLIENT_PORT = /^clientPort(Address)?$/;
 
 /**
- * Writes the dynamic file and updates `zoo.cfg`. Nothing is written if the configuration lacks this server, so that a
- * removed server still knows the members that can add it again.
+ * Writes the dynamic configuration file and updates `zoo.cfg`. Nothing is written if this server has been removed from
+ * the configuration. Its old files then still list the members that can add it again.
  * @param file - The `zoo.cfg`. At the first change, a copy of it remains in `zoo.cfg.bak`.
  * @param id - The number of this server.
  * @param config - The data of `/zookeeper/config`.
@@ -43,7 +46,8 @@ export async function writeDynamicConfig(file: string, id: number, config: strin
     const hasMoved = REPLACED.test(node.key) || (own.client && CLIENT_PORT.test(node.key));
     return hasMoved ? [] : node.rawLines;
   });
-  // The empty line keeps a trailing backslash in the last value from continuing into our new line.
+  // Add an empty line first. Otherwise a trailing backslash in the file's last value would make our new line a
+  // continuation of it.
   const text = `${kept.join("\n").trimEnd()}\n\n${POINTER}=${escapeValue(dynamic, true)}\n`;
   replaceFile(file, Buffer.from(text, ENCODING));
 }

@@ -57,8 +57,8 @@ export function readJks(bytes: Buffer, password: string): JavaKeyStore {
 }
 
 /**
- * Decrypts a private key. The stored form is a salt, then the key XORed with a chain of SHA-1 hashes that starts from
- * the salt, then a checksum.
+ * Decrypts a private key from a JKS file. The data has three parts: a salt, the encrypted key, and a checksum. The key
+ * is XORed with a chain of SHA-1 hashes that starts from the salt.
  */
 function unseal(sealed: Buffer, secret: Buffer): string {
   // The outer DER structure is a sequence of the algorithm and an octet string with the encrypted data. `content` skips

@@ -18,7 +18,10 @@ const SCRIPTS = ["zookeeper-env.sh", "java.env"];
 /** Debian's service reads these two scripts first. The second is used only if the first exists beside `zoo.cfg`. */
 const DEBIAN_SCRIPTS = ["environment", "/etc/default/zookeeper"] as const;
 const asGiven = (options: string): string => options;
-/** Each variable, and the options that its value stands for. Later options take precedence. */
+/**
+ * The environment variables that add JVM options, each with a function from its value to those options. Later options
+ * take precedence.
+ */
 const VARIABLES: Readonly<Record<string, (value: string) => string>> = {
   JAVA_TOOL_OPTIONS: asGiven,
   JDK_JAVA_OPTIONS: asGiven,

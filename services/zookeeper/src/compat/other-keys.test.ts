@@ -35,7 +35,10 @@ const EFFECTIVE = `clientPort=1 secureClientPort=1 clientPortAddress=h secureCli
   ${both(`keyStore.location=DIR/other keyStore.password=a keyStore.passwordPath=DIR/jaas trustStore.location=DIR/other
     protocol=TLSv1.2 enabledProtocols=TLSv1.3 ciphersuites=TLS_AES_128_GCM_SHA256`)}`;
 
-/** The keys that are rejected. Text after `|` is what the error message contains in place of the key. */
+/**
+ * The configuration keys that are rejected. The error message must contain the key, or the text after `|` if there is
+ * one.
+ */
 const REJECTED = `electionAlg=1 oraclePath=/a metricsProvider.className=a.B -Dz.emulate353TTLNodes=true -Dz.audit.enable=true
   -Dz.connection_throttle_tokens=1 -Dz.leaderServes=no -Dz.ssl.authProvider=a -Dz.authProvider.1=a.B -Dz.allowSaslFailedClients=true
   -Dz.ssl.clientHostnameVerification=true -Dz.ssl.quorum.clientAuth=none -Dznode.container.maxNeverUsedIntervalMs=1
@@ -94,7 +97,10 @@ function casesOf(table: string): readonly string[] {
     .flatMap((entry) => Array.from(new Set([entry, entry.replace(/^-D(z\.)?/, "")])));
 }
 
-/** Returns a function that reads a configuration with further entries, of which the first takes precedence. */
+/**
+ * Returns a function that reads a basic configuration with extra entries added. Among those, the first takes
+ * precedence.
+ */
 function prepare(t: TestContext): (entries: string) => ZooConfig {
   const directory = temporaryDirectory(t);
   const write = (name: string, text: string | Buffer) =>

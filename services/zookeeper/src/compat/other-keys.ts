@@ -10,7 +10,10 @@ import type { Settings } from "./settings.ts";
 const OFF = /^(false|0|)$/i;
 const NEVER = /(?!)/;
 
-/** Each row has some keys, the values that are acceptable for them, and the reason why other values are rejected. */
+/**
+ * The configuration keys for unsupported features. Each row has the keys, a pattern of harmless values, and the reason
+ * why other values are rejected.
+ */
 const REJECTED: readonly (readonly [keys: string, accepted: RegExp, reason: string])[] = [
   ["audit.enable", OFF, "there is no audit log"],
   [

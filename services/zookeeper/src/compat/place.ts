@@ -34,10 +34,13 @@ interface Cluster {
 /** A cluster as another server reports it. */
 interface Found extends Cluster {
   readonly removed: readonly string[];
-  /** The members that the reporting server has ever been connected to. */
+  /** The members to which the reporting server has been connected at any time. */
   readonly met: readonly string[];
   readonly hasLeader: boolean;
-  /** False for a server that is still waiting to be added, and only passes on what others told it. */
+  /**
+   * Whether the reporting server has the replicated log. If not, it is still waiting to be added, and only repeats what
+   * other servers told it.
+   */
   readonly hasLog: boolean;
 }
 
@@ -46,11 +49,11 @@ export interface ServerPlacement extends Cluster {
   /** The node's directory. */
   readonly dataDir: string;
   readonly isSaved: boolean;
-  /** The other server's report from which this placement was derived, if any. */
+  /** The status report of another server from which we learned of the cluster, if there was one. */
   readonly source?: Found;
 }
 
-/** The result while a server cannot determine its placement yet. */
+/** The result while a server cannot tell yet whether to found an ensemble or join one. */
 interface Waiting {
   readonly waitingFor: string;
 }
@@ -60,8 +63,8 @@ export interface Retained {
   /** Servers to query besides those in `zoo.cfg`, which may all have been removed. */
   readonly servers: readonly ConfiguredServer[];
   /**
-   * The report behind the previous placement. It counts as one of the new reports, so that a server that has discovered
-   * an ensemble does not go on to create another.
+   * The status report from which the server learned of its ensemble before the restart. It is considered again with the
+   * new reports, so that the server does not go on to found a second ensemble.
    */
   readonly source: Found | undefined;
 }
@@ -79,8 +82,8 @@ interface Status {
 }
 
 /**
- * Matches a node's data directory: `quorate` for a founder, and `quorate-NAME` for a server that joined. So a server
- * that wrongly assumed it was a founder joins with an empty directory.
+ * Matches the name of a node's data directory: `quorate` for a founder, and `quorate-NAME` for a server that joined.
+ * The names differ so that a server that wrongly assumed it was a founder can join with an empty directory.
  */
 const DIRECTORY = /^quorate(-\d+(\+\d+)?)?$/;
 const FIXED_GROUPS =
@@ -91,8 +94,8 @@ const FIXED_GROUPS =
 export const INITIALIZE = "initialize";
 
 /**
- * Returns the placement that this server has saved, updated with the addresses now in `zoo.cfg`, or undefined if there
- * is none.
+ * Returns this server's saved placement (its cluster, member name and data directory), or undefined if there is none.
+ * The addresses are updated from `zoo.cfg`.
  * @throws ZooConfigError if the saved data belongs to another server, or has other quorum groups.
  * @param read - Returns the cluster that a node has saved in a directory.
  */
@@ -130,8 +133,8 @@ export function savedPlace(
 }
 
 /**
- * Determines the placement by asking the other servers. If it makes this server a founder, any data files from
- * ZooKeeper still have to be converted.
+ * Asks the other servers whether this server should join an ensemble or found one. If it is to found one, the caller
+ * must still convert any data files that ZooKeeper has left.
  * @throws ZooConfigError if the server cannot join the ensemble that it has found.
  */
 export async function queryPlace(
@@ -143,8 +146,8 @@ export async function queryPlace(
   const answers = await Promise.all(others.map((server) => ask(config, server)));
   const reports = [...answers, retained?.source].filter((each) => typeof each === "object");
   const converts = unconvertedFiles(config).length > 0;
-  // In a migration, trust only a report with a leader. Otherwise servers with empty logs could outvote the only one
-  // that has converted ZooKeeper's files.
+  // During a migration from ZooKeeper, trust only a report of a cluster that has a leader. Otherwise servers with empty
+  // logs could outvote the only server that has converted ZooKeeper's files.
   const isSettled = ({ hasLeader, clusterToken }: Found): boolean =>
     hasLeader || !(converts || clusterToken.startsWith(CONVERTED));
   const source = latestOf(reports.filter(isSettled));
@@ -188,7 +191,7 @@ function placeIn(
   }
   const own = servers.find((server) => server.id === id);
   const self = own === undefined ? alone : memberOf(own, name);
-  // Leave out this server's former member, whose address may differ from its current `server.N` line.
+  // Leave out any old entry for this server itself, because its address may differ from the current `server.N` line.
   const others = (source?.members ?? founders).filter((member) => serverId(member.name) !== id);
   const grouped = groups?.hierarchy.flat().map(({ node }) => node) ?? names;
   if (grouped.toSorted().join() !== names.join()) {
@@ -257,11 +260,12 @@ async function ask(
 }
 
 function latestOf(reports: readonly Found[]): Found | undefined {
-  // Rank reports by how many membership changes they have seen. Adding a member and later removing it each increase
-  // this number by one.
+  // Rank the reports by how many membership changes they reflect. Adding a member raises this number by one, and
+  // removing it again raises it by one more.
   const changes = ({ members, removed }: Found): number => members.length + 2 * removed.length;
   const sorted = reports.toSorted((a, b) => changes(b) - changes(a));
-  // Take the founders from a server with a log, because an observer without one may have assumed different founders.
+  // Take the list of founders from a server that has the log. An observer without a log may only have guessed the
+  // founders.
   const certain = sorted.find(({ hasLog }) => hasLog);
   return sorted.find(
     ({ founders }) => namesOf(founders).join() === namesOf(certain?.founders ?? founders).join(),

@@ -107,7 +107,7 @@ function readAdminServer(settings: Settings): AdminServer | undefined {
   const disabled = ["snapshot", "restore"].filter(
     (name) => !settings.isTrue(`admin.${name}.enabled`, true),
   );
-  // Read both keys in any case, so that neither is reported as unknown.
+  // Read both settings even if the first is true, because a setting that is never read is reported as unknown.
   const flags = ["admin.forceHttps", "admin.portUnification"].map(
     (key) => settings.isTrue(key) && key,
   );

@@ -9,8 +9,8 @@ import type { Settings } from "./settings.ts";
 export interface QuorumGroups {
   readonly hierarchy: Hierarchy;
   /**
-   * The `group` and `weight` lines as `/zookeeper/config` shows them: sorted, and with all weights. They are part of
-   * the stored data's identity.
+   * The `group` and `weight` lines as `/zookeeper/config` shows them: sorted, and with all weights. They are hashed
+   * into the cluster's identity, so they cannot change for existing data.
    */
   readonly lines: readonly string[];
 }

@@ -16,11 +16,14 @@ import type { Settings } from "./settings.ts";
 const ENABLE = "quorum.auth.enableSasl";
 const REQUIRE = ["quorum.auth.learnerRequireSasl", "quorum.auth.serverRequireSasl"];
 
-/** All servers must derive the same keys, so the cost and the salt are part of the protocol. */
+/**
+ * The scrypt parameters for deriving a key from a password. All servers must derive the same keys, so these and the
+ * salt must not change.
+ */
 const COST = { N: 1 << 15, r: 8, p: 3, maxmem: 64 << 20 };
 const SALT = "quorate quorum.auth 1:";
 const KEY_BYTES = 32;
-/** The limit for an identity in RFC 4279 §5.3. */
+/** Maximum length of a user name, which is the limit for a pre-shared key's identity in RFC 4279 §5.3. */
 const USER_BYTES = 128;
 
 /**
@@ -81,7 +84,7 @@ function readSection(
   role: "learner" | "server",
   defaultName: string,
 ): { readonly where: string; readonly options: ReadonlyMap<string, string> } {
-  // ZooKeeper reads `saslLoginContext`, but its manual has the other spelling.
+  // Accept both spellings: ZooKeeper's manual says `loginContext`, but its code reads `saslLoginContext`.
   const documented = settings.text(`quorum.auth.${role}.loginContext`, defaultName);
   const name = settings.text(`quorum.auth.${role}.saslLoginContext`, documented);
   const file = settings.text("java.security.auth.login.config");
@@ -109,8 +112,8 @@ function checkLogin(where: string, user: string, password: string): void {
 }
 
 /**
- * Derives the pre-shared key from a password. It is slow on purpose, because a fake server could test password guesses
- * against the handshake of a server that connects to it.
+ * Derives the TLS pre-shared key from a password. It is slow on purpose: a fake server could record the handshake of a
+ * server that connects to it, and then test password guesses against it.
  */
 function deriveKey(user: string, password: string): Uint8Array {
   return scryptSync(password, SALT + user, KEY_BYTES, COST);

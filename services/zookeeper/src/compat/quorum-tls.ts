@@ -21,7 +21,8 @@ const VERIFICATION = "ssl.quorum.hostnameVerification";
 export function readQuorumTls(settings: Settings): HostTls | undefined {
   if (!settings.isTrue("sslQuorum")) return undefined;
   const options = readTlsOptions(settings, "ssl.quorum", "sslQuorum=true", true);
-  // In its FIPS mode ZooKeeper checks no hosts, so the certificates of a working ensemble may not name them.
+  // By default, do not check host names in FIPS mode. ZooKeeper does not either, so a working ensemble's certificates
+  // may lack them.
   const checksHosts = settings.isTrue(VERIFICATION, !settings.isTrue("fips-mode", true));
   if (!checksHosts && !settings.has(VERIFICATION)) {
     settings.note(

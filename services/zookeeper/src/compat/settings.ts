@@ -12,8 +12,8 @@ const OF_FILES =
 const OF_DYNAMIC_FILE = /^(server\.|group|weight)/;
 
 /**
- * The configuration's entries. It records which keys have been read, so that the others can be reported, and collects
- * notes to show the operator at startup.
+ * The entries of a ZooKeeper configuration. The class records which keys have been read, so that unused keys can be
+ * reported. It also collects notes to show the operator at startup.
  */
 export class Settings {
   readonly notes: string[] = [];

@@ -58,7 +58,8 @@ function readVersions(settings: Settings, prefix: TlsPrefix): readonly SecureVer
   const protocol = settings.text(`${prefix}.protocol`, "TLS");
   const enabled = settings.list(`${prefix}.enabledProtocols`);
   return VERSIONS.filter((version) => {
-    // As in ZooKeeper, `protocol` is the only version for clients, and the highest for the quorum.
+    // As in ZooKeeper, the `protocol` setting is the only allowed TLS version for clients. Between servers, it is the
+    // highest allowed version.
     const fits = prefix === "ssl" ? version === protocol : version <= protocol;
     return enabled?.includes(version) ?? (protocol === "TLS" || fits);
   });

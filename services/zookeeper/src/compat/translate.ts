@@ -18,15 +18,15 @@ interface Translation {
   readonly presets: Readonly<Record<string, unknown>>;
   /** The addresses on which the node listens for other servers. */
   readonly listeners: Readonly<Record<"peer" | "http", readonly Address[]>>;
-  /** Values, besides the flags, that servers compare with each other when they connect. */
+  /** Additional settings that servers compare with each other when they connect, besides those in `flags`. */
   readonly compared: readonly SharedSetting[];
   /** Returns the address at which to connect to a member. It overrides the address in the replicated log. */
   readonly addressOf: (member: string) => Address | undefined;
 }
 
 /**
- * Translates the configuration. The election port becomes the node's HTTP port. A server without its own `server.N`
- * line opens neither that nor the peer port.
+ * Translates a `zoo.cfg` into a node's settings. The election port becomes the node's HTTP port. A server without its
+ * own `server.N` line opens neither the election port nor the peer port.
  * @param lines - The servers by number. The map changes while the node runs.
  */
 export function translate(

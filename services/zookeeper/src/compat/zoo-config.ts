@@ -47,7 +47,10 @@ export interface ZooConfig extends PortSettings {
   readonly superDigest: string;
   /** Whether a single server reports the mode `standalone`, and not `leader`. */
   readonly allowsStandalone: boolean;
-  /** Whether a server without data may found an ensemble without the file `initialize`. */
+  /**
+   * Whether a server without data may found a new ensemble by itself. If not, it needs a marker file named
+   * `initialize`.
+   */
   readonly createsTree: boolean;
   /** Whether the ports for the other servers are open on all addresses of the machine. */
   readonly listensEverywhere: boolean;

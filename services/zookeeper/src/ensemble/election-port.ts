@@ -36,8 +36,8 @@ export function requestAt(
   tls: RequestOptions | undefined,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    // Send `localhost` as the `Host` header, because a server with `0.0.0.0` in its own line would reject its real name
-    // there. TLS still verifies `host`.
+    // Send `localhost` as the `Host` header. A server that is configured with `0.0.0.0` does not know its real name,
+    // and would reject it. TLS still verifies `host`.
     const names = { headers: { Host: "localhost" }, servername: isIP(host) === 0 ? host : "" };
     const attempt = resolver.attempt({ host, port });
     const options = {

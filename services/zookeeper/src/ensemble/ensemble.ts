@@ -40,7 +40,7 @@ export class Ensemble {
   private readonly store: ZooKeeperStore;
   private readonly options: EnsembleOptions;
   private readonly reconciler: Reconciler;
-  /** Whether, by the settings, `/zookeeper/config` should list the members. */
+  /** Whether the settings call for a list of the members in `/zookeeper/config`. */
   private readonly isListing: boolean;
   /** Unsubscribes from the group's outputs. It is defined only between `start` and `close`. */
   private stopListening: (() => void) | undefined;
@@ -192,7 +192,7 @@ export class Ensemble {
     return { id: serverId(name)!, host, peerPort, electionPort, isObserver, client: undefined };
   }
 
-  /** The members of the log, at the addresses that this node connects to. */
+  /** The members of the replicated group, each with the address at which this node connects to it. */
   private get members(): readonly Member[] {
     return this.group.members.map(({ node: name, address }) => {
       const configured = this.host.members.find((member) => member.name === name);

@@ -5,12 +5,12 @@
 
 import { type ConfiguredServer, hasWildcards } from "./configured-servers.ts";
 
-/** The name under which servers compare their lists. */
+/** The name of the setting through which servers compare their `server.N` lines. */
 export const LISTING = "the list of server.N lines";
 
-/** What one server has observed. */
+/** What one server has observed about the others, as input for {@link nextServers}. */
 export interface Observations {
-  /** Whether a majority of the voters runs with the same list as this server. */
+  /** Whether a majority of the voters has the same `server.N` lines as this server. */
   readonly isAgreed: boolean;
   readonly isLeader: boolean;
   /** Whether a server has been unreachable for some time. */
@@ -28,9 +28,10 @@ export function listingOf(servers: readonly ConfiguredServer[]): string {
 }
 
 /**
- * Computes the next list of servers for `/zookeeper/config`. A server that `zoo.cfg` does not list stays as an observer
- * for as long as it runs, because it may be new and already have the list that the others will get. Only the leader
- * changes addresses and removes servers.
+ * Computes the next list of servers for `/zookeeper/config`. Only the leader changes addresses and removes servers.
+ *
+ * A server that is missing from our `zoo.cfg` stays as an observer for as long as it runs. It may be a new server,
+ * which the other files will list after the rolling restart.
  */
 export function nextServers(
   present: readonly ConfiguredServer[],

@@ -10,7 +10,10 @@ import type { NodeId } from "@quorate/kernel";
 import { type ConfiguredServer, hasWildcards, peerAddressOf } from "./configured-servers.ts";
 import { memberName, nextName } from "./member-names.ts";
 
-/** All changes that are still necessary. The log itself promotes a new participant when it has caught up. */
+/**
+ * Returns the membership changes that are still needed to make the group match `servers`. A newly added participant
+ * needs no further change, because the group gives it a vote by itself once it has caught up.
+ */
 export function missingChanges(
   servers: readonly ConfiguredServer[],
   configuration: Configuration,
@@ -46,8 +49,8 @@ export function nextChanges(
 }
 
 /**
- * Returns the changes that record a founder's current address in the log, for each founder whose address changes in
- * `next` and is not in the log yet.
+ * A founder's address is at first only in `zoo.cfg`, not in the replicated log. For each such founder that moves in
+ * `next`, this returns a change that records its present address in the log.
  */
 export function addressesToLog(
   present: readonly ConfiguredServer[],
@@ -59,7 +62,8 @@ export function addressesToLog(
     const moved = next.find(({ id }) => id === server.id) ?? server;
     if (node === undefined || peerAddressOf(moved) === peerAddressOf(server)) return [];
     if (traitsOf(configuration, node).address !== "" || hasWildcards([moved])) return [];
-    // The first leader may have had `0.0.0.0` in its own line, at which the others cannot reach it.
+    // The first leader may have written `0.0.0.0` as its own host. The others cannot reach it there, so use the host
+    // from the new line instead.
     const { host } = hasWildcards([server]) ? moved : server;
     return [{ type: "describe", node, address: peerAddressOf({ ...server, host }) }];
   });

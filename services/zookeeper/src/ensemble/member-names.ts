@@ -13,8 +13,8 @@ export function serverId(name: NodeId): number | undefined {
 }
 
 /**
- * Returns the name under which server `id` would join next. `like` is an existing member's name, which serves as the
- * pattern.
+ * Returns the member name that server number `id` would get if it joined now. `like` is an existing member's name,
+ * which serves as the pattern.
  */
 export function nextName(id: number, removed: readonly NodeId[], like: NodeId = ""): NodeId {
   return unusedName(givenName(like).replace(/\d*$/, `${id}`), removed);

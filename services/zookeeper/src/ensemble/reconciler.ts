@@ -14,8 +14,8 @@ import { missingChanges, nextChanges } from "./member-changes.ts";
 
 const FIRST_RETRY_MS = 50;
 /**
- * The longest pause between retries. The group does not report when a member answers again, so this bounds how late we
- * notice.
+ * The longest pause between retries. We are not told when an unreachable member answers again, so this is also how late
+ * we may notice that.
  */
 const MAX_RETRY_MS = 1000;
 

@@ -32,7 +32,10 @@ export interface LocalServer {
   readonly peers: ReadonlyMap<NodeId, Address>;
 }
 
-/** Time for new participants to catch up, and for an election. */
+/**
+ * How long a `reconfig` waits for the membership change. It allows for new participants to catch up, and for an
+ * election.
+ */
 const CHANGE_MS = 10_000;
 const POLL_MS = 20;
 
@@ -82,8 +85,8 @@ export async function writeServers(
 }
 
 /**
- * Returns the numbers of the servers that are running. A member is tried at its current address first, because it uses
- * that until it restarts.
+ * Returns the numbers of the servers that are running. If a member is to get a new address, its current address is
+ * tried first, because it listens there until it restarts.
  */
 async function runningOf(
   { id: self, store, tls, peers }: LocalServer,
@@ -105,8 +108,8 @@ async function runningOf(
 }
 
 /**
- * Records in the log the current address of each founder that is about to move, because the leader only updates
- * addresses that the log has. Resolves to false if the log is busy with another change.
+ * Before a founder moves, this records its current address in the replicated log, because the leader only updates
+ * addresses that are in the log. Resolves to false if another membership change is in progress.
  */
 async function logAddresses(
   { group, store }: LocalServer,
@@ -123,8 +126,8 @@ async function logAddresses(
 }
 
 /**
- * Waits until the servers that `/zookeeper/config` no longer lists can safely be stopped. Within the time limit, it
- * also waits until the `running` participants have become voters.
+ * Waits until the membership change has gone far enough that the removed servers can safely be stopped. While time
+ * remains, it also waits until the `running` participants have become voters.
  */
 async function changed(
   { id: self, group, store }: LocalServer,

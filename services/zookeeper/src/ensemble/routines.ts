@@ -39,8 +39,8 @@ export interface RoutinesOptions {
    */
   readonly lines: Map<number, ConfiguredServer>;
   /**
-   * The `group.N` and `weight.N` lines. A server whose lines name other participants cannot connect, so with groups
-   * only observers can change.
+   * The `group.N` and `weight.N` lines of `zoo.cfg`. If there are any, only observers can be added or removed, because
+   * servers with different groups refuse to connect to each other.
    */
   readonly groupLines: readonly string[];
   /** Whether `reconfig` is enabled. If it is, edits to `zoo.cfg` do not change the members. */
@@ -52,8 +52,8 @@ export interface RoutinesOptions {
 const ANNOUNCE = "/zookeeper/announce";
 const STEP_MS = 500;
 /**
- * A server announces itself only after this many intervals of `STEP_MS` without a leader, so that an ordinary election
- * causes no extra connections.
+ * A server announces itself to the others only after it has had no leader for this many times `STEP_MS`. So an ordinary
+ * election causes no extra connections.
  */
 const ANNOUNCE_STEPS = 4;
 /** A server that `zoo.cfg` does not list is removed once it has been unreachable for this long. */
@@ -156,8 +156,8 @@ export class Routines {
   }
 
   /**
-   * Adopts a server's announced address if it has moved. A server behind a proxy also announces an address that differs
-   * from ours, so we first check that the old address no longer answers.
+   * Starts to use the address that a server has announced, if that server has really moved. A server behind a proxy
+   * also announces a different address, so we first check that the old address no longer answers.
    */
   private async locate(line: ConfiguredServer): Promise<void> {
     const { lines } = this.options;
@@ -189,8 +189,9 @@ export class Routines {
   }
 
   /**
-   * Stops this server if most of its listed participants belong to another ensemble. That happens when new servers are
-   * a majority of their own list and reach no member, so they found an ensemble of their own.
+   * Stops this server if most participants in its `zoo.cfg` belong to a different ensemble. That can happen when
+   * several new servers start and reach no existing member: if they are a majority of their own list, they found a
+   * second ensemble.
    */
   private checkStrangers(listed: readonly ConfiguredServer[]): void {
     const participants = listed.filter(({ isObserver }) => !isObserver);
@@ -203,7 +204,7 @@ export class Routines {
     this.options.onFatal(new ZooConfigError(reason));
   }
 
-  /** Returns the list of servers that a member runs with, according to its latest handshake. */
+  /** Returns the list of servers in another member's `zoo.cfg`, as that member reported it when it last connected. */
   private listingAt(member: NodeId): string | undefined {
     const { name, settings, metrics } = this.host.node;
     const answer = metrics.traffic?.links.get(member)?.answer;

@@ -172,7 +172,10 @@ function dump(view: ServerView): Readonly<Record<string, unknown>> {
   return { expiry_time_to_session_ids: expiries, session_id_to_ephemeral_paths: owners };
 }
 
-/** Finds the named server in `/zookeeper/config`. A cluster without a `zoo.cfg` does not list it there. */
+/**
+ * Finds the named server in `/zookeeper/config`. The result may be undefined, because a cluster without a `zoo.cfg`
+ * does not list its servers there.
+ */
 function configured(view: ServerView, name = ""): ConfiguredServer | undefined {
   return serversOf(view).find(({ id }) => id === serverId(name));
 }
@@ -227,8 +230,8 @@ function votingView(view: ServerView): Readonly<Record<number, unknown>> {
 }
 
 /**
- * Formats an address as ZooKeeper's list of addresses. ZooKeeper allows several for each server, but here there is
- * always one.
+ * Formats an address in the form that ZooKeeper uses for a server's list of addresses. ZooKeeper allows several for
+ * each server, but Quorate always has one.
  */
 function addressesOf(address: Address): Readonly<Record<string, unknown>> {
   const one = formatAddress(address);

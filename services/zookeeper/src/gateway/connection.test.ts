@@ -60,8 +60,8 @@ test("a write is not executed if an earlier one of its client was given up", asy
   const client = await RawClient.connect(t, port);
   group.hold();
   client.begin(create("/part").op, create("/part").record);
-  // Pause, so that the second write times out later than the first. The test also passes if the pause is too long or
-  // too short.
+  // Pause, so that the second write times out later than the first. The exact length does not matter: the test passes
+  // with any pause.
   await pause(100);
   client.begin(create("/ready").op, create("/ready").record);
   await client.closed;
@@ -94,7 +94,7 @@ test("a connection stays open if its handshake has waited for a new leader", asy
   group.report({ leader: "n1" });
   group.release();
   const client = await connecting;
-  // Connect another client, because each handshake also checks for a leader.
+  // Connect another client, because a handshake makes the server check whether it has a leader.
   await RawClient.connect(t, port);
   assert.equal((await client.request(Read.getData, watched)).code, 0);
 });
@@ -127,8 +127,8 @@ test("a write is not executed if an overloaded replica has rejected an earlier o
   const client = await RawClient.connect(t, port);
   const submit = group.group.submit.bind(group.group);
   let reject: (() => void) | undefined;
-  // Reject in a microtask, because the real replica handles a request made during one of its steps only after that
-  // step.
+  // Reject in a microtask, like the real replica. It handles a request that is made from one of its callbacks only
+  // after that callback has returned.
   group.group.submit = (command, onResponse) => {
     if (Buffer.from(command).includes("/ready")) queueMicrotask(reject!);
     if (!Buffer.from(command).includes("/part")) return submit(command, onResponse);

@@ -51,7 +51,8 @@ export interface Outlet {
 }
 
 /**
- * A membership change that a `reconfig` requests, as text in the syntax of `zoo.cfg`. A part without a change is `""`.
+ * The membership change in a `reconfig` request, as text in the syntax of `zoo.cfg`. Fields that the request does not
+ * use are `""`.
  */
 export interface Reconfiguration {
   readonly joining: string;
@@ -83,16 +84,16 @@ export class Connection {
   /** Monotonic time at which the session was last renewed. */
   renewedAt = 0;
   timeoutMs = 0;
-  /** The server had no leader when the client connected, so the connection can only read. */
+  /** Whether the connection can only read, because the server had no leader when the client connected. */
   private isReadOnly = false;
   /**
-   * The zxid at which this connection opened or resumed its session. The store rejects writes from the session's
-   * earlier connections by comparing it.
+   * The zxid at which this connection opened or resumed its session. It identifies the connection, so that the store
+   * can reject late writes from the session's earlier connections.
    */
   connection = 0;
   /** Whether the session is local: known only to this server, and not in the replicated log. */
   isLocal = false;
-  /** The connection uses TLS. */
+  /** Whether the connection uses TLS. */
   isSecure = false;
   /**
    * The encoded header that precedes each of this connection's writes in the log: its session, its connection number
@@ -134,8 +135,8 @@ export class Connection {
   }
 
   /**
-   * Whether the connection accepts packets, as operators' commands report it. False while the handshake waits for its
-   * reply.
+   * Whether operators' commands show this connection as accepting packets. It is false only while the client waits for
+   * the reply to its handshake.
    */
   get isReading(): boolean {
     return this.session !== 0 || this.traffic.received === 0;
@@ -322,8 +323,8 @@ export class Connection {
   }
 
   /**
-   * Checks a write before it enters the log. These checks run on this server only, so their results need not be the
-   * same on all servers.
+   * Checks a write before it enters the log. Only this server runs these checks, so they need not be deterministic
+   * across servers.
    */
   private check(type: number, record: JuteReader): Code {
     const content = contentOf(type, record);
@@ -338,8 +339,8 @@ export class Connection {
   }
 
   /**
-   * Upgrades a local session to a global one, because the next request creates an ephemeral node. That request need not
-   * wait for the upgrade, since commands are executed in order. Returns false if the settings forbid upgrades.
+   * Turns a local session into a global one, which it must be to create an ephemeral node. The create request need not
+   * wait for this, since commands are executed in order. Returns false if the settings forbid upgrades.
    */
   private upgrade(): boolean {
     if (this.settings.localSessions !== "upgraded") return false;

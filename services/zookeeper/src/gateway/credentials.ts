@@ -21,8 +21,8 @@ export interface LoginRules {
 }
 
 /**
- * The prefix of an email address in a certificate's subject. Java writes this attribute as its OID and a DER value
- * instead.
+ * How Node starts an email address in a certificate's subject. Java writes the same attribute as an OID and a DER
+ * value, so it has to be converted.
  */
 const EMAIL = "emailAddress=";
 

@@ -209,7 +209,7 @@ decision("the counter in zxids is full after 4.3 billion writes", () => {
 decision("`sync` on a deposed leader", async (t) => {
   const { port, group } = await serve(t, { requestMs: 100 });
   const client = await RawClient.connect(t, port);
-  // A `sync` needs the group to confirm its leadership, which it cannot do while it is held.
+  // A `sync` needs the group to confirm its leader, so it cannot complete while the test holds the group back.
   group.hold();
   client.begin(Read.sync, sync("/").record);
   await client.closed;
@@ -310,7 +310,7 @@ decision("a server returns with an empty disk", () => {
   const servers = [1, 2].map((id) => parseServer([`server.${id}`, "a:1:2"]));
   const none = { outgoing: [], learners: [], promotable: [], traits: [] };
   const configuration = { voters: ["1"], removed: ["2"], ...none };
-  // The log makes such a member a voter when it has caught up.
+  // The member is added as a voter, and the group gives it its vote once it has caught up.
   const added = { type: "add", node: "2+2", as: "voter", address: "a:1" };
   assert.deepEqual(missingChanges(servers, configuration), [added]);
 });

@@ -3,8 +3,8 @@
 import { hex, type ServerView } from "./view.ts";
 
 /**
- * A line that describes a session or connection, and the wall-clock time at which that expires unless another packet
- * arrives.
+ * The text that describes a session or connection, and the wall-clock time at which the session or connection expires
+ * if its client stays silent.
  */
 type Expiring = readonly [text: string, expiresMs: number];
 

@@ -17,8 +17,8 @@ import { ServerTraffic } from "./traffic.ts";
 
 export interface GatewaySettings extends ConnectionSettings, IdentitySettings, CallLimits {
   /**
-   * Time until an empty container node is deleted. It is much longer than in ZooKeeper, where an idle lock loses its
-   * node, so that clients which return to the lock fail and its sequence numbers restart.
+   * Time until an empty container node is deleted. It is much longer than in ZooKeeper. There, the parent node of an
+   * idle lock soon disappears, so clients that use the lock again fail, and its sequence numbers restart.
    */
   readonly containerMs: number;
 }

@@ -37,8 +37,8 @@ export interface Handshake {
 }
 
 /**
- * The outcome of a handshake. `session` is missing if the client's session has expired. The whole value is undefined if
- * this server cannot accept the client now, but another server may.
+ * The outcome of a handshake. `session` is missing if the client's session has expired. The outcome is undefined if
+ * this server cannot accept the client now, although another server might.
  */
 export type Opened = { readonly session?: Session; readonly isReadOnly: boolean } | undefined;
 
@@ -81,25 +81,26 @@ export function openSession(
     isReadable ? openSession(tree, settings, handshake, onOpened) : onOpened(undefined);
   if (tree.isCutOff) {
     if (!acceptsReadOnly || !settings.allowsReadOnly) return onOpened(undefined);
-    // Read-only mode serves without a quorum, but not before the server has applied all that it knows to be committed.
+    // A read-only server needs no quorum. But after a start it must first apply all writes that it knows to be
+    // committed.
     if (tree.isReplaying) return tree.synchronize(retry, "stale");
     // Refuse a client that has seen a later zxid, because it would read older data here than it did before.
     if (lastZxid > tree.store.zxid) return onOpened(undefined);
     const readable = readOnlySession(tree, settings, { ...handshake, timeoutMs });
     return onOpened({ session: readable, isReadOnly: true });
   }
-  // Wait until this server has caught up after its start. A local session does not pass through the log, so its client
-  // could otherwise read the old tree from the last checkpoint.
+  // Wait until this server has caught up after its start. Opening a local session does not go through the log, so its
+  // client could otherwise read the outdated tree from the last checkpoint.
   if (!tree.hasCaughtUp) return tree.synchronize(retry, "local");
   const finish = (result: StoreResult | undefined): void => {
     if (result === undefined) return onOpened(undefined);
     const { session: opened } = result;
     if (opened === undefined) return onOpened({ isReadOnly: false });
-    // The command may have waited for an election. Leave read-only mode now, because that change closes all attached
-    // connections and would later close this one too.
+    // The command has succeeded, so a leader may have been elected meanwhile. Leave read-only mode now: doing so closes
+    // all established connections, and must not hit this new one later.
     if (tree.isCutOff) tree.checkLeader();
-    // A result that arrives together with a snapshot is older than the tree, so check that the session has not moved or
-    // ended since.
+    // If the result came with an installed snapshot, the tree may be newer than the result. So check that the session
+    // has not moved or ended since.
     const isCurrent = tree.store.sessions.get(opened.id)?.connection === opened.connection;
     onOpened(isCurrent ? { session: opened, isReadOnly: false } : undefined);
   };
@@ -147,7 +148,7 @@ function readOnlySession(
 ): Session {
   const known = tree.local.resume(id, password, tree.clock.now()) ?? tree.store.sessions.get(id);
   if (known?.password === password) return known;
-  // An id of at most 2 ** 32 cannot collide with a session in the log, because those have greater ids.
+  // Pick an id of at most 2 ** 32. It cannot collide with a replicated session, because all their ids are greater.
   const unknown = randomBytes(4).readUInt32BE() + 1;
   const times = { timeoutMs, renewals: 0, renewedMs: 0 };
   return { id: unknown, password, connection: 0, server: "", ...times };

@@ -11,7 +11,7 @@ export interface IdentitySettings extends LoginRules {
   readonly users: ReadonlyMap<string, string>;
   /** Each client must have an identity in one of these schemes. If the set is empty, all clients are served. */
   readonly requiredSchemes: ReadonlySet<string>;
-  /** Access control lists have no effect: each client has all permissions. */
+  /** Whether access control lists are ignored, so that each client has all permissions. */
   readonly skipsAcl: boolean;
 }
 
@@ -71,7 +71,10 @@ export class Identification {
   }
 }
 
-/** Whether `whoAmI` lists an identity. Of the two forms of an IPv6 address, it lists the one that Java writes. */
+/**
+ * Whether `whoAmI` shows an identity. A connection has its IPv6 address in both short and full form, and only the full
+ * form is shown, as in Java.
+ */
 export function isListed(identity: Identity): boolean {
   return identity !== UNCHECKED && !(identity.scheme === "ip" && identity.id.includes("::"));
 }

@@ -5,7 +5,7 @@
 
 import type { Session } from "../state/sessions.ts";
 
-/** The ids of local sessions are higher than all zxids, which are the ids of global sessions. */
+/** The lowest id of a local session. A global session's id is a zxid, and all zxids are lower than this. */
 const FIRST_ID = 2 ** 52;
 
 export class LocalSessions {

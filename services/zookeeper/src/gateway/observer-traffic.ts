@@ -12,7 +12,7 @@ export interface PeerLink {
 
 export class ObserverTraffic {
   private readonly links: () => ReadonlyMap<string, PeerLink> | undefined;
-  /** Each server's count of sent messages at the last reset. */
+  /** For each server, how many messages had been sent to it when the statistics were last reset. */
   private readonly before = new Map<string, number>();
 
   /** @param links - Connections to the other servers, by name. */

@@ -17,8 +17,8 @@ export type Packet =
 const LENGTH_BYTES = 4;
 const MASK_BYTES = 8;
 /**
- * The code of `a`. A first byte of at least this value starts a four-letter word, because as a length prefix it would
- * mean more than a gigabyte.
+ * The character code of `a`. If a connection's first byte is at least this, it starts a four-letter word. It cannot be
+ * a length prefix, which would then exceed a gigabyte.
  */
 const FIRST_LETTER = 97;
 

@@ -19,7 +19,10 @@ import { Read } from "./opcodes.ts";
 import { endParts, writeError, writePartHeader, writeStat } from "./replies.ts";
 import type { Watcher, Watches, WatchKind } from "./watches.ts";
 
-/** The kinds of watches for each type in `checkWatches` and `removeWatches`. */
+/**
+ * The kinds of watches that a `checkWatches` or `removeWatches` request refers to, indexed by the request's watcher
+ * type.
+ */
 const WATCH_TYPES: readonly (readonly WatchKind[] | undefined)[] = [
   undefined,
   ["children"],
@@ -237,7 +240,7 @@ export class Reads {
   private rewatch(kind: "data" | "children", path: string, since: number, reader: Watcher): void {
     const { tree } = this;
     const row = tree.find(path);
-    // Java's client watches the config node below its chroot, where it never exists. Do not report that node as
+    // A Java client with a chroot watches `CHROOT/zookeeper/config`, which never exists. Do not report that node as
     // deleted.
     const wasThere = !path.endsWith(CONFIG_NODE) || path === CONFIG_NODE;
     if (row === undefined && wasThere) return reader.notify(EventType.deleted, path, -1);

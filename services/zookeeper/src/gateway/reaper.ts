@@ -7,11 +7,13 @@ import type { DataTree } from "../state/data-tree.ts";
 import { Int, Long } from "../state/node-table.ts";
 
 /**
- * Maximum number of nodes that one call returns. With one call per second, that is more than ZooKeeper's 10,000 per
- * minute.
+ * Maximum number of nodes that one call of `due` returns for deletion. It is called once a second, so this exceeds
+ * ZooKeeper's rate of 10,000 per minute.
  */
 const BATCH = 2000;
-/** Nodes examined per call, so that a large number of containers does not delay clients. */
+/**
+ * Maximum number of nodes that one call of `due` examines, so that a tree with many containers does not delay clients.
+ */
 const STEP = 10_000;
 
 /** An empty container: the zxid of the last change to its children, and when the reaper first saw it in this state. */
@@ -22,13 +24,13 @@ interface EmptyContainer {
 
 export class Reaper {
   private readonly containerMs: number;
-  /** Empty containers by path, as found in the last complete pass. */
+  /** The empty containers by path, as found by the last complete scan of the tree. */
   private empty = new Map<string, EmptyContainer>();
-  /** Empty containers found so far in the current pass. */
+  /** The empty containers that the current scan of the tree has found so far. */
   private found = new Map<string, EmptyContainer>();
-  /** The nodes that the current pass has yet to examine. */
+  /** The nodes that the current scan of the tree has yet to examine. */
   private rows: Iterator<number> | undefined;
-  /** The tree that the current pass scans. If a snapshot or an import replaces it, the pass starts again. */
+  /** The tree that is being scanned. If a snapshot or an import replaces it, the scan starts again. */
   private tree: DataTree | undefined;
 
   /** @param containerMs - Time until an empty container is deleted. */

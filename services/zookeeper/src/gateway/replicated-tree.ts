@@ -68,8 +68,8 @@ export interface CallLimits {
 /** Allowance for the header that precedes a client's request in the log, including the client's identities. */
 const ORIGIN_BYTES = 65_536;
 /**
- * Bytes of pending commands above which clients are throttled. It is half of what a replica queues before it rejects
- * commands, which would close connections.
+ * Clients are throttled while pending commands exceed this many bytes. At twice as much the replica would reject
+ * commands, which would close their connections.
  */
 const PENDING_BYTES = 32 << 20;
 
@@ -80,7 +80,7 @@ export class ReplicatedTree {
   readonly clock: Clock;
   readonly quota: Quota;
   readonly trace: Trace;
-  /** There has been no leader for some time: writes are impossible, and reads may be stale. */
+  /** Whether this server has had no leader for some time. Writes are then impossible, and reads may be stale. */
   isCutOff = false;
   private leaderAt: number;
   private readonly tickMs: number;
@@ -121,7 +121,7 @@ export class ReplicatedTree {
     });
   }
 
-  /** Whether the tree must not be shown to clients, not even to those that accept old data. */
+  /** Whether this replica has a fault, so that its tree must not be shown even to clients that accept stale data. */
   get hasFault(): boolean {
     return this.group.fault !== "";
   }
@@ -149,8 +149,8 @@ export class ReplicatedTree {
       this.quota.release(length);
       // Avoid releasing the quota twice, because this function is called again if it throws.
       length = 0;
-      // If one command times out or is rejected for overload, give up all pending commands. Later ones are queued
-      // behind it anyway, and a client's later writes must not be executed without its earlier ones.
+      // If one command times out or is rejected for overload, give up all pending commands. A client's later writes
+      // must not be executed without its earlier ones, and they are stuck behind that command anyway.
       const isOverloaded = outcome.type === "refused" && outcome.reason === "tooManyPending";
       if (outcome.type === "timeout" || isOverloaded) this.calls.expireAll();
       this.notify();
@@ -205,8 +205,8 @@ export class ReplicatedTree {
   }
 
   /**
-   * Updates `isCutOff`: after one `tickMs` without a leader, this server becomes read-only. Each change of mode closes
-   * all connections, so that clients that need to write try another server.
+   * Updates `isCutOff`: after one `tickMs` without a leader, this server becomes read-only. Entering or leaving that
+   * mode closes all connections, so that clients that need to write try another server.
    */
   checkLeader(): void {
     const now = this.clock.now();

@@ -49,8 +49,8 @@ export function writeParts(out: JuteWriter, { code, parts = [] }: Outcome): void
   for (const part of parts) {
     if (code !== Code.ok) writeError(out, part.code);
     else {
-      // Report every create with a path and a Stat as `create2`, because Java's client drops its connection on the
-      // other types.
+      // Report the creation of a container or TTL node as `create2`, whose result has the same form. Java's client
+      // drops its connection if it gets the real type.
       const isCreate2 = part.op === Op.createContainer || part.op === Op.createTtl;
       writePartHeader(out, isCreate2 ? Op.create2 : part.op!, Code.ok);
       writeOutcome(out, part);

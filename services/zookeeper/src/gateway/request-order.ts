@@ -28,7 +28,10 @@ export interface PendingRequest {
   isReady: boolean;
   /** The result of a write or barrier. A read has none, because it is evaluated when its reply is sent. */
   result: StoreResult | undefined;
-  /** For a barrier that depends on all earlier requests: starts its work once those are answered. */
+  /**
+   * Set for a request that must not begin before all earlier requests are answered. It is called at that point to start
+   * the request's work.
+   */
   start: (() => void) | undefined;
 }
 
@@ -44,7 +47,10 @@ export class RequestOrder {
   private readonly replier: Replier;
   /** All unanswered requests, in the order of their arrival. */
   private readonly pending: PendingRequest[] = [];
-  /** The first barrier that is not ready, and the barriers and writes after it. */
+  /**
+   * The writes that must not be submitted yet, and the requests that hold them back (barriers, such as `sync`). The
+   * list starts with the oldest barrier that is not ready.
+   */
   private readonly held: { readonly request: PendingRequest; readonly command?: Uint8Array }[] = [];
 
   constructor(tree: ReplicatedTree, replier: Replier) {
@@ -71,7 +77,7 @@ export class RequestOrder {
     this.held.push({ request, command });
   }
 
-  /** Adds a barrier: a request that later ones wait for until {@link finish} is called for it. */
+  /** Adds a request that holds back all later ones until {@link finish} is called for it. */
   barrier(request: PendingRequest): void {
     this.pending.push(request);
     this.held.push({ request });
@@ -79,15 +85,15 @@ export class RequestOrder {
   }
 
   /**
-   * Marks a request as ready, and sends the replies that are now due. If a large command is half applied, it first
-   * waits for that to finish.
+   * Marks a request as ready, and sends the replies that are now due. If a large command is only partly applied, this
+   * first waits until that command has finished.
    */
   finish(request: PendingRequest): void {
     if (this.tree.store.isUnfinished) {
       const retry = (isOver: boolean): void =>
         isOver ? this.finish(request) : this.replier.abort();
-      // `stale` is enough: the handshake has checked that this client may see the tree, and in read-only mode there is
-      // no leader to ask.
+      // A `stale` read is enough, because we only wait for the running command. The handshake has already checked that
+      // the tree is new enough for this client, and in read-only mode there is no leader to ask.
       return this.tree.synchronize(retry, "stale");
     }
     request.isReady = true;
@@ -125,7 +131,10 @@ export class RequestOrder {
     }
   }
 
-  /** Submits the writes before the first barrier that is not ready. */
+  /**
+   * Submits the writes that were held back, up to the first request that still holds back later ones (a barrier, such
+   * as `sync`).
+   */
   private release(): void {
     const { held } = this;
     for (let next = held[0]; next !== undefined; next = held[0]) {

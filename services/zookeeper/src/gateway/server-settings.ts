@@ -17,7 +17,7 @@ import type { GatewaySettings } from "./gateway.ts";
 import type { PeerLink } from "./observer-traffic.ts";
 import type { Configuration, LogCounts } from "./view.ts";
 
-/** The memory quota for the tree that this member asks for: half of the heap. */
+/** The memory quota for the tree that this member proposes to the cluster: half of the heap. */
 export const TREE_MEMORY_BYTES: number = heapPart(1 / 2);
 
 export interface ServerSettings extends GatewaySettings {
@@ -40,7 +40,7 @@ export interface ServerSettings extends GatewaySettings {
   readonly described: Configuration;
   /** Whether a single server reports the mode `standalone`, and not `leader`. */
   readonly allowsStandalone: boolean;
-  /** Until this is true, the server only answers four-letter words. */
+  /** Whether the ensemble has added this server. Until then, it answers only four-letter words. */
   readonly isMember: () => boolean;
   /** Returns the write-ahead log's counters, for metrics. */
   readonly log: () => LogCounts | undefined;

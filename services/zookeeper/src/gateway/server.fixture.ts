@@ -32,7 +32,7 @@ export async function serve(
   return { server, store, group, port };
 }
 
-/** A test, or anything else that closes what was opened for it. */
+/** A test context, or any other object that runs cleanup functions when it ends. */
 export interface Scope {
   after(close: () => void): void;
 }
@@ -64,7 +64,7 @@ export class RawClient {
   password = "";
   timeoutMs = 0;
   isReadOnly = false;
-  /** The server has closed the connection. */
+  /** Resolves when the server has closed the connection. */
   readonly closed: Promise<void>;
   isClosed = false;
   private readonly socket: net.Socket;

@@ -50,8 +50,8 @@ export class ZooKeeperServer {
   private startedAt = 0;
   private address: Address = { host: "", port: 0 };
   /**
-   * Memory that all connections share for watch events beyond their own send limit. It is needed because one change can
-   * cause any number of events, and they may queue behind a large reply.
+   * A memory budget that all connections share for watch events that do not fit into their own send buffers. One change
+   * can cause any number of events, and they may have to queue behind a large reply.
    */
   private readonly unsentEvents = new SharedBudget(budgetBytes(256 << 20));
   private readonly imports = new OneAtATime();
@@ -113,8 +113,8 @@ export class ZooKeeperServer {
   }
 
   /**
-   * Exports the tree in ZooKeeper's snapshot format, by default with the last zxid at the end. No command may be half
-   * applied, so call {@link whenFinished} first.
+   * Exports the tree in ZooKeeper's snapshot format. With `hasZxid`, the file ends with the last zxid. Call {@link
+   * whenFinished} first, so that no large command is only partly applied.
    */
   snapshot(hasZxid: boolean = true): AsyncIterable<Uint8Array> {
     return exportTree(this.tree.store, hasZxid);
@@ -141,7 +141,10 @@ export class ZooKeeperServer {
     this.metrics.push(registerMetrics(registry, () => this.view));
   }
 
-  /** Answers running requests within `graceMs`, and ends all connections; sessions continue and can be resumed at another server. */
+  /**
+   * Shuts down. Running requests get up to `graceMs` to be answered, and then all connections are closed. Sessions live
+   * on, and clients can resume them at another server.
+   */
   async close(graceMs: number = 0): Promise<void> {
     for (const unregister of this.metrics.splice(0)) unregister();
     await Promise.all(this.ports.map((port) => port.close(graceMs)));

@@ -128,7 +128,7 @@ const TREE: readonly Stat[] = [
   gauge("global_sessions", "Sessions of the ensemble.", ({ store }) => store.sessions.size),
   gauge("local_sessions", "Local sessions of this server.", (view) => view.localSessions),
   counter("stale_sessions_expired", "Sessions that have expired.", ({ store }) => store.expired),
-  // A persistent watch counts for data and for children.
+  // A persistent watch counts twice: once as a data watch, and once as a child watch.
   gauge("watch_count", "Watches of clients.", ({ watches: { lists } }) => {
     const { data, children, persistent, recursive } = lists;
     return data.size + children.size + 2 * persistent.size + recursive.size;

@@ -22,11 +22,11 @@ export interface Role {
   readonly leader: string | undefined;
   /** Number of servers with a vote. */
   readonly voters: number;
-  /** Other voters that have answered this leader recently; 0 on other servers. */
+  /** On the leader, the number of other voters that have answered it recently. It is 0 on all other servers. */
   readonly followers: number;
   /**
-   * Number of non-voting servers that have answered this leader recently and will get a vote. `observers` names those
-   * that will not.
+   * Number of servers that have answered this leader recently, and will get a vote once they have caught up. Permanent
+   * non-voters are in `observers` instead.
    */
   readonly joining: number;
   /** Names of the non-voting servers that have answered this leader recently and will stay without a vote. */

@@ -22,7 +22,10 @@ export interface Watcher {
 
 /** Approximate memory that a watch takes, not counting its path. */
 const WATCH_BYTES = 300;
-/** A single connection can take eight ninths of the memory for watches. */
+/**
+ * The parameter of the `SharedBudget` for watches. With 8, a single connection can take at most eight ninths of that
+ * memory.
+ */
 const SHARE = 8;
 
 /** Watches of one kind. */
@@ -76,7 +79,7 @@ export class Watches {
   readonly lists: Readonly<Record<WatchKind, WatchList>>;
   private readonly onExcess: (watcher: Watcher) => void;
 
-  /** How many connections each change has notified. */
+  /** For each type of event, statistics on how many connections one change has notified. */
   readonly fired: Readonly<Record<EventType, Range>> = {
     [EventType.created]: new Range(),
     [EventType.deleted]: new Range(),

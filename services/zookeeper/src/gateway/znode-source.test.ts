@@ -78,7 +78,7 @@ test("a client sees the names of children by the ACL of the parent, and all else
   client.do(create("/open/lock-", { flags, acl: OF_ANN, data: "web-1" }));
   client.do(create("/closed", { acl: OF_ANN }));
   client.do(create("/closed/lock-", { flags, data: "web-2" }));
-  // These nodes have open ACLs, but only ann can list their names.
+  // These nodes have open ACLs, but they are below `/closed`, which only ann can list.
   client.do(create("/closed/a"));
   client.do(create("/closed/a/b"));
   client.do(create("/closed/a/b/lock-", { flags, data: "web-3" }));

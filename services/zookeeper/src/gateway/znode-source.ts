@@ -94,7 +94,8 @@ export class ZnodeSource implements StoreSource<Reader> {
         .filter((name) => name >= from)
         .toSorted();
     else {
-      // Reject a name with a slash, which would begin the page among another node's children.
+      // Do not look up a `from` with a slash. It would name a deeper node, and the page would list the wrong node's
+      // children.
       const first = from === "" || from.includes("/") ? undefined : tree.find(childOf(path, from));
       if (from !== "" && first === undefined) {
         return refused(409, "pageGone", "the first znode of this page was deleted");
@@ -130,7 +131,10 @@ export class ZnodeSource implements StoreSource<Reader> {
     return isRefused(row) ? row : this.dataAt(row);
   }
 
-  /** Sets a recursive watch like a client's, so each event is checked against its node's ACL. */
+  /**
+   * Sets a recursive watch for the status page. It works like a client's watch, so each event is checked against its
+   * node's ACL.
+   */
   watch({ identities }: Reader, path: string): Watch<Reader> | Refused {
     const { watches, store } = this.replicated;
     const events: Change[] = [];
@@ -191,7 +195,8 @@ export class ZnodeSource implements StoreSource<Reader> {
   }
 
   /**
-   * Adds the node's data to a change, because events carry none. It is left out if the node has changed again since.
+   * Adds the node's data to a reported change, because watch events carry no data. The data is left out if the node has
+   * changed again since.
    */
   private withValue(reader: Reader, change: Change): Change {
     const { revision, value } = this.entryAt(reader, change.path);

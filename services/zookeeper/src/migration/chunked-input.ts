@@ -16,7 +16,7 @@ export class ChunkedInput {
   private readonly chunks: Iterator<Uint8Array> | AsyncIterator<Uint8Array>;
   private bytes: Uint8Array = new Uint8Array(0);
   private offset = 0;
-  /** Adler-32 of the file before {@link bytes}. */
+  /** The Adler-32 checksum of the part of the file that precedes the buffer {@link bytes}. */
   private before = ADLER_START;
 
   constructor(file: Uint8Array | AsyncIterable<Uint8Array>) {
@@ -46,7 +46,10 @@ export class ChunkedInput {
     }
   }
 
-  /** Returns the number of unread bytes. It is exact near the end of the file, and otherwise at least a megabyte. */
+  /**
+   * Returns how many bytes of the file remain to be parsed. The number is exact only near the end of the file. Before
+   * that, it is a lower bound of at least a megabyte.
+   */
   async left(): Promise<number> {
     await this.fill();
     return this.bytes.length - this.offset;

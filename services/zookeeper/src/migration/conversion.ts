@@ -24,7 +24,7 @@ import { exportTree, loadCommands } from "./transfer.ts";
 /** Prefix of the cluster token of an ensemble that was converted from ZooKeeper's data. */
 export const CONVERTED = "converted-";
 const FOLDER = "version-2";
-/** The parts of a server's placement that a conversion needs. */
+/** What a conversion needs to know about a server that founds the new cluster. */
 interface Founder {
   readonly name: string;
   readonly dataDir: string;
@@ -54,8 +54,8 @@ export function markConverted(config: ZooConfig): void {
 }
 
 /**
- * Converts ZooKeeper's files into a founder's data directory, unless that exists already. Resolves to the placement
- * with a cluster token derived from the tree.
+ * Converts ZooKeeper's files into the data directory of a founding server, unless that directory exists already.
+ * Resolves to `place` with a cluster token that is derived from the tree.
  * @throws ZooConfigError if the files are damaged; StorageError
  */
 export async function convert<ServerPlacement extends Founder>(
@@ -67,8 +67,8 @@ export async function convert<ServerPlacement extends Founder>(
       throw new ZooConfigError(`cannot convert ZooKeeper's data: ${reasonOf(error)}`);
     },
   );
-  // Sort the nodes, and start at a new epoch below, so that the hash depends neither on the order of the nodes nor on
-  // the last session transactions.
+  // All servers with the same tree must get the same hash. So sort the nodes, and (below) continue in a new epoch,
+  // which hides zxids that only opened or closed sessions.
   const records = [...tree.records()]
     .filter((record) => record.path !== CONFIG_NODE)
     .toSorted((a, b) => (a.path < b.path ? -1 : 1));

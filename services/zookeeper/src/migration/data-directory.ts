@@ -32,8 +32,8 @@ export async function readDataDirectory(dataDir: string, logDir?: string): Promi
   }
   const { tree, after } = await newestSnapshot(snapshots);
   tree.zxid = Math.max(tree.zxid, after);
-  // A log is named after its first transaction, so the last one that begins before the snapshot may
-  // contain later ones.
+  // A log file is named after its first transaction. So start with the last file that begins before the snapshot,
+  // because it may also contain transactions after the snapshot.
   const first = logs.findLastIndex(({ zxid }) => zxid <= after);
   for (const { file } of logs.slice(Math.max(0, first))) {
     applyTransactionLog(readFileSync(file), tree, after);

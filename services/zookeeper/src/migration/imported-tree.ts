@@ -50,11 +50,11 @@ export class ImportedTree {
     }
     const times = { czxid: zxid, mzxid: zxid, pzxid: zxid, ctime: timeMs, mtime: timeMs };
     const found = this.nodes.get(path);
-    // Replace an existing ephemeral node. It was deleted when its session ended, but older logs do not record that
-    // deletion.
+    // If an ephemeral node exists at this path, replace it. It must have been deleted when its session ended, but the
+    // logs of older ZooKeeper versions do not record that deletion.
     const known = found?.lifetime?.type === "ephemeral" ? undefined : found;
-    // Move a known node to the end of the map, because the transactions may have created its parent again and parents
-    // must come first.
+    // Move an existing node to the end of the map. Parents must precede their children there, and replaying the log may
+    // have created this node's parent again.
     this.nodes.delete(path);
     this.nodes.set(path, known ?? { ...node, ...times, version: 0, aversion: 0, created: 0 });
   }
@@ -81,8 +81,8 @@ export class ImportedTree {
   }
 
   /**
-   * The usage of each quota, by the path that it limits. The numbers in the files are outdated: the log has no
-   * transactions for them, and they include ephemeral nodes.
+   * Computes the usage of each quota, by the path that it limits. The usage in ZooKeeper's files cannot be reused: the
+   * transaction log does not update it, and it includes ephemeral nodes.
    */
   private measureQuotas(): ReadonlyMap<string, Usage> {
     const usages = new Map<string, Usage>();

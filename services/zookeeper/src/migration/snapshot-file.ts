@@ -33,7 +33,7 @@ const TWO_32 = 0x1_0000_0000;
 /** Approximate bytes that are written in one turn of the event loop, so that heartbeats are not delayed. */
 const PIECE_BYTES = 1 << 20;
 const PIECE_READS = 16;
-/** Size of the seal that ends a section: a checksum of all bytes before it, and the string `/`. */
+/** Size of the trailer that ends each section of the file: a checksum of all bytes before it, and the string `/`. */
 const SEAL_BYTES = 13;
 const DIGEST_BYTES = 20 + SEAL_BYTES;
 const ZXID_BYTES = 8 + SEAL_BYTES;
@@ -152,7 +152,7 @@ export function* writeSnapshotFile(
     for (const value of [version, created, aversion]) out.int(value);
     writeLifetime(out, lifetime);
     out.long(pzxid);
-    // Also end a piece after several disk reads, because they may be slow.
+    // Also yield after several disk reads, even if the output is still small, because those reads may be slow.
     if (out.length >= PIECE_BYTES || (typeof data === "object" && ++reads % PIECE_READS === 0))
       yield take();
   }

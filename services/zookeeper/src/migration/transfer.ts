@@ -15,14 +15,17 @@ import type { ZooKeeperStore } from "../state/store.ts";
 import { TreeCut } from "../state/tree-cut.ts";
 import { writeSnapshotFile } from "./snapshot-file.ts";
 
-/** Rows read in one turn of the event loop. */
+/** Number of nodes that an export reads in one turn of the event loop. */
 const ROWS = 4096;
 /**
  * Maximum size of a command that carries several nodes. A command with a single node can be as large as a client's
  * request.
  */
 const COMMAND_BYTES = 262_144;
-/** An empty first part of an import. It discards the parts that a failed import has left. */
+/**
+ * A command that starts an import without any nodes. It is used to discard the parts that a failed import has left
+ * behind.
+ */
 const NOTHING = encodeServerCommand({ type: "load", part: "first", records: [] });
 const NOT_ACCEPTED =
   "the ensemble did not accept the tree: try again; if nodes have more than 1 MB, set jute.maxbuffer as in the old ensemble";
@@ -93,8 +96,8 @@ export function* loadCommands(
   lastZxid: number,
 ): Iterable<Uint8Array> {
   let part: "first" | "next" = "first";
-  // A placeholder record carries `lastZxid`, because the store continues after the greatest zxid of all records. The
-  // real root replaces it.
+  // Start with a placeholder root that carries `lastZxid`, because the store's zxid continues after the greatest one in
+  // any record. The real root replaces the placeholder later.
   const longs = [lastZxid, 0, 0, 0, 0];
   let batch: FullRecord[] = [
     { path: ROOT, data: "", acl: OPEN_ACL, lifetime: undefined, longs, ints: [0, 0, 0] },
@@ -123,8 +126,9 @@ function execute(tree: ReplicatedTree, command: Uint8Array): Promise<number> {
     tree.execute(command, (result) => {
       if (result?.code === Code.ok) return resolve(result.zxid);
       if (result !== undefined) return reject(new Error(NOT_ACCEPTED));
-      // Discard the earlier parts, which would otherwise stay in every server's memory and snapshots. Do so in a later
-      // turn of the event loop, because all commands pending in this one may be given up together.
+      // Discard the parts imported so far, which would otherwise stay in every server's memory and snapshots. Wait for
+      // the next turn of the event loop, because the current failure may also cancel every command that is submitted in
+      // this turn.
       setImmediate(() => {
         tree.execute(NOTHING, () => {});
         reject(new Error(NOT_ACCEPTED));

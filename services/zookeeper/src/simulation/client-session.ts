@@ -40,7 +40,7 @@ export class ClientSession {
   private password = NO_PASSWORD;
   private lastZxid = 0;
   private xid = 0;
-  /** Counts the attempts to connect, and so selects the server. */
+  /** Number of attempts to connect so far. It determines which server is tried next. */
   private attempt: number;
   private link: Link<Uint8Array> | undefined;
   private onReply: ((reply: Reply) => void) | undefined;

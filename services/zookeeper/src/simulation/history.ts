@@ -29,8 +29,8 @@ export type State = ReadonlyMap<string, ModelNode>;
 
 export interface Write {
   /**
-   * Identifies the write, and increases with each request of the run. It serves as the node's new data, and is also
-   * appended to the request, where servers ignore it.
+   * A number that identifies the write, and increases with each request of the run. The node's new data is made from
+   * it. It is also appended to the request, after the fields that servers read.
    */
   readonly xid: number;
   readonly type: "create" | "createEphemeral" | "setData" | "delete";
@@ -71,7 +71,7 @@ export class History {
     return this.states[this.indices.get(zxid)!]!;
   }
 
-  /** The states at two zxids, and all between them. */
+  /** Returns the model's states from zxid `first` to zxid `last`, inclusive. */
   between(first: number, last: number): readonly State[] {
     return this.states.slice(this.indices.get(first), this.indices.get(last)! + 1);
   }

@@ -116,8 +116,8 @@ export class LockClient {
   }
 
   /**
-   * Watches the node ahead in the queue. It uses `getData` because, unlike `exists`, that leaves no watch if the node
-   * is already gone.
+   * Watches the node that is just ahead in the lock's queue. It uses `getData` rather than `exists`, which would leave
+   * a useless watch if the node is already gone.
    */
   private watch(path: string): void {
     this.session.request(read("getData", path, true), ({ code }) => {

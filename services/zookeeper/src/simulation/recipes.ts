@@ -16,7 +16,10 @@ export type Clients = Omit<ServiceWorkload<ZooKeeperStore, Uint8Array, Uint8Arra
   readonly lockClients: readonly LockClient[];
 };
 
-/** On average, only one in this many operations gives a client a command, so that it has time for its requests. */
+/**
+ * On average, a lock client gets a command only once in this many workload steps, so that it has time to finish its
+ * requests.
+ */
 const COMMAND_ODDS = 10;
 
 export function recipeClients(run: Run): Clients {

@@ -21,9 +21,9 @@ export type Request =
   | { readonly xid: number; readonly type: "setWatches" | "close" };
 
 interface Watch {
-  /** The list of a `setWatches` request in which this watch belongs. */
+  /** The kind of watch, which decides in which list of a `setWatches` request it is sent. */
   readonly kind: "data" | "exist" | "children";
-  /** The zxid up to which the watch has had no reason to fire. */
+  /** The watched node has not changed up to this zxid, so only later changes may fire the watch. */
   since: number;
 }
 

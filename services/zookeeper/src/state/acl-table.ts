@@ -51,7 +51,10 @@ export class AclTable {
     this.bytes -= bytesOf(shared.acl, key);
   }
 
-  /** Returns a list's checksum. Unlike its number, that is the same on every replica. */
+  /**
+   * Returns the checksum of the access control list with this number. The checksum is the same on every replica,
+   * whereas the number may differ.
+   */
   checksumAt(number: number): number {
     return this.lists.get(number)?.checksum ?? 0;
   }

@@ -8,7 +8,7 @@ import { isIP } from "node:net";
 
 export const Permission = { read: 1, write: 2, create: 4, delete: 8, admin: 16, all: 31 } as const;
 
-/** An identity of a connection, or the expression in an entry that identities must match. */
+/** Either an identity of a connection, or the pattern in an ACL entry against which such identities are matched. */
 export interface Identity {
   readonly scheme: string;
   readonly id: string;
@@ -54,8 +54,8 @@ export function resolveAcl(
 ): Acl | undefined {
   if (isOpen(asked)) return OPEN_ACL;
   const resolved: AclEntry[] = [];
-  // Duplicates are removed only from the client's own entries. As in ZooKeeper, an entry that results from `auth` may
-  // repeat another.
+  // Remove duplicates only among the entries that the client has sent. As in ZooKeeper, expanding an `auth` entry may
+  // still produce a duplicate.
   for (const entry of new Map(asked.map((each) => [textOf(each), each])).values()) {
     const { scheme, id, permissions } = entry;
     if (scheme === "auth") {
@@ -115,8 +115,8 @@ function matches(entry: AclEntry, identity: Identity): boolean {
 /** Whether an address lies in a range like `10.0.0.0/8`. */
 function isInRange(address: string, range: string): boolean {
   const [network = "", bits] = range.split("/");
-  // Compare as text, because servers of all releases must decide alike. To make up for that, a connection has an
-  // identity for each form of its address.
+  // Compare the addresses as text, as earlier releases did, because all replicas must decide alike. An IPv6 address
+  // still matches in its short and its full form, because a connection has an identity for each.
   if (bits === undefined) return address === network;
   const [own, wanted] = [addressBits(address), addressBits(network)];
   return own.length === wanted.length && own.slice(0, +bits) === wanted.slice(0, +bits);

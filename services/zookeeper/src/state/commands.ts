@@ -64,8 +64,8 @@ export type ServerCommand =
    */
   | { readonly type: "start"; readonly server: string }
   /**
-   * A server has become the leader. From the first such command on, each new term begins a new epoch in the upper half
-   * of the zxid.
+   * A server has become the leader. Once the log has one such command, every new consensus term starts a new epoch,
+   * which is the upper half of the zxid.
    */
   | { readonly type: "lead" }
   /** Ends sessions that have timed out, except those that were renewed after this command was proposed. */
@@ -73,7 +73,7 @@ export type ServerCommand =
       readonly type: "expire";
       readonly sessions: readonly { readonly id: number; readonly renewals: number }[];
     }
-  /** Containers and nodes with a time to live are deleted, if they are empty and expired. */
+  /** Deletes these container and TTL nodes, provided that they are still empty and expired. */
   | { readonly type: "reap"; readonly paths: readonly string[] }
   /**
    * One part of an imported tree. When the last part arrives, the import replaces the current tree, and all sessions
@@ -132,7 +132,7 @@ export function isFenced(command: Uint8Array): boolean {
 /** The fields that all requests of a connection have in common. */
 export interface Origin {
   readonly session: number;
-  /** The zxid at which the connection opened or resumed the session. */
+  /** The zxid at which the connection opened or resumed the session. It identifies the connection. */
   readonly connection: number;
   readonly enforcesQuotas: boolean;
   readonly identities: readonly Identity[];
@@ -156,7 +156,10 @@ export function encodeOrigin(origin: Origin): Uint8Array {
   return writer.finish();
 }
 
-/** A request as a command: origin, type of operation, and the record that the client sent. */
+/**
+ * Builds the log command for a client's request: the connection's header (`origin`), the opcode, and the record that
+ * the client sent.
+ */
 export function requestCommand(origin: Uint8Array, op: number, record: Uint8Array): Uint8Array {
   const command = Buffer.allocUnsafe(origin.length + 1 + record.length);
   command.set(origin);

@@ -47,7 +47,9 @@ export interface FullRecord extends NodeRecord {
   readonly lifetime: Lifetime | undefined;
 }
 
-/** A snapshot reader, which receives each row before the row changes. */
+/**
+ * A snapshot that is being written. It is told before each node changes, so that it can save the node's old content.
+ */
 export interface TreeReader {
   keep(row: number): void;
 }
@@ -69,12 +71,12 @@ export class DataTree {
   readonly values: Values;
   /** The queues of clients' locks and elections, by the parent's path. Their entries are node names. */
   readonly locks: LockQueues = new LockQueues();
-  /** Events since the last {@link takeEvents}, if a gateway keeps watches. */
+  /** The watch events since the last {@link takeEvents}. They are collected only if `recordsEvents` is set. */
   private events: TreeEvent[] = [];
   recordsEvents = false;
   /** Total size of all paths and data. */
   bytes = 0;
-  /** The part of {@link bytes} that is in `values`. */
+  /** The part of {@link bytes} that is large data on disk. */
   storedBytes = 0;
   private pathLength = 0;
   private readonly rows = new Map<string, number>();
@@ -111,7 +113,7 @@ export class DataTree {
     return count;
   }
 
-  /** Returns the row of a node. */
+  /** Returns the number of a node's row in the node table, or undefined if there is no such node. */
   find(path: string): number | undefined {
     return this.rows.get(path);
   }
@@ -271,7 +273,8 @@ export class DataTree {
     nodes.setLong(row, Long.mtime, timeMs);
     nodes.setInt(row, Int.version, version + 1);
     this.undo?.push(() => {
-      // Look the row up again, because undoing a later deletion may have moved the node to another row.
+      // Look up the node's row in the table again. If the transaction deleted the node later on, undoing that deletion
+      // may have put it into another row.
       const now = this.rows.get(path)!;
       nodes.setLong(now, Long.mzxid, mzxid);
       nodes.setLong(now, Long.mtime, mtime);
@@ -358,7 +361,7 @@ export class DataTree {
     }
   }
 
-  /** Registers a reader, which is told about each row before it changes. Returns a function that unregisters it. */
+  /** Registers a snapshot that must be told before any node changes. Returns a function that unregisters it. */
   open(reader: TreeReader): () => void {
     this.readers.push(reader);
     return () => {

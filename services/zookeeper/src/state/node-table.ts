@@ -52,7 +52,7 @@ export const Int = {
   below: 12,
 } as const;
 const INTS = 13;
-/** Number of leading `Int` columns that are equal on all replicas, and so are part of the checksum. */
+/** The first five `Int` columns are equal on all replicas, and only those are part of the checksum. */
 const SUMMED_INTS = 5;
 
 /** Stands for "no row", as at the end of a list of children. */
@@ -176,7 +176,7 @@ export class NodeTable {
     this.count(parent, -1 - this.int(child, Int.below));
   }
 
-  /** Adds to the number of descendants of a node and its ancestors. */
+  /** Adds `more` to the count of descendants of a node, and of each of its ancestors. */
   private count(row: number, more: number): void {
     for (let at = row; at !== NONE; at = this.int(at, Int.parent)) {
       this.setInt(at, Int.below, this.int(at, Int.below) + more);

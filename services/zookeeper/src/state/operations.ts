@@ -82,7 +82,8 @@ export class Operations {
     const { tree } = this;
     const { op, path: asked, data, acl } = creation;
     const kind = kindOf(creation, caller.session);
-    // The root counts as its own parent, because appending a sequence number turns `/` into the path of a child.
+    // A sequential create of the path `/` appends a number and so makes a child of the root. The root therefore counts
+    // as the parent of `/`.
     const parentPath = asked === ROOT ? ROOT : parentIn(asked);
     if (kind === undefined || parentPath === undefined) return refused(Code.badArguments);
     const granted = resolveAcl(acl, caller);
@@ -228,8 +229,8 @@ function refused(code: Code): Outcome {
 }
 
 /**
- * The error for a node that does not exist. The path is validated only here, because the path of an existing node is
- * always valid.
+ * Returns the error for a node that does not exist: `noNode`, or `badArguments` for an invalid path. Only this case
+ * needs to validate the path, because an existing node's path is always valid.
  */
 function missing(path: string): Outcome {
   return refused(isValidPath(path) ? Code.noNode : Code.badArguments);

@@ -44,14 +44,14 @@ export class Sessions {
   }
 
   /**
-   * Disconnects the sessions of a server that has restarted. Returns all sessions without a server whose timeout has
-   * passed.
+   * Called when a server has restarted: marks its sessions as having no server. Returns all sessions that have no
+   * server and whose timeout has passed.
    */
   abandon(server: string, timeMs: number): readonly Session[] {
     for (const session of this.sessions.values()) {
       if (session.server === server) this.sessions.set(session.id, { ...session, server: "" });
     }
-    // Sorted, so that the order is the same on replicas that were restored from a snapshot.
+    // Sort the result, so that its order is the same on replicas that were restored from a snapshot.
     return this.all()
       .filter(
         ({ server: at, renewedMs, timeoutMs }) => at === "" && renewedMs + timeoutMs <= timeMs,

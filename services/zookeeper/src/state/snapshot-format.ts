@@ -15,7 +15,7 @@ import { TreeCut } from "./tree-cut.ts";
 const FORMAT = 2;
 /** The kinds of rows. These numbers are stored on disk, so add new ones but never renumber. */
 const Kind = { session: 2, node: 3, loading: 5, term: 8 } as const;
-/** Maximum number of free table rows that one call of `writeRow` skips. */
+/** One call of `writeRow` skips at most this many unused rows of the node table, so that it never runs for long. */
 const SKIPPED = 4096;
 
 /** A tree that is being imported and will replace the current one once it is complete, with its highest zxid so far. */
@@ -39,7 +39,7 @@ export class StoreRows implements RowSource {
   private readonly cuts: { readonly kind: number; readonly cut: TreeCut }[];
   private readonly sessions: Session[];
   private readonly header: readonly number[];
-  /** The store's term, or undefined once its row has been written. */
+  /** The store's consensus term. It is reset to undefined once it has been written to the snapshot. */
   private term: number | undefined;
   private nodes = 0;
 
@@ -50,7 +50,7 @@ export class StoreRows implements RowSource {
       this.cuts.push({ kind: Kind.loading, cut: new TreeCut(loading.tree) });
     }
     this.sessions = [...sessions.all()];
-    // The third number is the zxid of a tree that is being imported plus one, or 0 if there is none.
+    // The third number is 0 if no import is in progress. Otherwise it is the imported tree's zxid plus one.
     this.header = [zxid, history, loading === undefined ? 0 : loading.zxid + 1];
   }
 

@@ -89,13 +89,16 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   /** The zxid and wall-clock time of the last snapshot that this replica wrote or installed. */
   lastImage: { readonly zxid: number; readonly timeMs: number } | undefined;
   private loading: LoadingTree | undefined;
-  /** Whether a gateway collects events and released sessions. */
+  /** Whether a gateway has called {@link observe}. Only then are watch events and ended or moved sessions recorded. */
   private observed = false;
   /** The zxid of the last change. */
   zxid: number = EPOCH;
   /** The consensus term of the last command. Undefined until the first `lead` command. */
   private term: number | undefined;
-  /** Sessions that ended or got another connection since the last {@link takeReleased}, if events are recorded. */
+  /**
+   * The sessions that have ended or moved to another connection since the last {@link takeReleased}. They are recorded
+   * only after {@link observe}.
+   */
   private released: number[] = [];
   /** Sessions that the current command has ended. */
   private readonly ended: { readonly id: number; readonly zxid: number }[] = [];
@@ -156,8 +159,8 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   }
 
   /**
-   * Names data on disk so that other servers can repair it. No command reads such data, so the store needs no
-   * `checkCommand`.
+   * Gives damaged values on disk names by which other servers can supply a copy. No command reads these values, so the
+   * store needs no `checkCommand` to find damage before it applies one.
    */
   nameValues(refs: ReadonlySet<ValueRef>): ReadonlyMap<ValueRef, ValueName> {
     return new Map([...this.tree.nameValues(refs), ...(this.loading?.tree.nameValues(refs) ?? [])]);
@@ -183,7 +186,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     return this.unfinishedAfter !== undefined;
   }
 
-  /** The zxid of the last change that the tree shows completely. */
+  /** The zxid of the last change that is fully applied to the tree. */
   get finishedZxid(): number {
     return this.unfinishedAfter ?? this.zxid;
   }
@@ -314,8 +317,8 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     timeMs: number,
   ): StoreResult {
     const times = { timeoutMs, renewals: 0, renewedMs: timeMs };
-    // The session keeps the connection number 0, because the client's next requests may already be in flight with that
-    // number.
+    // Keep 0 as the session's connection number, which a local session has. The client's next requests may already be
+    // in flight with that number, and must not be rejected.
     this.sessions.put({ id, password, server, connection: 0, ...times });
     return { zxid: ++this.zxid, code: Code.ok };
   }
@@ -338,7 +341,7 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     this.release(id);
   }
 
-  /** Records events and released sessions from now on. The gateway must take them after each change. */
+  /** Starts to record watch events, and sessions that end or move. The gateway must collect both after each change. */
   observe(): void {
     this.observed = true;
     this.tree.recordsEvents = true;

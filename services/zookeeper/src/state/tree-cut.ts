@@ -5,13 +5,16 @@ import type { DataTree, FullRecord, TreeReader } from "./data-tree.ts";
 export class TreeCut implements TreeReader {
   private readonly tree: DataTree;
   private readonly stop: () => void;
-  /** Number of rows when the view was opened. Later rows are not included. */
+  /**
+   * Number of rows in the tree's node table when this snapshot of the tree began. Rows that are added later are not
+   * part of it.
+   */
   private readonly end: number;
   /** The next row to read. */
   private row = 0;
   /**
-   * The original content of unread rows that have changed since the view was opened. It is undefined for a row that was
-   * free.
+   * Saved copies of the nodes that changed after this snapshot of the tree began, but before {@link next} reached them.
+   * The key is the node's row in the table. The value is undefined if that row was unused.
    */
   private readonly kept = new Map<number, FullRecord | undefined>();
 

@@ -45,7 +45,7 @@ export class Application {
   /** The user who typed each letter. */
   private readonly users = new Map<string, string>();
   private readonly forbidden = new Set<string>();
-  /** The letters that the `change` hook has received together with their user. */
+  /** The letters that were reported to the `change` hook along with the user who typed them. */
   private readonly reported = new Set<string>();
   /** For each document, the initial content that its replicas have shown so far. */
   private readonly templates = new Map<string, string>();
@@ -83,7 +83,10 @@ export class Application {
     return letter;
   }
 
-  /** Checks that a node's replica, or a synced client's, has exactly one initial content, the same as all others. */
+  /**
+   * Checks that a replica contains exactly one initial content from the `load` hook, and the same one as all other
+   * replicas. The replica is a node's or a synced client's.
+   */
   checkTemplate(name: string, doc: Doc): void {
     const template = doc.root("template", SharedText).toString();
     if (template.length !== 1 || template !== (this.templates.get(name) ?? template)) {

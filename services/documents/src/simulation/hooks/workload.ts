@@ -1,4 +1,7 @@
-/** Users that open new documents through several nodes at once and edit them, while the application fails and bans them. */
+/**
+ * The workload for hooks. Users open new documents through several nodes at once and edit them. Meanwhile the
+ * application's hooks fail, and it bans users.
+ */
 
 import type { NodeId, Random } from "@quorate/kernel";
 import type { Link, LinkHandler, ServiceWorkload } from "@quorate/simulation";
@@ -80,8 +83,8 @@ export class HooksWorkload implements ServiceWorkload<DocumentStore, Request, Do
   }
 
   /**
-   * The liveness check after the faults have ended. Returns what is still missing until a new document opens and the
-   * nodes in `core` have delivered all changes.
+   * The liveness check after the faults have ended: a new document must open, and the nodes in `core` must report all
+   * changes to the hook. Returns a description of what has not happened yet, or undefined.
    */
   missing(core: readonly NodeId[]): string | undefined {
     const { application, visitors, run } = this;

@@ -144,7 +144,7 @@ test("a watch needs the permission to read, and ends when the user loses it", as
   const reason = "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
   assert.equal(refused.cancelReason, reason);
   await grantKeys("w", root);
-  // The follower has applied the grant once it has answered a later read.
+  // Do a linearizable read first, so that the follower has applied the new permission.
   await follower.range("w", {}, ann);
   watch.create("w");
   assert.equal((await watch.response()).canceled, false);

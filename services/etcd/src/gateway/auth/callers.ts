@@ -14,7 +14,7 @@ import { type EtcdStore } from "../../state/store.ts";
 import { type Tokens } from "./tokens.ts";
 
 /**
- * A permission that a call needs, as a check. It returns the reason for rejecting the call, or undefined if the call is
+ * Checks a permission that a call needs. It returns the reason for rejecting the call, or undefined if the call is
  * allowed.
  */
 export type Need = (access: Access) => Failure | undefined;
@@ -28,8 +28,8 @@ export class Callers {
   private readonly tokens: Pick<Tokens, "callerOf">;
   private readonly certificatesNameUsers: boolean;
   /**
-   * The common names of client certificates by connection. They are cached because a closed connection no longer
-   * provides its certificate, but we still need the user to remove its calls from a lock's queue.
+   * The common name in each connection's client certificate. It is cached because a closed connection no longer
+   * provides its certificate. We still need the user then, to remove the client from the queues of locks.
    */
   private readonly names = new WeakMap<Socket, string>();
 
@@ -73,7 +73,9 @@ export class Callers {
   }
 }
 
-/** The common name in a certificate that the port has accepted. */
+/**
+ * Returns the common name in the client's certificate, provided that the TLS handshake has verified the certificate.
+ */
 function commonNameOf(socket: Socket): string | undefined {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
   // The certificate is null once the connection is closed. `CN` is an array if the subject has several common names.

@@ -12,7 +12,7 @@ export interface PasswordTask {
 
 const port = parentPort!;
 
-// Only `Passwords` sends messages.
+// The message needs no validation, because only the `Passwords` class sends to this thread.
 port.on("message", ({ password, hash }: PasswordTask) => {
   const result = typeof hash === "number" ? hashSync(password, hash) : compareSync(password, hash);
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window

@@ -21,7 +21,7 @@ export interface Tokens {
 /** A token that was valid when it was last used. */
 interface Login {
   readonly name: string;
-  /** {@link User.since} when the token was issued. */
+  /** The user's {@link User.since} at the time when the token was issued. */
   readonly since: number;
   readonly secret: string;
   /** When the token was last used, in milliseconds since 1970. */

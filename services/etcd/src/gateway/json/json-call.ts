@@ -62,7 +62,7 @@ export class JsonCall implements ServerCall {
   private held: Promise<void> | undefined;
   private onRelease: (() => void) | undefined;
 
-  /** @param memory - The budget for unread responses, which all calls share. */
+  /** @param memory - The budget for responses that clients have not read yet. All calls share it. */
   constructor(
     request: HttpRequest,
     response: HttpResponse,
@@ -157,7 +157,7 @@ export class JsonCall implements ServerCall {
   }
 
   get isBackedUp(): boolean {
-    // Without a socket, the client has not read earlier responses on this connection.
+    // The response has no socket yet if the client has not read earlier responses on the same connection.
     return this.response.socket === null || !this.memory.allows(0, 0);
   }
 

@@ -33,8 +33,8 @@ const STEP_REQUESTS = 1000;
  */
 const MOST_VALUES = 50_000;
 /**
- * JSON values to allow for each operation of a transaction, if that gives more than `MOST_VALUES`. It covers a
- * comparison and a request in each branch, with all their fields.
+ * A request may have this many JSON values for each operation that a transaction is allowed, even if the total exceeds
+ * `MOST_VALUES`. That is enough for a comparison and a request in each branch, with all their fields.
  */
 const VALUES_PER_OPERATION = 40;
 
@@ -144,7 +144,8 @@ export class JsonGateway {
     for await (const text of texts) {
       const message = this.convert(method, text);
       if (!isOpen()) return;
-      // The call is reported to the metrics only now, because etcd does not count a request that cannot be converted.
+      // Count the call in the metrics only after its first request was converted, because etcd does not count malformed
+      // requests.
       if (count++ === 0) call.reportTo(this.observer, path);
       if (unary !== undefined) return unary(call, message);
       handler ??= stream!(call);
@@ -165,7 +166,7 @@ export class JsonGateway {
   }
 }
 
-/** Whether a call may have several requests. */
+/** Whether the client may send several requests in one call of this method. */
 export function takesStream({ path }: JsonMethod): boolean {
   return STREAMS.get(path) === "bidi_stream";
 }

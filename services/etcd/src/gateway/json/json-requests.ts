@@ -6,7 +6,10 @@ import type { SharedBudget } from "@quorate/net";
 
 /** Timeout for the rest of a request that has begun to arrive. */
 export const REQUEST_MS = 60_000;
-/** Up to this many buffered bytes there is no timeout, because they may be only whitespace between requests. */
+/**
+ * The timeout for an incomplete request starts only once more than this many bytes are buffered. Fewer bytes may be
+ * just whitespace between two requests.
+ */
 const SHORT_BYTES = 1024;
 
 const [QUOTE, BACKSLASH, OPEN, CLOSE] = Buffer.from('"\\{}');

@@ -36,8 +36,8 @@ export class KeyListener implements Watcher {
   }
 
   /**
-   * Called when the history that this listener needs is gone. Only the current state matters to it, so it resumes from
-   * now and reports a change.
+   * Called when changes were compacted before this listener saw them. The listener only cares about the current state,
+   * so it resumes at the current revision and reports a change.
    */
   lost(): void {
     this.next = this.store.revision + 1;

@@ -132,7 +132,7 @@ test("a call that was repeated with the same lease keeps the lock when the first
   const second = lock(one, "again", id);
   while ((await one.range(`again/${id}`)).kvs[0]!.modRevision === kvs[0]!.modRevision);
   first.cancel();
-  // The cancellation is processed before this call, which is on the same connection.
+  // This read uses the same connection, so the server has processed the cancellation when the read returns.
   await one.range("again");
   await unlock(one, owner.key);
   const { key } = await second;
@@ -188,7 +188,8 @@ test("a cancelled call that was executed after its retry does not free the lock 
   const { id: lease } = await one.grant(600);
   const retry = lock(other, "late", lease);
   await keysBelow("late", 2);
-  // Replay the two commands of a cancelled call: it puts the key, and deletes it after the retry has acquired the lock.
+  // Imitate a cancelled Lock call with its two commands: put the lock key now, and delete it only after a retry has
+  // acquired the lock.
   const key = `late/${lease}`;
   const { header } = await one.put(key, "", { lease });
   await unlock(one, first.key);

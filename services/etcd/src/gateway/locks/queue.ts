@@ -42,12 +42,15 @@ export interface Participant {
 export interface LockTicket {
   readonly key: Binary;
   readonly revision: number;
-  /** The revision at which this call has put the key. */
+  /**
+   * The revision at which this Lock or Campaign call wrote the participant's key. The key may have been created
+   * earlier.
+   */
   readonly putAt: number;
   readonly lease: string;
 }
 
-/** TTL in seconds of the lease that is granted for a participant that brings none, as in etcd. */
+/** If a participant brings no lease, it is granted one with this TTL in seconds, as in etcd. */
 const LEASE_TTL = 60;
 const ALL = readRange(new Uint8Array(0), 0, 0);
 
@@ -105,8 +108,8 @@ export class Queue {
     const onResult = (result: EtcdResult): void => {
       if (result.type !== "txn") return;
       const place = placeOf(result);
-      // If the key already existed and the call did not have to wait, the same lease may already own the lock, so a
-      // cancellation must not delete the key.
+      // On cancellation, delete the participant's key only if this call created it or had to wait. Otherwise an earlier
+      // call with the same lease may already own the lock through that key.
       const leave = (isWaiting: boolean): void => {
         if (result.succeeded || isWaiting) this.leave(call, place);
       };
@@ -121,8 +124,8 @@ export class Queue {
   }
 
   /**
-   * Waits until the next older key is deleted, and then checks the queue again. It also watches the participant's own
-   * key, which is deleted when its lease expires.
+   * Waits until the key of the participant just ahead is deleted, and then checks the queue again. It also watches the
+   * participant's own key, which is deleted if its lease expires.
    */
   private wait(
     call: ServerCall,
@@ -136,7 +139,8 @@ export class Queue {
     const before = { sortOrder: SORT_ORDER.descend, maxCreateRevision: revision - 1 };
     const older = this.first(prefix, before);
     if (older === undefined || this.keyOf(place) === undefined) {
-      // Do a linearizable read first, because the lease may have expired without this member having applied that yet.
+      // Do a linearizable read before granting ownership. The lease may have expired, and this member may not know that
+      // yet.
       return this.calls.whenReadable(call, undefined, () => this.grant(call, place, onOwner));
     }
     const listeners: KeyListener[] = [];
@@ -158,9 +162,9 @@ export class Queue {
   }
 
   /**
-   * Grants ownership to the call whose key is now the oldest. If another call with the same lease has put the key
-   * since, that call may have been cancelled, and its deletion may still be in flight. In that case the key is put once
-   * more, which makes the deletion's condition fail.
+   * Grants ownership to the call whose key is now the oldest. Another call with the same lease may have written the
+   * same key since, and then been cancelled. Its conditional delete could still be in flight. So in that case we write
+   * the key once more, which makes that delete fail.
    */
   private grant(call: ServerCall, place: LockTicket, onOwner: (place: LockTicket) => void): void {
     const answer = (exists: boolean): void => {
@@ -186,7 +190,7 @@ export class Queue {
     this.calls.execute(call, requestCommand("txn", txnRequestMessage.toBytes(change)), () => {});
   }
 
-  /** Revokes a lease that only this call uses, which deletes its key. */
+  /** Revokes a lease that was granted just for this call. That also deletes the participant's key. */
   private revoke(call: ServerCall, id: string): void {
     const command = requestCommand("leaseRevoke", leaseRevokeRequest.toBytes({ id }));
     this.calls.execute(call, command, () => {});
@@ -213,8 +217,8 @@ export class Queue {
 }
 
 /**
- * Encodes the transaction that puts a participant's key. It puts the key even if it exists, so that an earlier call
- * with the same lease does not delete it on cancellation.
+ * Encodes the transaction that writes a participant's key. An existing key is written again. That changes its mod
+ * revision, so cancelling an earlier call with the same lease no longer deletes the key.
  */
 function entryOf(key: Uint8Array, lease: string, value: Uint8Array): Uint8Array {
   const put = opOf("requestPut", putRequestMessage.create({ key, value, lease }));
@@ -255,7 +259,7 @@ function createdAt(key: Uint8Array, revision: number) {
   return compareMessage.create({ key, target, targetUnion });
 }
 
-/** The revision at which the key was created. */
+/** Returns the create revision of a participant's key, from the result of the transaction that wrote it. */
 function createdBy({ succeeded, revision, responses }: TxnResult): number {
   if (succeeded) return revision;
   const [, read] = responses as readonly [PutResult, RangeResult];

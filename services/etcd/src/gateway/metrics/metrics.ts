@@ -19,7 +19,7 @@ export interface MetricSources extends MemberSources {
   readonly store: EtcdStore;
   readonly counts: CallCounts;
   readonly quotaBytes: () => number;
-  /** Number of calls that wait for the group. */
+  /** Number of calls that wait for the replicated group to answer. */
   readonly pending: () => number;
   /** Number of commands that the group rejected, or whose outcome is unknown. */
   readonly failed: () => number;
@@ -34,8 +34,8 @@ export interface MetricSources extends MemberSources {
 }
 
 /**
- * Methods that are left out of the duration histogram. Their calls wait for other clients, which would trigger etcd's
- * alert about slow requests.
+ * Methods that are left out of the duration histogram. Their calls wait for other clients, so their long durations
+ * would trigger etcd's alert about slow requests.
  */
 const WAITING_METHODS: ReadonlySet<string> = new Set(["Lock", "Campaign"]);
 

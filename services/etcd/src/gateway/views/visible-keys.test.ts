@@ -53,7 +53,10 @@ function protect(store: EtcdStore, ...permissions: readonly KeyPermission[]): vo
   for (const change of changes) assert.equal(run(store, authCommand(change)).type, "auth");
 }
 
-/** Collects all keys that browsing reaches, following every page and every folded prefix. */
+/**
+ * Collects all keys that a user can reach by browsing. It follows every page, and opens every prefix that is listed as
+ * a folder.
+ */
 function browsed(keys: VisibleKeys, prefix: string, from: string = ""): readonly string[] {
   const { entries, next } = keys.list(prefix, from);
   const found = entries.flatMap(({ path, children }) => {
@@ -168,7 +171,7 @@ test("the work of a page does not grow with the keys, be they deleted, folded or
     spy.mock.restore();
     return calls;
   };
-  // The bound is loose because the work depends on where the tree's leaves end.
+  // The factor of 2 allows for variation, because the work depends on how the keys are spread over the tree's leaves.
   const [few, many] = [workWith(120), workWith(6000)];
   assert.ok(many < 2 * few, `${few} and ${many} keys were visited`);
 });

@@ -23,10 +23,13 @@ import { type Binary, endOf, prefixEnd } from "../../wire/binary.ts";
 import { textOf } from "./key-text.ts";
 
 /**
- * If more than this many keys are equal up to their next slash, a listing folds them into one entry, like a directory.
+ * If more than this many keys share a prefix up to their next slash, a listing shows them as one entry, like a
+ * directory.
  */
 const UNFOLDED = 10;
-/** Maximum number of changes that one update of a watch examines, counting changes to all keys. */
+/**
+ * One poll for changes examines at most this many changes of the store, including changes to keys that are not watched.
+ */
 const EXAMINED = 50_000;
 const SHARED = /\/quorate-lock-shared-[^/]*$/;
 
@@ -131,8 +134,8 @@ export class VisibleKeys {
   }
 
   /**
-   * Returns the key up to its next slash after the prefix, if so many keys begin that way that they are folded into one
-   * entry.
+   * Returns the folder under which a listing shows `key`: the key up to its first slash after `prefix`. Returns
+   * undefined if too few keys share that folder, so that they are listed one by one.
    */
   private folderOf(key: Binary, prefix: Binary): Binary | undefined {
     const folder = key.slice(0, key.indexOf("/", prefix.length + 1) + 1);

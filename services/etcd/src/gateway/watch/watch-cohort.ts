@@ -23,13 +23,13 @@ export interface WatchTarget extends KeyRange {
 export interface Watcher {
   readonly target: WatchTarget;
   /**
-   * The first revision that this watcher may still need. It has all events before this revision, and also all before
-   * its cohort's position. Only the hub changes this field.
+   * The first revision that this watcher may still need. It can be outdated: the watcher also has all events before the
+   * position of its cohort (the group of watchers that it is served with). Only `WatchHub` changes this field.
    */
   next: number;
   /**
-   * Receives the events of complete revisions up to `revision`. To read them after this call has returned, the watcher
-   * must copy their pin.
+   * Receives the events of whole revisions, up to `revision`. To read the events after this call has returned, the
+   * watcher must copy their pin, which keeps them from being compacted away.
    */
   deliver(events: Events, revision: number): void;
   /**
@@ -43,22 +43,25 @@ export interface Watcher {
   readonly ready: boolean;
 }
 
-/** The watchers of one target. */
+/** The watchers that have the same key range and options, and so get the same events. */
 interface Audience extends Interval {
   readonly target: WatchTarget;
   readonly watchers: Set<Watcher>;
 }
 
 /**
- * A batch ends at the next revision boundary after this many changes, or after one list of events has grown to a full
- * step of work.
+ * Events are delivered in batches of whole revisions. A batch is closed once it has this many changes, or once the
+ * events for one key range would cost `STEP_WORK` to send.
  */
 const BATCH_CHANGES = 4096;
-/** The budget of one step, in units of work. Examining a change costs 1, and so does sending a kilobyte. */
+/**
+ * How much work a group of watchers may do before it yields. Examining a change costs 1 unit, and so does sending a
+ * kilobyte.
+ */
 const STEP_WORK = 1024;
 /**
- * The cost of one delivery to a watcher. It is high because each delivery may cause a write to a socket at the end of
- * the turn.
+ * The cost of one delivery to a watcher, in the units of `STEP_WORK`. It is high because each delivery may cause a
+ * socket write at the end of the event-loop turn.
  */
 const DELIVERY_WORK = 8;
 /** A string that sorts after every key, since the characters of keys are bytes. */
@@ -68,8 +71,8 @@ export class Cohort {
   /** The cohort's position: the first revision whose events have not been delivered yet. */
   next: number;
   /**
-   * The first revision after the batch that is being delivered. A watcher can join the cohort if it needs no earlier
-   * revision.
+   * The first revision after the batch of events that is being delivered. A new watcher can join this cohort only if it
+   * needs no revision before this one.
    */
   limit: number;
   private readonly store: EtcdStore;
@@ -85,7 +88,7 @@ export class Cohort {
   private batch: Work<void> | undefined;
   /** Units of work done in the current step. */
   private work = 0;
-  /** The store's compacted revision at the cohort's last step. */
+  /** The store's compaction revision at the time of the last call of {@link step}. */
   private compacted: number;
 
   /**
@@ -110,8 +113,8 @@ export class Cohort {
   }
 
   /**
-   * Whether the cohort has lost the changes that it needs next. Either a snapshot has replaced them, or a second
-   * compaction has overtaken the cohort, which may not hold on to history for ever.
+   * Whether the changes that these watchers need next are gone. Either a snapshot has replaced them, or the watchers
+   * have lagged behind through two compactions. They may hold back one compaction, but not keep history for ever.
    */
   get isLost(): boolean {
     const { compactRevision } = this.store;
@@ -150,7 +153,10 @@ export class Cohort {
     return true;
   }
 
-  /** Does a bounded part of the pending deliveries, and returns the units of work done. The cohort must not be lost. */
+  /**
+   * Does a bounded part of the pending deliveries, and returns the units of work done. Call it only while {@link
+   * isLost} is false.
+   */
   step(): number {
     const { store } = this;
     this.work = 1;
@@ -158,8 +164,8 @@ export class Cohort {
     if (this.size === 0) this.next = store.revision + 1;
     if (this.size === 0 || this.pin.isLost) this.batch = undefined;
     if (this.pin.isLost) this.renewPin();
-    // `this.batch` is cleared while the batch runs. If it throws, the next step starts a new batch, which skips what
-    // was already delivered.
+    // Clear `this.batch` while the batch runs, so that it is dropped if it throws. The next step then starts a new
+    // batch, which skips the events that were already delivered.
     const batch = this.batch ?? (this.isBehind ? this.deliverBatch() : undefined);
     this.batch = undefined;
     if (batch?.next().done === false) this.batch = batch;

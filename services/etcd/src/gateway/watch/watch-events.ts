@@ -28,7 +28,7 @@ const writer = new Writer();
 const encoded = new Writer();
 let encodedEvents: WeakRef<Events> | undefined;
 
-/** Sends a small list at once. */
+/** Sends a short list of events to a watcher at once. */
 export function sendEvents(to: Recipient, events: Events): void {
   if (encodedEvents?.deref() !== events) {
     encodedEvents = undefined;
@@ -65,8 +65,8 @@ export function* sendInSteps(to: Recipient, events: Events): Steps {
 }
 
 /**
- * Sends as many full fragments as the events fill, each with at least one event. Returns the remaining events, of which
- * there is at least one.
+ * Sends the events as fragments of a watch response, each with at least one event. The events for the final fragment
+ * are not sent but returned. There is always at least one of them.
  */
 function sendFragments(to: Recipient, events: readonly Event[]): readonly Event[] {
   let [start, bytes] = [0, 0];

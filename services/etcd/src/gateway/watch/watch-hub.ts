@@ -14,17 +14,20 @@ import { type EtcdStore } from "../../state/store.ts";
 import { Cohort, type Watcher } from "./watch-cohort.ts";
 
 /**
- * A round ends after this time, or after this much work. Work has its own limit because the sockets are written later,
- * so their cost does not show in the round's time.
+ * Events are delivered in rounds, between which the event loop runs. A round ends after `ROUND_MS` or after
+ * `ROUND_WORK` units of work. Time alone would not be enough, because the costly socket writes happen after the round.
  */
 const ROUND_MS = 5;
 const ROUND_WORK = 8192;
 /**
- * On a busy node, watchers that are behind get as much time as the rest of the event-loop turn has taken, but at most
- * this many rounds.
+ * On a busy node, watchers that are behind get as much time as all other work took in this turn of the event loop. The
+ * upper limit is this many times `ROUND_MS`.
  */
 const MOST_ROUNDS = 8;
-/** A lagging watcher joins an existing cohort if that is at most this many revisions behind the watcher. */
+/**
+ * A watcher that is behind joins an existing group of watchers (a cohort) if the group is at most this many revisions
+ * further back.
+ */
 const NEAR_REVISIONS = 16_384;
 
 export class WatchHub {
@@ -32,11 +35,11 @@ export class WatchHub {
   private readonly onSettled: () => void;
   private readonly clock: Clock;
   private synced: Cohort;
-  /** The lagging cohorts, in round-robin order. */
+  /** The groups of watchers that are still reading older history, in round-robin order. */
   private readonly lagging = new Set<Cohort>();
   private readonly stalled = new Set<Watcher>();
   private cancelRound: (() => void) | undefined;
-  /** Whether the synced watchers had more work than one round, and wait for the next. */
+  /** Whether delivery to the up-to-date watchers ran out of time, and is scheduled to continue. */
   private isOverdue = false;
   private isClosed = false;
 
@@ -53,7 +56,7 @@ export class WatchHub {
     return this.synced.size + this.slow;
   }
 
-  /** Number of lagging and stalled watchers. */
+  /** Number of watchers that are behind, or paused because their client does not read. */
   get slow(): number {
     let slow = this.stalled.size;
     for (const cohort of this.lagging) slow += cohort.size;
@@ -86,7 +89,10 @@ export class WatchHub {
     if (this.stalled.delete(watcher)) this.add(watcher);
   }
 
-  /** Delivers new changes of the store to the synced watchers, now or in the next rounds. */
+  /**
+   * Delivers the store's new changes to the watchers that were up to date. What does not fit into the time budget is
+   * delivered later.
+   */
   advance(): void {
     if (this.isOverdue || this.isClosed) return;
     this.feedSynced(1);
@@ -156,7 +162,8 @@ export class WatchHub {
   }
 
   /**
-   * Repeats `step` until the time or the work of this many rounds is used up.
+   * Repeats `step` until its budget is used up. The budget is `rounds` times `ROUND_MS` of time, or `rounds` times
+   * `ROUND_WORK` of work.
    * @param step - Returns the work that it has done, or Infinity if there was none left.
    */
   private repeat(rounds: number, step: () => number): void {

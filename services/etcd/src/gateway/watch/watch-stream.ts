@@ -43,11 +43,11 @@ export interface WatchStreamOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** The service to which a stream belongs, and which the stream notifies. */
+/** The callbacks through which a watch stream notifies the Watch service. */
 export interface StreamOwner {
   /**
-   * Called when a progress request has to wait. The owner must have it answered once all of the stream's watchers are
-   * up to date.
+   * Called when a progress request cannot be answered yet. The service must make the stream answer it once all of the
+   * stream's watchers are up to date.
    */
   onProgressWanted(stream: WatchStream): void;
   onClosed(stream: WatchStream): void;
@@ -116,7 +116,10 @@ export class WatchStream implements StreamHandler {
    * client.
    */
   private nextId = 0;
-  /** Responses that wait behind a large list of events. It is undefined unless such a list is being sent. */
+  /**
+   * While a large list of events is being sent in parts, other responses wait here. At all other times this is
+   * undefined.
+   */
   private queued: Uint8Array[] | undefined;
   private closed = false;
 
@@ -184,8 +187,8 @@ export class WatchStream implements StreamHandler {
     const next = request.startRevision === 0 ? store.revision + 1 : request.startRevision;
     const watcher = new StreamWatcher(this, id, request, next);
     this.watchers.set(id, watcher);
-    // The npm client etcd3 resumes after the revision in this confirmation, so that revision must precede all unsent
-    // events. Revision 1 never has events, so it is a safe minimum.
+    // The npm client etcd3 resumes a broken watch after the revision in this confirmation. So report a revision before
+    // all events that are still to be sent. Revision 1 never has events, so it is a safe minimum.
     const header = this.options.headers.at(Math.min(store.revision, Math.max(1, next - 1)));
     this.send({ header, watchId: id, created: true });
     hub.add(watcher);
@@ -238,8 +241,8 @@ export class WatchStream implements StreamHandler {
     try {
       if (events.isSmall) return sendEvents(to, events);
     } catch (error) {
-      // A damaged value is not fatal here: nothing was sent yet, and the stepwise path below waits for the value's
-      // repair.
+      // A value that is damaged on disk is not fatal here. Nothing was sent yet, and the slower path below waits for
+      // the value's repair.
       if (!(error instanceof ValueLost)) {
         this.options.onError(error);
         return this.end("etcdserver: events could not be sent");
@@ -315,7 +318,7 @@ export class WatchStream implements StreamHandler {
   }
 }
 
-/** Estimates a watcher's heap size. Its keys count twice, because the cohort's index holds a second copy. */
+/** Estimates a watcher's heap size. Its keys count twice, because the index of watched ranges holds a second copy. */
 function heapBytesOf({ key, rangeEnd }: Pick<WatchTarget, "key" | "rangeEnd">): number {
   return WATCHER_BYTES + 2 * (key.length + rangeEnd.length);
 }

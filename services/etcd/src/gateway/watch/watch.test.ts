@@ -206,7 +206,7 @@ test("a large revision is sent in one response, or in fragments on request", asy
   const pieces = watching();
   pieces.create("big", { rangeEnd: bytesOf("bih"), prevKv: true, fragment: true });
   await pieces.response();
-  // With the previous values, the second response exceeds the limit of 2 MiB.
+  // The second response also carries the keys' previous values, so it exceeds the limit of 2 MiB.
   const request = txnOf(10, 150_000);
   await client.call("KV/Txn", txnRequestMessage, txnResponseMessage, request);
   await client.call("KV/Txn", txnRequestMessage, txnResponseMessage, request);
@@ -251,7 +251,7 @@ test("progress notifications never overtake events", async () => {
       const { watchId, created, header, events } = await watch.response();
       if (created) seen.set(watchId, from - 1);
       else if (watchId === -1) {
-        // All events up to the named revision have arrived.
+        // All events up to the revision in the progress response must have arrived.
         for (const last of seen.values()) assert.ok(last >= Math.min(header!.revision, from + 49));
         answered++;
         break;
@@ -357,7 +357,7 @@ test("a client that does not read uses a bounded amount of memory, and misses no
   const sent = member.server.traffic.sent;
   for (let i = 0; i < 100; i++) await client.put("slow", Buffer.alloc(100_000));
   assert.equal((await quick.events(100)).length, 100);
-  // All bytes went to the fast client, and little more than a megabyte to the slow one.
+  // The fast client got all events, but the slow client was sent little more than a megabyte.
   const bytes = member.server.traffic.sent - sent;
   assert.ok(bytes < 14_000_000, `${bytes} bytes sent`);
   slow.resume();

@@ -48,7 +48,9 @@ export class Access {
     this.user = auth.user(caller.user);
   }
 
-  /** Checks that the caller is an existing user who was identified at the current auth revision. */
+  /**
+   * Checks that the caller is an existing user, and that no user or role has changed since the caller was identified.
+   */
   known(): Failure | undefined {
     if (this.caller.authRevision === 0) return FAILURES.emptyUser;
     if (this.caller.authRevision < this.auth.revision) return FAILURES.oldAuthRevision;
@@ -56,8 +58,9 @@ export class Access {
   }
 
   /**
-   * Checks that the caller has the root role, as changes of users, roles and the cluster require. As in etcd, the auth
-   * revision is not checked, so that an administrator can make several changes with one token.
+   * Checks that the caller has the root role, which is needed to change users, roles or the cluster. As in etcd, a
+   * token from before the last such change is accepted, so that an administrator can make several changes with one
+   * token.
    */
   root(): Failure | undefined {
     if (this.caller.authRevision === 0) return FAILURES.emptyUser;
@@ -65,12 +68,12 @@ export class Access {
     return this.isRoot ? undefined : FAILURES.permissionDenied;
   }
 
-  /** Checks access to information about a user, which only that user and root have. */
+  /** Checks that the caller may see information about a user. Only that user and root may. */
   about(name: string): Failure | undefined {
     return name === this.user?.name ? undefined : this.root();
   }
 
-  /** Checks access to information about a role, which only the role's users and root have. */
+  /** Checks that the caller may see information about a role. Only users with that role and root may. */
   aboutRole(name: string): Failure | undefined {
     return this.user?.roles.includes(name) === true ? undefined : this.root();
   }
@@ -79,7 +82,7 @@ export class Access {
     return this.check("reads", key, rangeEnd);
   }
 
-  /** The parts of a span for which {@link read} succeeds, in order. */
+  /** Returns the parts of a key range that the caller may read, in order. */
   readable(span: Span): readonly Span[] {
     if (this.known() !== undefined) return [];
     // The user exists, because `known` has succeeded.

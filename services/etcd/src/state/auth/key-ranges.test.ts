@@ -28,7 +28,7 @@ test("a range is covered exactly if each of its keys is in one of the ranges", (
     const ranges = new KeyRanges(granted);
     for (let i = 0; i < 10; i++) {
       const wanted = range();
-      // These probes are enough, because every range begins and ends at one of them.
+      // Testing these keys is enough, because every range begins and ends at one of them.
       const probes = KEYS.flatMap((key) => [key, `${key}\0`]);
       const expected = probes
         .filter((key) => contains(wanted, key))

@@ -19,7 +19,7 @@ export interface Span {
 
 export class KeyRanges {
   private readonly starts: Binary[] = [];
-  /** The first key after each range; `undefined` for the last one if it has no end. */
+  /** The exclusive end of each range. The last entry is `undefined` if that range is unbounded. */
   private readonly ends: (Binary | undefined)[] = [];
 
   constructor(ranges: readonly KeyRange[]) {
