@@ -31,9 +31,9 @@ export class MalformedInput extends Error {
 }
 
 /**
- * Checks a condition that holds for every message that a correct node sends (K20).
- * @throws MalformedInput if the condition is false. That is the sender's fault, so it closes a connection but stops no
- *   process.
+ * Validates received data: the condition must hold for every message that a correct node sends (K20).
+ * @throws MalformedInput if the condition is false. The sender is at fault, so the receiver closes the connection and
+ *   keeps running.
  */
 export function demand(condition: boolean, claim: string): asserts condition {
   if (!condition) throw new MalformedInput(claim);
@@ -167,8 +167,8 @@ export function decodes(codec: Pick<Codec<unknown>, "read">, bytes: Uint8Array):
 }
 
 /**
- * Returns the CRC-32C of a value's encoding, or 0 for `undefined`. A sum of such checksums makes a digest of a state
- * that can be updated with each change.
+ * Returns the CRC-32C of a value's encoding, or 0 for `undefined`. A state machine can add up such checksums to get a
+ * digest of its state, and adjust the sum whenever one value changes.
  */
 export function checksumOf<T>(codec: Codec<T>, value: T | undefined): number {
   if (value === undefined) return 0;
@@ -427,8 +427,8 @@ export function utf8(value: string): Uint8Array {
 }
 
 /**
- * Number of UTF-16 code units that are converted to a string at once. It is limited because they are the arguments of
- * one call.
+ * Maximum number of UTF-16 code units to convert to a string at once. Each unit is passed as an argument, and
+ * JavaScript engines limit the number of arguments of a call.
  */
 const UNITS = 1024;
 
@@ -438,11 +438,12 @@ export function readUtf8(reader: Reader, length: number): string {
   const end = reader.offset + length;
   let value = "";
   while (reader.offset < end) {
-    // A string that grows by single characters becomes a chain of objects, which is slow and large.
+    // Convert the text in batches. A string that grows by single characters becomes a chain of objects, which is slow
+    // and large.
     const units: number[] = [];
     while (reader.offset < end && units.length < UNITS) {
       const point = codePoint(reader, end);
-      // Larger code points are a pair of surrogates.
+      // A code point above U+FFFF becomes a pair of surrogates.
       if (point < 0x1_0000) units.push(point);
       else units.push(0xd7c0 + (point >> 10), 0xdc00 + (point & 0x3ff));
     }

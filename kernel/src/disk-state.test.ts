@@ -31,7 +31,7 @@ test("restarts do not hide a rollback, and do not make an intact disk look like 
   const restarted = (first: DiskState, position: number, times: number): Lineage => {
     let lineage: Lineage = { disk: first, earlier: [] };
     for (let i = 0; i < times; i++) {
-      // Every other start fails before it is stored.
+      // Skip a start number in every second iteration, as if the node had crashed before it stored that start.
       const starts = lineage.disk.starts + 1 + (i % 2);
       const disk = { ...first, starts, start: `later ${i}`, position: position + 10 * i };
       lineage = { disk, earlier: earlierRuns(lineage, starts, disk.position) };

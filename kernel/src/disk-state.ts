@@ -19,8 +19,8 @@ export interface DiskState {
 /** What a node has recorded of another node's disk. */
 export interface SeenDisk extends DiskState {
   /**
-   * Whether the disk was ever found to be rolled back to an older copy. This flag is never cleared, because a copy that
-   * is restarted often enough passes the recorded counters without regaining what it has lost.
+   * Whether the disk was ever found to be rolled back to an older copy. The flag is never cleared: after enough
+   * restarts the copy's counters look up to date again, but its data is still missing.
    */
   readonly isRolledBack?: boolean;
 }
@@ -44,7 +44,7 @@ export function isSetBack(disk: DiskState, seen: SeenDisk): boolean {
   return disk.starts < seen.starts || disk.position < seen.position;
 }
 
-/** A disk remembers this many of its earlier runs. */
+/** Number of earlier runs that a disk keeps in its history. A run lasts from one start of the node to the next. */
 const REMEMBERED_RUNS = 32;
 
 /** The state of a disk together with its earlier runs. A run lasts from one start of the node to the next. */
@@ -60,8 +60,8 @@ export const lineageFields: Fields<Lineage> = {
 };
 
 /**
- * Returns a disk's earlier runs as of start number `starts`, given the lineage that was stored last. Any starts in
- * between failed before another node heard of them, so they get an empty id.
+ * Builds the history of a disk's earlier runs when the node starts for the `starts`-th time. `last` is the history that
+ * was stored most recently. Starts since then failed before another node heard of them, so they get an empty id.
  */
 export function earlierRuns(last: Lineage, starts: number, position: number): Lineage["earlier"] {
   const failed = Math.min(Math.max(starts - last.disk.starts - 1, 0), REMEMBERED_RUNS);

@@ -71,7 +71,7 @@ class Recorder implements Context<Whole> {
   }
 }
 
-/** Records its part's outputs and responses, and passes none on. */
+/** Records the outputs and responses of an embedded process, and does not forward them. */
 class Listener implements Embedding<Whole, Part> {
   readonly heard: unknown[][] = [];
 

@@ -18,7 +18,7 @@ export interface Format<V extends Vocabulary, P extends Process<V>> {
   response(response: V["Response"]): string;
   output(output: V["Output"]): string;
   note(note: V["Note"]): string;
-  /** Summarises a process's state. It includes only what the reader of a trace needs to see change. */
+  /** Summarises a process's state for a trace. Include only the fields whose changes matter to the reader. */
   state(process: P): string;
 }
 

@@ -99,7 +99,10 @@ export class InvariantChecker<P> {
     return undefined;
   }
 
-  /** Checks several running nodes, for drivers that check after more than one step. Returns `name: text`. */
+  /**
+   * Checks several running nodes at once, for drivers that do not check after every step. Returns the first violation
+   * in the form `name: text`.
+   */
   check(nodes: readonly (readonly [NodeId, P])[]): string | undefined {
     for (const [node, process] of nodes) {
       const broken = this.stepped(node, process);

@@ -31,7 +31,7 @@ function copyAt(value: unknown, path: (string | number)[]): unknown {
     const item = value[key];
     if (item === undefined) continue;
     const child = childAt(item, key, path);
-    // An assignment to this key would replace the prototype instead.
+    // Assigning to `__proto__` would replace the copy's prototype, so define the property explicitly.
     if (key === "__proto__") Object.defineProperty(copy, key, { ...ORDINARY, value: child });
     else copy[key] = child;
   }

@@ -51,8 +51,8 @@ export type VocabularyOf<V extends Partial<Vocabulary>> = {
 /** The records of a checkpoint. */
 export interface Checkpoint<Record> extends Iterable<Record> {
   /**
-   * Called once the checkpoint has replaced the earlier records for good, so that no recovery can return them. It may
-   * be called outside of a step. It frees what only those earlier records needed, and must have no other effect (K7).
+   * Called once the checkpoint has permanently replaced the earlier records, possibly outside of a step. Use it to free
+   * resources that only those records needed. It must have no other effect (K7).
    */
   completed?(): void;
 }

@@ -8,7 +8,10 @@ function range(from: number, to: number): readonly string[] {
   return Array.from({ length: to - from }, (_, i) => `r${from + i}`);
 }
 
-/** Crashes and restarts node a, and checks that it recovers a prefix of its records with at least `durable` texts. */
+/**
+ * Crashes and restarts node a. Checks that the node recovers a prefix of the records that it had persisted, and that
+ * the prefix has at least `durable` records.
+ */
 async function recoverPrefix(cluster: TestCluster, durable: number): Promise<void> {
   const before = cluster.part("a");
   await cluster.nodes.crash("a");

@@ -24,8 +24,8 @@ export type Seen =
 /** A driver that can start clusters, one at a time. */
 export interface Driver {
   /**
-   * Whether {@link Cluster.holdDisk} is supported. Otherwise the cases that need it are skipped,
-   * and most errors remain undetected.
+   * Whether the driver supports {@link Cluster.holdDisk}. If it does not, the suite skips the cases that stall a disk,
+   * and so misses most bugs.
    */
   readonly holdsDisk: boolean;
 
@@ -108,7 +108,7 @@ export interface Case {
   run(driver: Driver): Promise<void>;
 }
 
-/** Thrown when a driver violates a rule. Its message ends with the last effects. */
+/** Thrown when a driver violates a rule. The error message ends with the most recently recorded effects. */
 export class ConformanceViolation extends Error {
   override readonly name = "ConformanceViolation";
 }

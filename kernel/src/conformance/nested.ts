@@ -19,7 +19,8 @@ import { Scripted } from "./scripted.ts";
 type Ctx = Context<ScriptVocabulary>;
 
 /**
- * When the embedded process outputs a text with this prefix, the outer process persists that text as its own record.
+ * If the embedded process outputs a text with this prefix, the outer process writes the text to disk as a record of its
+ * own.
  */
 export const FOR_WHOLE = "whole: ";
 

@@ -25,7 +25,7 @@ export type Effect =
   | { readonly type: "output"; readonly text: string; readonly eager: boolean }
   /** Answers the request that contains this program. */
   | { readonly type: "reply"; readonly text: string; readonly eager: boolean }
-  /** Runs `next` when the timer fires, and sets the timer again in its handler until it has fired `times` times. */
+  /** Sets a timer that runs the program `next` when it fires. The timer repeats until it has fired `times` times. */
   | {
       readonly type: "setTimer";
       readonly name: string;
@@ -35,7 +35,10 @@ export type Effect =
       readonly next: Program;
     }
   | { readonly type: "cancelTimer"; readonly name: string }
-  /** Offers the current texts as a checkpoint, with one lazily created record for each. */
+  /**
+   * Offers the driver a checkpoint of all texts that the process has persisted. Each text becomes one lazily created
+   * record.
+   */
   | { readonly type: "checkpoint" }
   | { readonly type: "choose"; readonly count: number }
   | { readonly type: "note"; readonly text: string }
@@ -63,8 +66,8 @@ export type ScriptRecord =
   | { readonly type: "part"; readonly record: ScriptRecord };
 
 /**
- * A response or an output. It records whether it was sent eagerly, so that an outer process can pass it on in the same
- * way.
+ * A response or an output of the scripted process. `eager` says that it was sent without waiting for the disk, so that
+ * an outer process can forward it in the same way.
  */
 export interface ScriptOutput {
   readonly text: string;
@@ -90,10 +93,13 @@ export type Report =
   | { readonly type: "overlapped" }
   /** The outer process received an output of the process that it embeds. */
   | { readonly type: "partOutput"; readonly text: string }
-  /** The texts of its own that the outer process had at its start. */
+  /**
+   * Reported by the outer process at its start. `texts` are the records that it had persisted for itself, not for the
+   * embedded process.
+   */
   | { readonly type: "whole"; readonly texts: readonly string[] };
 
-/** A report with the number of its step and the local time. */
+/** An event that the scripted process reports, with the number of the step and the local time at which it happened. */
 export type TimedReport = Report & { readonly step: number; readonly now: number };
 
 export interface ScriptVocabulary {

@@ -19,7 +19,7 @@ import {
 type Ctx = Context<ScriptVocabulary>;
 type PlainMessage = Extract<ScriptMessage, { type: "plain" }>;
 
-/** A program for a later step, and the request that it may answer. */
+/** A program that is saved to run in a later step. A `reply` effect in the program answers `request`. */
 interface Task {
   readonly next: Program;
   readonly request: RequestId | undefined;
@@ -31,7 +31,7 @@ interface TimedTask extends Task {
   readonly times: number;
 }
 
-/** Counts how many iterators over a process's checkpoints the driver has started, and how many it has closed. */
+/** Counts the iterators that the driver has opened and closed to read a process's checkpoints. */
 export interface Readers {
   opened: number;
   closed: number;

@@ -73,7 +73,7 @@ async function playOn(scenario: Scenario, driver: Driver, nested: boolean): Prom
 
 export class TestCluster {
   readonly nodes: Cluster;
-  /** Whether the scripted processes are embedded. */
+  /** Whether each node's scripted process runs inside an outer process, instead of directly on the driver. */
   readonly nested: boolean;
   private readonly rule: string;
   private readonly parts: ReadonlyMap<NodeId, Scripted>;
@@ -138,17 +138,17 @@ export class TestCluster {
     return this.reports(node, "message").map(({ text }) => text);
   }
 
-  /** Reports of one type, across restarts. */
+  /** Returns all events of one type that a node has reported, including those before its restarts. */
   reports<T extends Report["type"]>(node: NodeId, type: T): readonly ReportOf<T>[] {
     return this.notes(node).filter((note): note is ReportOf<T> => note.type === type);
   }
 
-  /** Reports of one type since the last start. */
+  /** Returns the events of one type that a node has reported since its last start. */
   latestReports<T extends Report["type"]>(node: NodeId, type: T): readonly ReportOf<T>[] {
     return this.latestRun(node).filter((note): note is ReportOf<T> => note.type === type);
   }
 
-  /** All reports since the last start, beginning with `started`. */
+  /** Returns all events that a node has reported since its last start. The first is `started`. */
   latestRun(node: NodeId): readonly TimedReport[] {
     const notes = this.notes(node);
     return notes.slice(notes.findLastIndex(({ type }) => type === "started"));
@@ -187,7 +187,7 @@ export class TestCluster {
     return `${what}#${++this.tokens}`;
   }
 
-  /** Waits until all records of a node are durable and reported. */
+  /** Waits until all records of a node are on disk, and the driver has told the process so. */
   async settle(node: NodeId): Promise<void> {
     const token = this.token("settled");
     this.perform(node, output(token));

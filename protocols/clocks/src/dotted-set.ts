@@ -22,7 +22,7 @@ export interface DottedEntry<T> {
   readonly counter: number;
   /** The actor's surviving values, newest first. Value `i` comes from the actor's write `counter - i`. */
   readonly values: readonly T[];
-  /** The set's logical time at the last change of the entry. */
+  /** When this entry last changed, in the logical time of its set. Pruning drops the oldest entries first. */
   readonly changed: number;
 }
 
@@ -183,7 +183,10 @@ export class DottedSet<T> {
   }
 }
 
-/** Returns the entry without the values from the actor's first `read` writes. */
+/**
+ * Returns the entry without the values that a new write overwrites. The writer had seen the actor's first `read`
+ * writes, so their values are dropped.
+ */
 function overwrite<T>(
   actor: Actor,
   entry: DottedEntry<T> | undefined,
@@ -198,8 +201,8 @@ function overwrite<T>(
 
 function syncEntries<T>(left: DottedEntry<T>, right: DottedEntry<T>): DottedEntry<T> {
   const [newer, older] = left.counter >= right.counter ? [left, right] : [right, left];
-  // The older side knows that the first `overwritten` writes are overwritten. Keep only the newer side's values that
-  // come after them.
+  // The entry with the lower counter shows that the actor's first `overwritten` writes are obsolete. Drop the values of
+  // those writes from the entry with the higher counter.
   const overwritten = older.counter - older.values.length;
   const values = newer.values.slice(0, Math.max(0, newer.counter - overwritten));
   return { ...newer, values, changed: Math.max(left.changed, right.changed) };

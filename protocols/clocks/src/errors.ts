@@ -4,7 +4,7 @@ export type ClockErrorCode =
   | "overflow"
   /** A remote time is further ahead than allowed. */
   | "ahead"
-  /** Two interval tree stamps own a common part of the identity space. */
+  /** Two stamps of an interval tree clock cannot be joined, because their identities overlap. */
   | "overlap"
   /** An anonymous stamp cannot have an event, since it owns no identity. */
   | "anonymous"

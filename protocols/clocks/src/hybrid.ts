@@ -54,8 +54,8 @@ export interface HybridOptions {
   /** How far a remote stamp may be ahead of the local wall clock. Choose at least twice the skew of healthy clocks. */
   readonly maxAheadMs: number;
   /**
-   * How far ahead of the current stamp the clock sets its persisted ceiling. The clock writes one record per this
-   * interval, and a restart skips up to this much time.
+   * To avoid a disk write per stamp, the clock persists an upper bound on its stamps, this many milliseconds ahead. So
+   * it writes once per `reserveMs`, and a restart skips up to this much time.
    */
   readonly reserveMs: number;
 }
@@ -78,7 +78,10 @@ export class HybridClock {
   /** `ms` and `count` of the latest stamp that the clock has created or received. */
   ms = 0;
   count = 0;
-  /** The persisted ceiling. The clock can create stamps with a lower `ms` without writing another record. */
+  /**
+   * The upper bound on stamps that the clock has persisted. It can create stamps with a lower `ms` without another disk
+   * write.
+   */
   ceiling = 0;
 
   constructor(actor: Actor, options: HybridOptions = HYBRID_DEFAULTS) {

@@ -53,8 +53,8 @@ export class Incarnations {
   }
 
   /**
-   * Returns the actor to use after a start. It is the recovered actor if `place` has not changed, and a new incarnation
-   * otherwise.
+   * Returns the actor name to use after a start. `place` identifies the data directory or machine. If it is unchanged,
+   * the node keeps its recovered name. Otherwise the disk is new or a copy, and the node gets a new name.
    * @param nonce - A random number from the caller, such as `ctx.choose(2 ** 32)`, large enough to make collisions
    * unlikely.
    */

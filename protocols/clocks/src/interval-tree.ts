@@ -206,7 +206,10 @@ function fill(identity: Identity, events: Events): Events {
   return normalEvents(n, fill(identity[0], left), fill(identity[1], right));
 }
 
-/** The cost that `grow` assigns to adding a node. It is higher than the cost of any depth. */
+/**
+ * The penalty for recording an event in a way that adds a node to the event tree. It outweighs any depth, so `grow`
+ * prefers to increment an existing node.
+ */
 const NEW_NODE = 1_000;
 
 /**

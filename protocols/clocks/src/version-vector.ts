@@ -118,7 +118,8 @@ export class VersionVector {
     if (this === other) return true;
     if (other.size > this.size) return false;
     for (let i = 0, j = 0; j < other.actors.length; i++, j++) {
-      // Scan for the equal actor, because testing strings for equality is much faster than ordering them.
+      // Find the matching actor with a linear scan, because testing strings for equality is much faster than ordering
+      // them.
       while (i < this.actors.length && this.actors[i] !== other.actors[j]) i++;
       if (i === this.actors.length || this.counters[i]! < other.counters[j]!) return false;
     }
@@ -135,7 +136,10 @@ export class VersionVector {
     return Object.fromEntries(this.actors.map((actor, i) => [actor, this.counters[i]!]));
   }
 
-  /** Reads the form of {@link toJSON}. A counter of 0 equals a missing one. @throws ClockError `malformed` */
+  /**
+   * Parses the result of {@link toJSON}. An actor with the counter 0 is treated as absent.
+   * @throws ClockError `malformed`
+   */
   static fromJSON(json: unknown): VersionVector {
     if (typeof json !== "object" || json === null || Array.isArray(json)) {
       throw new ClockError(

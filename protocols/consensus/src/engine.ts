@@ -10,8 +10,8 @@ import type { InitialMembers } from "./membership/changes.ts";
 export type LogSettings = Partial<Omit<LeaderSettings, "initial">>;
 
 /**
- * A consensus protocol that can replicate a group. The tags of its messages and records differ from those of all other
- * engines, so a tag identifies the engine.
+ * A consensus protocol that can replicate a state machine. Each engine encodes its messages and records with its own
+ * numeric tags, so a tag tells which engine they belong to.
  */
 export interface Engine<L extends LogVocabulary = LogVocabulary>
   extends EngineCodec<L>, Pick<LogletFactory, "repeatsVotes"> {
@@ -23,8 +23,8 @@ export interface Engine<L extends LogVocabulary = LogVocabulary>
    */
   placeholderOf(this: void, record: L["Record"]): L["Record"] | undefined;
   /**
-   * Returns the form of `message` that may overtake data queued on its link, or undefined if it must wait. See
-   * `Process.urgent`.
+   * Decides whether `message` may overtake data that is queued on its link. Returns the message to send ahead, or
+   * undefined if it must wait. See `Process.urgent`.
    */
   urgent(this: void, message: L["Message"]): L["Message"] | undefined;
 }

@@ -1,4 +1,7 @@
-/** Clusters of logs without replicas, under faults and with invariants: for simulations and mutation tests. */
+/**
+ * Runs clusters of bare logs, without a state machine on top, while injecting faults and checking invariants. Used by
+ * simulations and mutation tests.
+ */
 
 import assert from "node:assert/strict";
 
@@ -114,7 +117,7 @@ export function play<L extends LogVocabulary, P extends OrderedLog<L>>(
 function recover<L extends LogVocabulary, P extends OrderedLog<L>>(
   simulation: Simulation<L, P>,
 ): void {
-  // All nodes retry within seconds, so a run with more steps is a livelock.
+  // Limit the number of steps. All nodes retry within seconds, so a run that exceeds the limit is in a livelock.
   const budget = simulation.steps + 200_000;
   const runFor = (ms: number, onStep: () => void = () => {}): void => {
     const until = simulation.now + ms;

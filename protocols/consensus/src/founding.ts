@@ -39,14 +39,15 @@ export function openFoundation<L extends LogVocabulary, R>(
   onLost: OnLost,
 ): Foundation {
   const source = execution.snapshotForOthers(onLost);
-  // A snapshot covers at least one entry.
+  // A snapshot must cover at least one entry, so an empty log gets index 1 and term 1.
   const [index, term] = [Math.max(execution.applied, 1), Math.max(log.term, 1)];
   return { index, term, timeMs: execution.timeMs, source };
 }
 
 /**
- * Loads the pieces of a snapshot into an empty `machine`, calls `change`, and returns the pieces of the changed state.
- * The large values are passed on unread, so `change` must not use them.
+ * Edits a snapshot: loads its pieces into the empty `machine`, calls `change`, and returns the pieces of the new
+ * snapshot. Large values that the machine keeps on disk are copied without being loaded, so `change` must not read
+ * them.
  * @throws MalformedInput if the pieces were not written by this kind of state machine.
  */
 export async function* changeFoundation(
@@ -83,8 +84,8 @@ export interface NewGroup extends Pick<Foundation, "index" | "term"> {
 type FoundingRecord = ReplicaRecord<VirtualLogVocabulary>;
 
 /**
- * Turns the pieces of a snapshot into the first records of each member of the new group. The snapshot's large values
- * are written to `values`.
+ * Converts a snapshot into the initial disk records for each member of a new replication group. Large values in the
+ * snapshot are stored separately, in `values`.
  */
 export async function* foundingRecords(
   { index, term, engine, voters }: NewGroup,

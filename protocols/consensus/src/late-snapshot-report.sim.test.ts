@@ -31,7 +31,10 @@ for (const [name, create] of Object.entries(logs)) {
   });
 }
 
-/** An old leader with an uncommitted entry resumes and receives the reports. */
+/**
+ * Pauses a leader that has an uncommitted entry. When it resumes after being replaced, it is told that members have
+ * installed snapshots.
+ */
 function wake(simulation: Logs): void {
   const propose = (node: string, count: number, byte: number): void => {
     for (let i = 0; i < count; i++) {

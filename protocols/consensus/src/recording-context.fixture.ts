@@ -53,7 +53,7 @@ export class RecordingContext<L extends LogVocabulary> implements Context<L> {
     this.say(to, message, true);
   }
   private say(to: NodeId, message: L["Message"], eager: boolean): void {
-    // Messages are unions on `type`.
+    // The cast is safe, because every engine's messages have a `type` field.
     const typed = message as L["Message"] & { readonly type: string };
     this.sent.push({ to, message: typed, eager, after: this.position });
   }

@@ -14,7 +14,10 @@ import type { LogVocabulary, OrderedLog } from "./log/ordered-log.ts";
 const VOTERS = ["a", "b", "c"] as const;
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 32);
 
-/** All messages that have arrived are handled in one turn, as on a real node that was not scheduled for a while. */
+/**
+ * Makes a node handle all waiting messages before it becomes idle, like a real node whose process was not scheduled for
+ * a while.
+ */
 class OneTurn extends SeededChoices {
   override busy(): boolean {
     return true;

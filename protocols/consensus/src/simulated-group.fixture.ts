@@ -1,4 +1,7 @@
-/** A simulated group as nodes run it: comparing replicas of a journal, on a virtual log. */
+/**
+ * A simulated replication group with the same layers as in production: a `ComparingReplica` on a log that can switch
+ * engines. The state machine is a `Journal`.
+ */
 
 import assert from "node:assert/strict";
 
@@ -30,7 +33,10 @@ export class SimulatedGroup {
   readonly nodes: readonly NodeId[];
   /** The notes of all logs, each as its type followed by its reason if it has one. */
   readonly notes: string[] = [];
-  /** Decides whether a message is lost on its way. `isUrgent`: it does not queue behind others (kernel K22). */
+  /**
+   * Decides whether a message is lost on its way. `isUrgent` says that the message may overtake queued data (kernel
+   * K22).
+   */
   loses: (from: NodeId, to: NodeId, message: unknown, isUrgent: boolean) => boolean = () => false;
   private commands = 0;
 

@@ -121,7 +121,7 @@ each("after an outage of a link, the lost data is sent again once", (engine, see
     simulation.heal();
     cluster.finish();
   }
-  // The simulator does not count what a severed link loses.
+  // Bytes sent over a broken link are not counted, so only delivered data counts towards this limit.
   cluster.assertCarried(4 * MB);
 });
 

@@ -31,7 +31,10 @@ interface Step {
   readonly side: string;
 }
 
-/** The lowest and highest offset in use on a branch. Only the actor that owns the branch stores this. */
+/**
+ * The lowest and highest offset in use on a branch, which is a run of list positions created by one actor. Only that
+ * actor stores this.
+ */
 export interface Extent {
   low: number;
   high: number;
@@ -81,8 +84,8 @@ function isBelow(text: string, above: string, side: string): boolean {
 }
 
 /**
- * Tries to create the new position by extending one of this actor's branches forwards. It takes the deepest branch on
- * the path to `left` that gives a position before `right`.
+ * Tries to create the new position at the end of one of this actor's own runs of positions (branches), which keeps the
+ * string short. It uses the deepest such branch on the path to `left` whose next position is still before `right`.
  */
 function extendRight(
   left: string | undefined,
@@ -104,8 +107,8 @@ function extendRight(
 }
 
 /**
- * Tries to create the new position by extending one of this actor's branches backwards. This works if `right` is that
- * branch's first element.
+ * Tries to create the new position at the start of one of this actor's own runs of positions (branches). This works if
+ * `right` is the first position of such a branch.
  */
 function extendLeft(
   left: string | undefined,

@@ -111,7 +111,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   get version(): VersionVector {
-    // Once the caller has this version, other replicas may rely on its dots, so their items must not change any more.
+    // The caller may send this version to other replicas, which then rely on its changes. So later edits must not amend
+    // those changes in place.
     this.state.markPublished();
     return this.state.version;
   }
@@ -205,8 +206,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     state.begin(0);
     const dropped = this.type.settle(this.cursor, stability);
     state.end();
-    // Other replicas must merge the next delta only once they have our version. Until a removal reaches them, a
-    // tombstone that we just collected may still be hiding an addition there.
+    // Garbage collection has removed tombstones, so other replicas may merge the next delta only once they have reached
+    // our version. On a replica that is behind, such a tombstone may still be needed to hide an addition.
     if (dropped > 0) state.pendingAfter = version.with(this.actor, state.made.lowest(0) - 1);
     return dropped;
   }

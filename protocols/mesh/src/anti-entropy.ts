@@ -21,8 +21,8 @@ const PULL_INTERVALS = 10;
 
 export class AntiEntropy {
   /**
-   * Whether this member has, at some point since its start, had all changes of another member. A member without data
-   * does not count.
+   * Whether this member has caught up at least once since its start, by having all changes of another member. Matching
+   * a member that has no data does not count.
    */
   hasCaughtUp = false;
   /** Whether any digest has come from a member that has data. */
@@ -37,12 +37,18 @@ export class AntiEntropy {
     this.intervalMs = intervalMs;
   }
 
-  /** Whether at least `digests` replies have arrived, and at least one, and no digest has shown any data. */
+  /**
+   * Whether the mesh appears to be empty: no other member has reported any data, although at least `digests` replies
+   * (and at least one) have arrived.
+   */
   hasFoundNoData(digests: number): boolean {
     return this.replies >= Math.max(1, digests) && !this.hasFoundData;
   }
 
-  /** Records that the local version has just changed, so that this member's digests do not claim to be quiet. */
+  /**
+   * Records that the local data has just changed. For one interval, this member's digests then tell others that a
+   * difference may just be a change in flight.
+   */
   onChange(ctx: Ctx): void {
     this.changedAt = ctx.now;
   }
@@ -67,8 +73,8 @@ export class AntiEntropy {
     const hasData = theirs.version !== 0 || theirs.generation !== FIRST.id;
     this.hasFoundData ||= hasData;
     if (theirs.generation !== replica.generation.id) {
-      // The generations differ, so pull the sender's state, unless our generation is its proposal. In that case it is
-      // about to prune and catch up.
+      // The sender has pruned a different set of actors than this member, so fetch its full state. The exception is a
+      // sender that already proposes our set: it will soon prune and catch up by itself.
       if (theirs.round === 0 || theirs.proposal !== replica.generation.id) this.pull(ctx, from);
       return;
     }

@@ -8,8 +8,8 @@ import { changesCodec } from "./codec.ts";
 import type { Ctx, MeshConfig, MeshMessage, MeshNote, MeshVocabulary } from "./vocabulary.ts";
 
 /**
- * Target size of one broadcast batch. It stays below Plumtree's message limit even with the largest value and three
- * bytes per character.
+ * Target size of one broadcast batch. A batch stays below Plumtree's message limit even if it ends with the largest
+ * allowed value, and each character takes three bytes.
  */
 const BATCH_BYTES = 128 << 10;
 

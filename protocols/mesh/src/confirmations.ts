@@ -23,16 +23,16 @@ interface Wait {
 export class Confirmations {
   private waits: Wait[] = [];
   /**
-   * Why members must be asked for confirmations at the end of this event-loop turn: a new wait has begun, or the retry
-   * timer has fired.
+   * Set if other members must be asked for confirmations at the end of this event-loop turn. `wait` means that a new
+   * `replicate` request has arrived, and `retry` that the retry timer has fired.
    */
   private due: "wait" | "retry" | undefined = undefined;
   private isArmed = false;
   /** For each other member, the counter of our last change that it has confirmed. */
   private readonly confirmed: Map<NodeId, number> = new Map();
   /**
-   * The open requests of other members: the dot that each wants confirmed, and the highest counter that we have
-   * confirmed so far.
+   * The members that are waiting for this member to store their changes. For each, `dot` is the last change that it
+   * needs, and `answered` is the highest counter confirmed to it so far.
    */
   private readonly asked: Map<NodeId, { readonly dot: Dot; readonly answered: number }> = new Map();
 
@@ -58,7 +58,10 @@ export class Confirmations {
     this.asked.delete(address);
   }
 
-  /** Fails all waits, because this member's actor was pruned and its changes may be lost. */
+  /**
+   * Fails all pending `replicate` requests. The other members have pruned this one as absent, so its latest changes may
+   * be lost.
+   */
   abort(ctx: Ctx): void {
     for (const { id } of this.waits.splice(0)) ctx.replyEagerly(id, { type: "pruned" });
     this.confirmed.clear();

@@ -14,14 +14,17 @@ export interface Generation {
   readonly id: number;
   /** The id of the generation before it. */
   readonly parent: number;
-  /** The round in which this generation was proposed. Of two proposals with the same parent, the later round wins. */
+  /**
+   * The round in which this set of pruned actors was proposed. Of two competing proposals with the same `parent`, the
+   * later round wins.
+   */
   readonly round: number;
   readonly horizonMs: number;
-  /** Actors born up to the horizon that are not pruned. */
+  /** The exceptions to `horizonMs`: actors that started at or before that time, but are not pruned. */
   readonly kept: { readonly [actor: Actor]: true };
   /**
-   * The actors that this generation prunes in addition to its parent's, each with the counter of its last change that
-   * is kept.
+   * The actors that this generation newly prunes, compared with its parent. Each has the counter of its last change
+   * that stays in the data.
    */
   readonly pruned: VersionVector;
 }
@@ -51,7 +54,10 @@ export function keptOf(actors: readonly Actor[]): Generation["kept"] {
   return Object.freeze(Object.fromEntries(actors.map((actor) => [actor, true] as const)));
 }
 
-/** Builds the generation after `parent` that prunes the actors in `pruned` and spares all other `known` actors. */
+/**
+ * Builds the next generation, which is the next set of pruned actors after `parent`. It adds the actors in `pruned`,
+ * and keeps all other `known` actors.
+ */
 export function successor(
   parent: Generation,
   round: number,
@@ -72,14 +78,17 @@ export function successor(
 }
 
 /**
- * Whether `later` is known to descend from `earlier`, so that it prunes the same actors after the same changes, and
- * more.
+ * Whether the generation `later` is known to descend from `earlier`. If so, it prunes everything that `earlier` prunes,
+ * at the same counters, and possibly more.
  */
 export function follows(later: Generation, earlier: Generation): boolean {
   return later.id !== earlier.id && (later.parent === earlier.id || earlier.id === FIRST.id);
 }
 
-/** Whether entering a generation would lose none of the changes in a version. */
+/**
+ * Whether a replica at this version can adopt `generation` without losing changes. It cannot if it has more changes
+ * from a pruned actor than the generation keeps.
+ */
 export function keepsAll(generation: Generation, { actors, counters }: VersionVector): boolean {
   return actors.every(
     (actor, at) => !isPruned(generation, actor) || counters[at]! <= generation.pruned.get(actor),

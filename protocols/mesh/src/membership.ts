@@ -28,8 +28,8 @@ import type {
 /** Maximum number of failed members whose addresses are remembered and retried. */
 const FAILED_MAX = 32;
 /**
- * The members share the retries, so that the mesh as a whole tries each absent address about once in this many
- * intervals.
+ * The mesh as a whole tries to reconnect to each absent address about once in this many intervals. The members share
+ * that work at random.
  */
 const RETRY_INTERVALS = 4;
 /** The request ids that this class uses for its requests to SWIM. */
@@ -62,8 +62,8 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
   }
 
   /**
-   * Starts SWIM under a new actor. If this process ran under another actor before, it keeps the members that it knew
-   * until SWIM finds them dead.
+   * Starts SWIM with `actor` as this member's name. If the process had another name before, it keeps the members that
+   * it knew, until SWIM finds them dead.
    */
   start(ctx: Ctx, actor: Actor): void {
     const { name, intervalMs } = this.config;

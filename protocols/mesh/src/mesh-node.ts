@@ -41,7 +41,7 @@ import type {
 
 /** A join request is answered after at most this time, even if the other members' data has not arrived. */
 const JOIN_MS = 30_000;
-/** How often the progress of pruning is persisted within each `pruneAfterMs` period. */
+/** The state of pruning is saved to disk this many times per `pruneAfterMs`. */
 const SAVES = 32;
 
 /** Replacements for parts of the node. Tests use them to plant bugs. */
@@ -98,8 +98,8 @@ export class MeshNode implements Process<MeshVocabulary> {
   onStart(ctx: Ctx): void {
     this.startedAt = ctx.now;
     this.tickedAt = ctx.now;
-    // Drop a stale proposal. A crash may have kept the record of a new generation but lost the progress record after
-    // it.
+    // Drop a pruning proposal that has already been carried out. It is recovered if a crash kept the record of the
+    // pruning, but lost the record that cleared the proposal.
     if (this.pruning.proposal.parent !== this.replica.generation.id) this.pruning.adopt(FIRST, 0);
     this.broadcast.start(ctx);
     this.becomeNew(ctx);
@@ -169,7 +169,8 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "state":
         return this.onState(ctx, message.snapshot, message.weight);
       case "confirm":
-        // On a retry the broadcast has had enough time. If the change is still missing, fetch it by anti-entropy.
+        // A repeated request for confirmation means that the broadcast has had enough time. If the change is still
+        // missing, fetch it by anti-entropy.
         if (message.isRetry && replica.counterOf(message.dot.actor) < message.dot.counter) {
           antiEntropy.sendVersion(ctx, from, replica, false);
         }
@@ -214,8 +215,8 @@ export class MeshNode implements Process<MeshVocabulary> {
   // Members.
 
   /**
-   * Creates a new actor from the current time and a random number, so that no dot is ever used twice (mesh-R1). Its
-   * time of birth is later than the pruning horizon and the previous actor's.
+   * Creates a new actor name from the current time and a random number, so that no dot is ever used twice (mesh-R1).
+   * The time is raised above that of the previous name, and above the horizon up to which actors count as pruned.
    */
   protected newActor(ctx: Ctx): Actor {
     const { horizonMs } = this.replica.generation;
@@ -309,8 +310,8 @@ export class MeshNode implements Process<MeshVocabulary> {
     const { intervalMs, pruneAfterMs } = this.config;
     ctx.setTimer("tick", intervalMs);
     this.flush(ctx);
-    // Cap the elapsed time, so that a pause of this process counts neither as the absence of others nor towards its own
-    // weight.
+    // Cap the elapsed time. If this process was paused, the pause must not count as time in which others were absent,
+    // nor as running time (weight) of this member.
     const elapsedMs = Math.round(Math.min(ctx.now - this.tickedAt, 2 * intervalMs));
     this.tickedAt = ctx.now;
     pruning.advance(elapsedMs, this.wallMs(ctx), replica, this.members);
@@ -337,8 +338,8 @@ export class MeshNode implements Process<MeshVocabulary> {
   }
 
   /**
-   * Enters the proposed generation, but only if this replica has exactly the proposed changes of the actors to be
-   * pruned (mesh-R5).
+   * Carries out the pruning proposal. This replica must have exactly those changes of the pruned actors that the
+   * proposal names, otherwise nothing happens (mesh-R5).
    */
   private prune(ctx: Ctx): void {
     const { proposal: generation } = this.pruning;
@@ -361,8 +362,8 @@ export class MeshNode implements Process<MeshVocabulary> {
     replica[decision](theirs);
     ctx.note({ type: decision, generation });
     this.journal.appendState(ctx, replica);
-    // A member that loses a conflict of generations adds to the winner's weight, so that two equally heavy sides do not
-    // keep overtaking each other.
+    // If two sides of a partition have pruned different actors, the side with the greater weight wins. A member that
+    // switches sides adds to the winner's weight, so that two equal sides do not keep overtaking each other.
     const lead = decision === "rebase" ? this.config.pruneAfterMs : 0;
     pruning.weight = Math.max(pruning.weight, weight + lead);
     if (isNew) this.onGeneration(ctx, tracked, decision === "rebase");
@@ -370,7 +371,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   }
 
   /**
-   * Called after the replica has entered a new generation. If this member was pruned or has discarded changes, it
+   * Called after the set of pruned actors has changed. If this member itself was pruned or has discarded changes, it
    * continues as a new actor and writes its presence entries again.
    */
   private onGeneration(ctx: Ctx, tracked: readonly Entry[], hasDiscarded: boolean): void {

@@ -26,7 +26,8 @@ function without(actor: string): Replica {
 }
 
 /**
- * Returns the decisions of two sides that have pruned each other, when each sees the other's weight ahead by `leadMs`.
+ * Simulates two sides of a partition that have pruned each other. Each believes that the other has more running time
+ * (weight), by `leadMs`. Returns what each decides to do with the other's state.
  */
 function decisions(leadMs: number): readonly string[] {
   const sides = [without("1-a"), without("2-b")];

@@ -37,8 +37,8 @@ export class Pruning implements Progress {
   weight = 0;
   private readonly periodMs: number;
   /**
-   * How long a member without a proposal waits before it makes one. This gives an existing proposal time to arrive,
-   * together with its age.
+   * How long a member waits before it proposes to prune actors. Another member may already have made a proposal, which
+   * needs time to arrive.
    */
   private readonly waitMs: number;
 
@@ -62,14 +62,14 @@ export class Pruning implements Progress {
   }
 
   /**
-   * Advances the proposal's age and the weight. Then proposes to prune the absent actors, or amends the current
-   * proposal if it has become wrong (mesh-R4).
+   * Called periodically to advance the timers of pruning. Then proposes to prune the absent actors, or corrects the
+   * current proposal if it has become wrong (mesh-R4).
    */
   advance(elapsedMs: number, wallMs: number, replica: Replica, members: Members): void {
     this.ageMs += elapsedMs;
     this.weight += elapsedMs * members.size;
-    // Do not prune an actor whose clock was far ahead, because that would move the horizon past the birth of new
-    // members.
+    // Do not prune an actor whose start time is far in the future. Pruning covers all actors that started up to a given
+    // time, so it would also hit members that start later with correct clocks.
     const isAbsent = (actor: Actor): boolean =>
       !members.has(actor) && bornMs(actor) < wallMs + this.periodMs / 2;
     if (this.proposal.pruned.size > 0) return this.amend(replica, members, isAbsent);
@@ -90,8 +90,12 @@ export class Pruning implements Progress {
   }
 
   /**
-   * Decides what to do with another replica's state, whose weight is `weight` (mesh-R7). `join` merges it, and `ignore`
-   * keeps ours. `rebase` replaces ours with it, because the generations conflict and the other side wins.
+   * Decides what to do with another replica's full state (mesh-R7):
+   * - `join`: merge it into ours.
+   * - `ignore`: keep ours.
+   * - `rebase`: replace ours, because the two sides have pruned conflicting sets of actors and the other side wins.
+   *
+   * `weight` is the total running time of the other side's members, which decides such conflicts.
    */
   decide(replica: Replica, theirs: Snapshot, weight: number): "join" | "rebase" | "ignore" {
     const { generation: mine } = replica;
@@ -100,22 +104,22 @@ export class Pruning implements Progress {
     const [isLater, isEarlier] = [follows(generation, mine), follows(mine, generation)];
     if (isLater && keepsAll(generation, replica.version)) return "join";
     if (isEarlier && keepsAll(mine, theirs.version)) return "ignore";
-    // The weights of two equal sides overtake each other with every tick. To break the tie, the later generation, or
-    // else the higher id, gets a head start of half a period.
+    // Two sides of equal size would overtake each other in running time (weight) with every tick. To break the tie, the
+    // side with the later generation, or else the higher id, gets a head start of half a period.
     const favour = Number(isLater) - Number(isEarlier) || Math.sign(generation.id - mine.id);
     const lead = weight - this.weight + (favour * this.periodMs) / 2;
     return (lead || favour) > 0 ? "rebase" : "ignore";
   }
 
   /**
-   * Removes from the proposal any actor that has returned or whose changes do not match. It never adds an actor, so
-   * members that come and go cannot delay pruning forever.
+   * Corrects the pruning proposal by removing actors that have returned, or whose changes differ from those proposed.
+   * It never adds an actor, so members that come and go cannot delay pruning forever.
    */
   private amend(replica: Replica, members: Members, isAbsent: (actor: Actor) => boolean): void {
     const { proposal } = this;
     const { generation } = replica;
-    // An actor's last changes may have been lost along with the member that proposed to prune it. Stop waiting for them
-    // when the proposal is overdue.
+    // The proposal may name changes that only the proposing member had, and that member may be gone. Stop waiting for
+    // such changes once the proposal is overdue.
     const isOverdue = this.ageMs > 1.5 * this.periodMs;
     const mustStay = (actor: Actor): boolean => {
       if (!isPruned(proposal, actor) || isPruned(generation, actor)) return false;

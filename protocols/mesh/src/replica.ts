@@ -122,8 +122,8 @@ export class Replica {
   }
 
   /**
-   * Joins another replica's state. It must be of the same generation, or of a later one that keeps all of this
-   * replica's changes.
+   * Merges another replica's full state. That replica must have pruned the same actors as this one, or more actors
+   * without dropping any change that this replica has.
    */
   join(theirs: Snapshot): void {
     const { generation, version } = theirs;
@@ -140,8 +140,8 @@ export class Replica {
   }
 
   /**
-   * Adopts the state of the side that won a conflict of generations. Then applies the recent changes again, except
-   * those of pruned actors (mesh-R7).
+   * Replaces this replica's state after a partition in which both sides pruned different actors and the other side won.
+   * Then applies the recent changes again, except those of pruned actors (mesh-R7).
    */
   rebase(theirs: Snapshot): void {
     const { recent } = this;
@@ -164,8 +164,8 @@ export class Replica {
   }
 
   /**
-   * Whether this replica may enter the generation `next`. For the actors being pruned, it must have exactly the changes
-   * that `next` keeps (mesh-R5).
+   * Whether this replica may prune the actors that `next` names. It must have exactly as many changes from each of them
+   * as `next` specifies (mesh-R5).
    */
   canPrune(next: Generation): boolean {
     const { version } = this;

@@ -21,7 +21,10 @@ export interface MeshConfig {
    * Interval between SWIM's probes, and between anti-entropy digests. It should be a small fraction of `pruneAfterMs`.
    */
   readonly intervalMs: number;
-  /** The size limit for each buffer of changes. A log smaller than this is never replaced by a checkpoint. */
+  /**
+   * Size limit of the buffer of recent changes, and of the buffer of out-of-order changes. The log on disk is also not
+   * checkpointed until it has reached this size.
+   */
   readonly bufferBytes: number;
   /** Whether the data is persisted. */
   readonly isDurable: boolean;
@@ -38,7 +41,10 @@ export interface Member {
 export interface Digest {
   readonly type: "digest";
   readonly isReply: boolean;
-  /** The id of the sender's generation, followed by the id and round of its proposal for the next one. */
+  /**
+   * The id of the sender's generation, which is its set of pruned actors. `proposal` and `round` identify the sender's
+   * proposal for the next generation.
+   */
   readonly generation: number;
   readonly proposal: number;
   readonly round: number;
@@ -46,7 +52,8 @@ export interface Digest {
   /** A hash of the sender's version vector. */
   readonly version: number;
   /**
-   * Whether the sender's version has been unchanged for an interval. A difference is then not just a change in flight.
+   * Whether the sender's data has been unchanged for a whole interval. If it has, a difference between the digests is
+   * unlikely to be just a change in flight.
    */
   readonly isQuiet: boolean;
 }
@@ -78,15 +85,15 @@ export type MeshMessage =
 /** The state of pruning that survives a restart. */
 export interface Progress {
   /**
-   * The proposed next generation. `FIRST` means that there is no proposal. A proposal that prunes nothing withdraws
-   * those of earlier rounds.
+   * The proposal for which actors to prune next. `FIRST` means that there is none. A proposal that prunes nothing
+   * serves to withdraw the proposals of earlier rounds.
    */
   readonly proposal: Generation;
-  /** Time for which the proposal has stood while members were running. */
+  /** How long the pruning proposal has been unchanged. Only time in which members were running counts. */
   readonly ageMs: number;
   /**
-   * The total running time of all members, in milliseconds. If two generations conflict, the side with the greater
-   * weight wins.
+   * The total running time of all members, in milliseconds. If two sides of a partition have pruned conflicting sets of
+   * actors, the side with the greater weight wins.
    */
   readonly weight: number;
 }
@@ -101,8 +108,8 @@ export type MeshRecord =
 
 export type MeshRequest =
   /**
-   * Joins the mesh. It is answered once this member has another member's data, or when none of the seeds that answer
-   * has any.
+   * Joins the mesh. The request is answered once this member has received another member's data, or once all reachable
+   * seeds have turned out to have no data.
    */
   | { readonly type: "join" }
   /** Replaces the seeds, because the addresses behind their names have changed. Answered at once. */
@@ -121,14 +128,14 @@ export type MeshResponse =
   /** The join timed out before the other members' data arrived. The member works without that data until it does. */
   | { readonly type: "incomplete" }
   | { readonly type: "timeout"; readonly replicas: number }
-  /** This member was pruned while the request waited, so its writes may be lost. */
+  /** The other members pruned this one as absent while the request waited, so its writes may be lost. */
   | { readonly type: "pruned" }
   | { readonly type: "stopped" };
 
 export type MeshOutput =
   | { readonly type: "change"; readonly collection: Collection; readonly keys: readonly string[] }
   | { readonly type: "join" | "leave"; readonly member: Member }
-  /** This member was pruned, and continues as a new one. */
+  /** The other members have pruned this one as absent. It continues under a new identity. */
   | { readonly type: "pruned" };
 
 export type MeshNote =

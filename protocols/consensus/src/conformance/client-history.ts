@@ -81,7 +81,9 @@ export class ClientHistory {
     this.checkReads();
   }
 
-  /** Every line was written once by a client, and every response is correct. */
+  /**
+   * Checks that each line of the journal is a client's write and occurs only once, and that every response is correct.
+   */
   private checkLines(journal: readonly string[]): void {
     const asked = new Map(this.writes.map((write) => [write.command, write]));
     const seen = new Set<string>();

@@ -20,9 +20,9 @@ export interface Engine<L extends LogVocabulary> {
   /** Time in which the engine must commit again after the faults have ended, in milliseconds. */
   readonly recoveryMs: number;
   /**
-   * The condition for progress while links are broken: a majority of members with links between all
-   * of them (`clique`: Raft, Zab), or one node with links to a majority (`star`: Multi-Paxos, in
-   * which only the leader needs to reach a quorum).
+   * Which links must work for the engine to make progress:
+   * - `clique`: a majority of members can all reach each other (Raft, Zab).
+   * - `star`: one node, the leader, can reach a majority (Multi-Paxos).
    */
   readonly livesOn: "clique" | "star";
 }

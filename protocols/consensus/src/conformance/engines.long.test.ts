@@ -1,4 +1,7 @@
-/** Engines for the suite, and how it is run. `QUORATE_SEEDS` sets the number of its seeds. */
+/**
+ * Sets up the engines for the conformance suite, and defines the tests that run it. `QUORATE_SEEDS` sets the number of
+ * seeds.
+ */
 
 import { test } from "node:test";
 
@@ -44,7 +47,7 @@ export function simulate<L extends LogVocabulary>(): MakeSimulation<L> {
 export function checkerOf<L extends LogVocabulary>(checker: {
   check(nodes: readonly (readonly [NodeId, never])[]): string | undefined;
 }): InvariantCheck<L> {
-  // The engine has created all of these logs, so its checker accepts them.
+  // The cast is safe: the checker and all of these logs come from the same engine.
   return { check: (nodes) => checker.check(nodes as readonly (readonly [NodeId, never])[]) };
 }
 

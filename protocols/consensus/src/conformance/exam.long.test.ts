@@ -97,7 +97,7 @@ for (const [Planted, title] of PLANTED) {
     const engine: Engine<RaftVocabulary> = {
       name,
       create: (_id, founding: InitialMembers) => new Planted(leaderDefaults(founding)),
-      // The responses to clients must be enough to find the bug.
+      // Turn off the engine's invariants, so that the suite has to find the bug from the responses to clients alone.
       checker: () => ({ check: () => undefined }),
       recoveryMs: 10_000,
       livesOn: "clique",

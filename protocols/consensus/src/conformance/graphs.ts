@@ -20,7 +20,7 @@ function linksOf(nodes: readonly NodeId[]): readonly Link[] {
   );
 }
 
-/** Runs one graph: the links in `broken` fail in a running cluster. */
+/** Tests one partial partition: starts a cluster, cuts the links in `broken`, and checks its progress. */
 function playGraph<L extends LogVocabulary>(
   engine: Engine<L>,
   makeSimulation: MakeSimulation<L>,

@@ -18,7 +18,7 @@ function anyChange<L extends LogVocabulary>(cluster: TestCluster<L>): readonly M
   const node = cluster.anyNode();
   const other = cluster.anyNode();
   const { voters, removed } = cluster.configuration;
-  // At least three members remain, so that the run does not end too early.
+  // Remove at most three of the six nodes, so that enough remain for the rest of the run.
   if (random.chance(1, 4) && removed.length < 3) return [{ type: "remove", node }];
   switch (random.below(6)) {
     case 0:

@@ -44,7 +44,7 @@ export function randomFaults(seed: number): Conditions {
 export interface Setting {
   readonly seed: number;
   readonly nodes: readonly NodeId[];
-  /** The founders. The other nodes may be added later. Default: all nodes. */
+  /** The initial members of the cluster. The other nodes may be added later. Default: all nodes. */
   readonly founders?: readonly NodeId[];
   readonly conditions?: Conditions;
   readonly replica?: Partial<ReplicaConfig>;
@@ -60,7 +60,7 @@ export class TestCluster<L extends LogVocabulary> {
   readonly simulation: SimulatedCluster<L>;
   readonly history: ClientHistory = new ClientHistory();
   readonly recoveryMs: number;
-  /** The seal at which each node's log has ended. */
+  /** For each node whose log has ended, the content of the final `seal` entry. */
   readonly seals: Map<NodeId, string> = new Map();
   private readonly checker: InvariantCheck<L>;
   /** Nodes that took a step since the invariants were last checked. */
@@ -273,7 +273,7 @@ export class TestCluster<L extends LogVocabulary> {
     const { voters: voting, learners } = this.settledConfiguration();
     const everyone = [...voting, ...learners];
     let differedAt = this.simulation.now;
-    // Commands may still be waiting, so the journals must be equal for some time.
+    // Commands may still be in flight, so require the journals to stay equal for a while.
     this.until("all members have the same journal", 8 * this.recoveryMs, () => {
       const [first, ...others] = everyone.map((id) => this.journal(id).length);
       if (others.some((other) => other !== first)) differedAt = this.simulation.now;
@@ -287,7 +287,7 @@ export class TestCluster<L extends LogVocabulary> {
   /** The leader's configuration, once it is committed and not joint. */
   private settledConfiguration(): Configuration {
     let settled: Configuration | undefined;
-    // A requested change may still wait at the leader.
+    // Let the cluster run first, because the leader may still have a membership change queued.
     this.run(this.recoveryMs);
     this.until("there is a leader, and no change is in progress", 6 * this.recoveryMs, () => {
       const log = this.leader === undefined ? undefined : this.simulation.process(this.leader)?.log;

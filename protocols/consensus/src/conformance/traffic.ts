@@ -113,7 +113,7 @@ class Persistent<L extends LogVocabulary> {
     this.name = name;
   }
 
-  /** Handles the responses so far, and repeats the command if there is none. */
+  /** Processes the responses received so far. Sends the current command again if it is still unanswered. */
   go(): void {
     for (const { response } of this.asked) {
       if (response === undefined) continue;
@@ -122,7 +122,7 @@ class Persistent<L extends LogVocabulary> {
         this.results.push([`${this.name}${this.sequence++}`, response.result]);
       }
       expect(response.type !== "sessionLost", `the session of ${this.name} exists`);
-      // Responses to repeated requests may still arrive, with the same content.
+      // Forget the other attempts of this command. Their responses may still arrive, but have the same content.
       this.asked = [];
       this.askAgainAt = 0;
       break;
@@ -191,7 +191,8 @@ const sealing: Scenario = {
     cluster.endFaults();
     const data = encoded("onwards");
     cluster.requestUntil({ type: "seal", data }, ({ type, ...rest }) => {
-      // A leader rejects requests as soon as it has appended the seal, which may still be lost.
+      // A `sealed` rejection alone proves nothing, because the leader rejects requests before its seal entry is
+      // committed. So also require that some node has reached the seal.
       const isKnown = cluster.seals.size > 0;
       return type === "sealed" || (isKnown && "reason" in rest && rest.reason === "sealed");
     });

@@ -13,7 +13,10 @@ import type { LeaderSettings } from "./settings.ts";
 
 /** A leader is stalled after this many election timeouts without progress, but not before `MIN_STALL_MS`. */
 const STALL_TIMEOUTS = 3;
-/** Long enough for three retransmissions by TCP, and for several reports of the driver about a slow link. */
+/**
+ * Minimum time without progress before a leader counts as stalled. It allows for three TCP retransmissions, and for the
+ * driver to report several times that data is still arriving on a slow link.
+ */
 const MIN_STALL_MS = 3000;
 /**
  * The slowest link speed that we allow for, 100 kB/s. The stall timeout is extended by the time that the first
@@ -25,9 +28,12 @@ const SLOWEST_BYTES_PER_MS = 100;
 export interface CommitState {
   /** Whether the leader has anything to commit. */
   readonly isWaiting: boolean;
-  /** A number that changes whenever an entry is committed, or a voter gets closer to the next uncommitted one. */
+  /**
+   * An indicator of progress. It changes whenever an entry is committed, or a lagging voter catches up towards the
+   * first uncommitted entry.
+   */
   readonly progress: Index;
-  /** Size of the entries that a follower may have to receive before it acknowledges the next one. */
+  /** Bytes that a follower may have to receive before it can acknowledge the first uncommitted entry. */
   readonly bytes: number;
 }
 
@@ -43,7 +49,8 @@ export class CommitWatch {
     | undefined;
 
   /**
-   * Restarts the stall timeout, because data is still arriving at a member whose acknowledgement the next commit needs.
+   * Restarts the stall timeout. Called when the link to a member that holds up the next commit is slow but still
+   * delivers data.
    */
   onArriving(): void {
     this.wait = undefined;

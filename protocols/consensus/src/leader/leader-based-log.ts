@@ -37,7 +37,10 @@ import type { LeaderSettings } from "./settings.ts";
 /** Earlier than any possible time. */
 export const NEVER: number = -Infinity;
 
-/** After a failed transfer, the leader starts no other one by itself for this many election timeouts. */
+/**
+ * After a failed leadership transfer, the leader waits this many election timeouts before it starts another automatic
+ * transfer.
+ */
 const TRANSFER_PAUSE = 10;
 
 /** A leader that stepped down because it could not commit does not campaign for this many election timeouts. */
@@ -52,7 +55,10 @@ export const ABSTENTION_TIMEOUTS = 10;
  */
 const SUSPECT_MS = 60_000;
 
-/** Upper limit on the log that is kept, in bytes, so that members can catch up after receiving a snapshot. */
+/**
+ * The leader delays compaction while a member receives a snapshot, so that the member can catch up afterwards. At most
+ * this many bytes of log are kept for that purpose.
+ */
 const TRANSFER_LOG_BYTES = 256 << 20;
 
 const NO_PROGRESS: ReadonlyMap<NodeId, never> = new Map<NodeId, never>();
@@ -74,7 +80,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   /** Index of the highest entry known to be committed (Raft's `commitIndex`). */
   commitIndex: Index = 0;
   /**
-   * The state that only a leader needs, or undefined on other nodes. A Zab leader creates it before it takes the role.
+   * The state that only a leader needs, or undefined on other nodes. In Zab, it exists before `role` becomes `leader`.
    */
   leadership: Leadership<P> | undefined;
   /** Time of the last message from the current leader; `NEVER` if there was none, or if the leader has changed. */
@@ -90,7 +96,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
    * any.
    */
   protected transfer: { readonly id: RequestId | undefined; readonly to: NodeId } | undefined;
-  /** Time before which the leader starts no transfer by itself. */
+  /** Earliest time at which the leader may start an automatic leadership transfer. Set after a transfer has failed. */
   private noTransferBefore = NEVER;
 
   get lastIndex(): Index {
@@ -159,8 +165,8 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   }
 
   /**
-   * Makes this node campaign soon. That is harmless after a start, because voters that already have a leader answer
-   * with its name.
+   * Makes this node campaign within one or two heartbeats. A newly started node can do so without disrupting a leader,
+   * because voters that have a leader just answer with the leader's name.
    */
   protected shortenElectionTimer(ctx: LeaderContext): void {
     const { heartbeatMs } = this.config;
@@ -169,8 +175,8 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
 
   /**
    * Whether this node leads, or has heard from a leader within the minimum election timeout. If so, it votes for no
-   * candidate (raft-R5, paxos-M11). That holds even if it no longer follows that leader, because the leader's lease
-   * relies on every node that has answered it.
+   * candidate (raft-R5, paxos-M11). This applies even after the node has stopped following, because the old leader's
+   * lease may still rely on it.
    */
   protected hasRecentLeader(ctx: LeaderContext): boolean {
     return this.role === "leader" || ctx.now - this.leaderContactAt < this.config.electionMs;
@@ -240,10 +246,12 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   private commitState({ progress: peers, uncommittedBytes }: Leadership<P>): CommitState {
     const next = this.commitIndex + 1;
     let progress = next;
-    // Cap each match index at `next`, because acknowledging later entries does not bring the next commit closer.
+    // Count a voter's progress only up to `next`, the first uncommitted entry. Acknowledging later entries does not
+    // help to commit that entry.
     for (const [peer, { match }] of peers)
       if (this.isVoter(peer)) progress += Math.min(match, next);
-    // Allow time for one message at most. For a larger entry, the driver's `arriving` reports restart the timeout.
+    // Extend the stall timeout by the time to send one full message at most. While a larger entry is in transit, the
+    // driver reports `arriving`, which restarts the timeout.
     const bytes = Math.min(uncommittedBytes, this.config.appendBytes);
     return { isWaiting: uncommittedBytes > 0 || !this.isReady, progress, bytes };
   }
@@ -266,21 +274,27 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     return this.isQuorum(isHealthy) && [...progress.keys()].some(mayTakeOver);
   }
 
-  /** Steps down and stays out of the next elections, which this node would win because it has the longest log. */
+  /**
+   * Steps down so that another member can lead. This node also sits out the next elections, because its log is the
+   * longest and it would win again.
+   */
   protected makeWay(ctx: LeaderContext): void {
     this.stepDown(ctx, "cannotCommit");
     ctx.setTimer("election", ABSTENTION_TIMEOUTS * this.config.electionMs);
   }
 
-  /** A leader counts its own entries once its disk holds them (raft-R16, paxos-M6). */
+  /**
+   * Called when the disk has synced up to `position`. The leader counts itself towards a commit quorum only for entries
+   * that are on its disk (raft-R16, paxos-M6).
+   */
   protected countOwnDisk(ctx: LeaderContext, position: Position): void {
     if (this.leadership?.synced(position) === true && this.role === "leader")
       this.advanceCommitIndex(ctx);
   }
 
   /**
-   * Answers the reads that arrived before the latest heartbeat round that a quorum has confirmed. The confirmation
-   * proves that no newer leader existed when they arrived.
+   * Serves pending reads once a quorum has answered a heartbeat that was sent after they arrived. The answers prove
+   * that no newer leader existed at that time.
    */
   protected serveReads(ctx: LeaderContext, { reads, progress }: Leadership<P>): void {
     const round = this.reachedByQuorum((node) =>
@@ -539,7 +553,10 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     return this.control.sealIndex > 0;
   }
 
-  /** Promotes a learner that was added as a voter once it has caught up, one at a time (raft-R30, paxos-M22). */
+  /**
+   * Promotes one learner that has caught up. This applies to members that were added as voters, since they start as
+   * learners (raft-R30, paxos-M22).
+   */
   protected promoteLearners(ctx: LeaderContext, leadership: Leadership<P>): void {
     const { configuration } = this;
     if (configuration.promotable.length === 0 || this.transfer !== undefined) return;
@@ -563,7 +580,7 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     return this.isVoter(node) && traitsOf(this.configuration, node).priority > 0;
   }
 
-  /** Whether this leader has committed all entries of earlier leaders. */
+  /** Whether this leader has committed all entries that it inherited from earlier leaders. */
   protected abstract get isReady(): boolean;
 
   /** Commits the entries that a quorum has now. */

@@ -87,8 +87,8 @@ export class Leadership<P extends Progress = Progress> {
   }
 
   /**
-   * Returns whether `entry` exceeds the limit for uncommitted entries. One entry is always accepted, whatever its
-   * size.
+   * Returns whether appending `entry` would put more than `limitBytes` of uncommitted entries in the log. If nothing is
+   * uncommitted, an entry of any size fits.
    */
   isFull(entry: Entry, limitBytes: number): boolean {
     return this.uncommittedBytes > 0 && this.uncommittedBytes + entryBytes(entry) > limitBytes;

@@ -26,8 +26,8 @@ export class Progress {
   /** Whether a probe is in flight. The next heartbeat allows another one. */
   probing = false;
   /**
-   * The leader's latest heartbeat round when it last called `rewind`. Answers to rounds up to this one report the same
-   * loss again, so they must not cause another rewind.
+   * The number of the leader's latest heartbeat when it last began to resend entries (`rewind`). Answers to that
+   * heartbeat or earlier ones still report the old gap, so they must not trigger another resend.
    */
   rewoundAt = 0;
   /** Whether the member has answered since the last quorum check. */
@@ -41,8 +41,8 @@ export class Progress {
   /** Whether the member reports that its disk or event loop is slow. */
   slow = false;
   /**
-   * The index that ends the member's current catch-up round (dissertation, §4.2.1): the leader's last index when the
-   * round began. Undefined while the member has the whole log.
+   * The index that the member must reach to complete its current catch-up round (Ongaro's dissertation, §4.2.1). It is
+   * the leader's last index when the round began. Undefined while the member has the whole log.
    */
   private roundEnd: Index | undefined;
   private roundBegan: number;
@@ -79,7 +79,7 @@ export class Progress {
    */
   measureRound(lastIndex: Index, now: number): void {
     if (this.roundEnd !== undefined && this.match >= this.roundEnd) {
-      // For a member with the whole log, the next round would take no time.
+      // If the member has the whole log, record a duration of 0, because it has nothing left to catch up on.
       this.roundMs = this.match >= lastIndex ? 0 : now - this.roundBegan;
       this.roundEnd = undefined;
     }

@@ -57,7 +57,7 @@ export interface LeaderSettings {
   readonly hierarchy?: Hierarchy | undefined;
 }
 
-/** The defaults that operators can change. */
+/** Default election timeout and heartbeat interval. Operators can change both. */
 export const LEADER_TIMES = { electionMs: 500, heartbeatMs: 100 } as const;
 
 /**
@@ -120,7 +120,7 @@ export function checkSettings(config: LeaderSettings, engine: string): void {
   }
 }
 
-/** Duration of a lease from the time at which the round of heartbeats was sent (raft-R33). */
+/** How long a leader's lease lasts, counted from the sending of the heartbeats that a quorum answered (raft-R33). */
 export function leaseMs({ electionMs, clockDriftPermille }: LeaderSettings): number {
   return Math.floor((electionMs * 1000) / (1000 + clockDriftPermille));
 }

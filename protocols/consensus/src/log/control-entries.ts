@@ -22,7 +22,10 @@ interface Dated {
 }
 
 export class ControlEntries {
-  /** Index of the first `seal`, in the log or in the snapshot before it; 0 if there is none. */
+  /**
+   * Index of the first `seal` entry, which ends the log, or 0 if there is none. The entry may already be compacted into
+   * a snapshot.
+   */
   sealIndex: Index = 0;
   /** The known configurations in ascending order of index. Never empty. */
   private configurations: Dated[];

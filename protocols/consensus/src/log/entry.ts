@@ -86,20 +86,22 @@ export interface SnapshotMeta {
   readonly configurationIndex: Index;
   /** Whether the snapshot covers a `seal`, the entry that ends a log. */
   readonly sealed: boolean;
-  /** The part of a virtual log that the snapshot belongs to. Undefined for a plain log. */
+  /**
+   * In a log that can switch engines, says which engine was in use at `index`. Undefined for a log with a fixed engine.
+   */
   readonly generation?: Generation;
 }
 
-/** Identifies one part of a virtual log. Each part is the log of one engine. */
+/**
+ * Identifies a stretch of the log that one engine has written. Each switch to another engine starts a new generation.
+ */
 export interface Generation {
   /** Increases by one with each change of the engine. The first is 1. */
   readonly number: number;
   readonly engine: string;
 }
 
-/**
- * Bytes that each entry counts for in size limits, in addition to its data. They stand for its term, kind and lengths.
- */
+/** Size limits count each entry as its data plus this many bytes, which account for its term, kind and lengths. */
 const OVERHEAD_BYTES = 16;
 
 export function entryBytes(entry: Entry): number {

@@ -11,13 +11,13 @@ import type { ObservedLog } from "./invariants.ts";
 function committed(term: number): ObservedLog {
   const entry = { term, kind: "command", data: Uint8Array.of(term) };
   const log = { base: { index: 0 }, at: () => entry };
-  // The invariant reads nothing else.
+  // The cast is safe, because the invariant under test reads only these two fields.
   return { commitIndex: 1, log } as unknown as ObservedLog;
 }
 
 test("a violation has the words of its engine", () => {
   const [paxos, zab] = [paxosInvariants(), zabInvariants()].map(([first]) => {
-    // Both lists begin with state machine safety.
+    // The first invariant in each engine's list is State Machine Safety.
     const safety = first as Invariant<ObservedLog>;
     safety.check!("n1", committed(1), true);
     return safety.check!("n2", committed(2), true);

@@ -31,13 +31,16 @@ export interface ObservedLog {
 
 /** Number of terms to remember. Must exceed the difference between the terms of any two nodes. */
 const TERMS = 1_000;
-/** Number of entries to remember. Must exceed the number by which a node can lag behind without a snapshot. */
+/**
+ * Number of committed entries that the checks remember. It must exceed how far a node can lag before it is sent a
+ * snapshot.
+ */
 const ENTRIES = 10_000;
 
 abstract class LogInvariant {
   readonly name: string;
   readonly sentence: string;
-  /** The engine's word for a term. */
+  /** What the engine's paper calls a term, such as "epoch". Used in the descriptions of violations. */
   protected readonly word: string;
 
   constructor(name: string, sentence: string, word: "term" | "epoch" | "round" = "term") {
@@ -78,7 +81,7 @@ export class CompactedIsCommitted extends LogInvariant implements Invariant<Obse
 
 /** State machine safety (Raft §5.4.3): no two nodes commit different entries at one index. */
 export class StateMachineSafety extends LogInvariant implements Invariant<ObservedLog> {
-  /** The entry that was committed first at each index. */
+  /** For each index, the entry of the first node that committed it. The other nodes' entries are compared with it. */
   private readonly committed: BoundedMap<Index, Entry> = new BoundedMap(ENTRIES);
   private lastIndex: Index = 0;
   /** For each node, the last index that was checked since the node started. */
@@ -105,7 +108,9 @@ export class StateMachineSafety extends LogInvariant implements Invariant<Observ
 
 /** Leader completeness (Raft §5.4): a leader's log has every entry that was committed in an earlier term. */
 export class LeaderCompleteness extends LogInvariant implements Invariant<ObservedLog> {
-  /** The last entry that was committed in each term, in the order of terms. Each index is higher than those before. */
+  /**
+   * For each term, the last entry that was committed during that term. Sorted by term, and the indices increase, too.
+   */
   private readonly committed: {
     readonly term: Term;
     readonly index: Index;

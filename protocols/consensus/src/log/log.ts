@@ -71,14 +71,17 @@ export class Log {
   }
 
   /**
-   * Returns the term of the entry at `index`, or `undefined` if that entry is before the base or does not exist yet.
+   * Returns the term of the entry at `index`, or `undefined` if the entry does not exist yet or is compacted. The term
+   * of the last compacted entry is still known.
    */
   termAt(index: Index): Term | undefined {
     if (index === this.baseIndex) return this.baseTerm;
     return this.entries[index - this.baseIndex - 1]?.term;
   }
 
-  /** Whether this log has an entry with this index and term, even a lost one. */
+  /**
+   * Whether this log has an entry with this index and term. An entry whose content was lost to disk damage counts, too.
+   */
   matches(index: Index, term: Term): boolean {
     return this.termAt(index) === term;
   }
@@ -107,7 +110,7 @@ export class Log {
     this.bytes += entryBytes(entry);
   }
 
-  /** Appends placeholders for lost entries, whose terms are all that is known about them. */
+  /** Appends placeholders for entries whose content was lost to disk damage. Only their terms are known. */
   appendLost(terms: readonly Term[]): void {
     for (const term of terms) {
       this.push({ term, kind: "noop", data: new Uint8Array(0) });
@@ -128,8 +131,8 @@ export class Log {
   }
 
   /**
-   * Returns the part of `entries` that can repair this log: the matching entries, starting at the first one that is
-   * lost here. Returns `undefined` if none of them is lost.
+   * Picks the received entries that can repair this log's disk damage. The result starts at the first received entry
+   * that this log has lost, and ends where the two logs stop matching. Returns `undefined` if there is no such entry.
    */
   lostAmong({ index, entries }: EntryRange): EntryRange | undefined {
     if (this.lostIndices.size === 0) return undefined;
@@ -222,8 +225,8 @@ export class Log {
   }
 
   /**
-   * Splits the entries from `from` on into ranges that each fit one checkpoint record. A range has either only lost
-   * entries or none.
+   * Splits the entries from index `from` on into ranges that each fit one checkpoint record. Entries that were lost to
+   * disk damage get ranges of their own.
    */
   ranges(from: Index): readonly (EntryRange & { readonly lost: boolean })[] {
     const ranges: (EntryRange & { readonly lost: boolean })[] = [];
@@ -294,8 +297,8 @@ export class Log {
   }
 
   /**
-   * Returns the highest index up to `from` with a term of at most `term`: a log with an entry of
-   * `term` at `from` cannot match this one beyond it. Does not search below the base.
+   * Finds where another log may still match this one, given that the other log has an entry of `term` at index `from`.
+   * Returns the highest index up to `from` whose term is at most `term`. The search stops at the last compacted entry.
    */
   findConflictByTerm(from: Index, term: Term): Index {
     let index = Math.min(from, this.lastIndex);
@@ -305,8 +308,8 @@ export class Log {
 }
 
 /**
- * Returns the index up to which the log can be compacted while keeping the last `keepBytes` of the entries up to
- * `last`.
+ * Returns the index up to which the log can be compacted. A snapshot covers the entries up to `last`, but the newest
+ * `keepBytes` of those entries are kept.
  */
 export function compactionIndex(
   log: Pick<Log, "base" | "at">,

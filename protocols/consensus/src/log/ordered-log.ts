@@ -25,13 +25,16 @@ export type LogRequest =
   | {
       readonly type: "reconfigure";
       readonly changes: readonly MembershipChange[];
-      /** The `configurationIndex` that the change is based on. The change is refused if another one is in force. */
+      /**
+       * The `configurationIndex` that the caller saw when it prepared the change. If the configuration has changed
+       * since, the request is refused.
+       */
       readonly basedOn: Index | undefined;
     }
   /**
-   * Ends the log with an entry after which none has an effect. Only a leader accepts. Answered once committed. Later
-   * proposals are rejected as `sealed`; if the seal is lost with its leader, the log accepts entries again. A {@link
-   * VirtualLog} continues in another engine's log if `data` says so.
+   * Appends a final entry, the seal, which ends the log. Only a leader accepts this, and it answers once the seal is
+   * committed. Later proposals are rejected as `sealed`, unless a leader change discards the uncommitted seal. `data`
+   * can tell a {@link VirtualLog} to continue with another engine.
    */
   | { readonly type: "seal"; readonly data: Uint8Array }
   /** Continues from a snapshot that was received completely. */
@@ -46,14 +49,13 @@ export type LogRequest =
    */
   | { readonly type: "health"; readonly slow: boolean }
   /**
-   * The driver reports that data is queued for the member `at`, and that some of it has just arrived there. So the link
-   * is slow but works, and a leader that waits for it keeps leading (log-L10). A hint. Not answered.
+   * A hint from the driver: the link to the member `at` has a backlog, but is still delivering data. A leader that
+   * waits for that member then does not step down (log-L10). Not answered.
    */
   | { readonly type: "arriving"; readonly at: NodeId }
   /**
-   * Sent right after a restart, to say that this node had persisted the entries up to `index` and knew them to be
-   * committed. The log outputs them without waiting for a leader, and stops at the first entry that the disk has lost.
-   * Not answered.
+   * Sent right after a restart: the entries up to `index` are on this node's disk and are known to be committed. The
+   * log outputs them without waiting for a leader, but stops at the first entry that the disk has lost. Not answered.
    */
   | { readonly type: "committed"; readonly index: Index };
 
@@ -130,7 +132,7 @@ export type LogOutput =
   /** The snapshot of an `install` request replaces everything applied so far. */
   | { readonly type: "installed"; readonly meta: SnapshotMeta };
 
-/** Continues the log from a snapshot. Part of every engine's records. */
+/** A disk record which says that the log continues after a snapshot. Every engine has this kind of record. */
 export interface SnapshotRecord {
   readonly type: "snapshot";
   readonly meta: SnapshotMeta;
@@ -140,7 +142,10 @@ export function isSnapshot(record: { readonly type: string }): record is Snapsho
   return record.type === "snapshot";
 }
 
-/** The vocabulary of a log. Messages, timers and most records and notes are the engine's own. */
+/**
+ * The types that a log exchanges with its driver. Requests, responses and outputs are the same for all engines. Each
+ * engine defines its own messages and timers, and most of its records and notes.
+ */
 export interface LogVocabulary extends Vocabulary {
   Record: { readonly type: string } | SnapshotRecord;
   Request: LogRequest;
@@ -171,8 +176,8 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
   /** The index up to which this node has every entry, committed or not, with none lost or missing. */
   readonly knownIndex: Index;
   /**
-   * Indices of the entries that the disk has lost and no other node has sent again yet. Undefined for an engine that
-   * refuses to start with lost entries.
+   * Indices of the entries that were lost to disk damage and are not repaired yet. Undefined for an engine that refuses
+   * to start with a damaged log.
    */
   readonly damaged?: ReadonlySet<Index> | undefined;
   /** The configuration in force, committed or not. Joint while `outgoing` has members. */
@@ -200,8 +205,8 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
   snapshotMeta(index: Index): SnapshotMeta;
 
   /**
-   * Drops the entries up to `meta.index`, which a snapshot covers. It keeps the last `keepBytes` of them, and those
-   * after `keepAfter`.
+   * Drops the entries up to `meta.index`, which a snapshot covers. The newest `keepBytes` of those entries stay in the
+   * log, and so do all entries after index `keepAfter`.
    */
   compact(meta: SnapshotMeta, keepBytes: number, keepAfter: Index): void;
 

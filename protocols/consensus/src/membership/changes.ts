@@ -11,7 +11,7 @@ import type { Configuration, Traits } from "../log/entry.ts";
 import { fitsVoters, type Hierarchy } from "./hierarchy.ts";
 import { members } from "./quorum.ts";
 
-/** One step of a change. A request contains several; all are made, or none. */
+/** One step of a membership change. A request may contain several steps, which are applied atomically. */
 export type MembershipChange =
   /**
    * Adds a node, which starts as a learner. With `as: "voter"`, it is promoted once it has caught up, which a
@@ -39,7 +39,7 @@ interface About {
 export interface ChangeRefused {
   readonly type: "changeRefused";
   readonly problem: ChangeProblem;
-  /** The member with the problem, if it concerns one. */
+  /** The member that caused the refusal, if the problem concerns a single member. */
   readonly node: NodeId | undefined;
 }
 
@@ -56,7 +56,7 @@ export type ChangeProblem =
   | "noVoters"
   /** The member lags too far: as a voter it would delay commits. Try again later. */
   | "lagging"
-  /** The configuration in force is not the one that the change is based on. */
+  /** The configuration has changed since the caller read it, so the request's `basedOn` no longer matches. */
   | "outdated"
   /** Another change is in progress. Try again later. */
   | "pending"
@@ -64,7 +64,7 @@ export type ChangeProblem =
   | "notReady"
   /** The leader does not support the new engine. */
   | "unknownEngine"
-  /** The log already uses the engine to move to. */
+  /** The log already runs on the requested engine. */
   | "sameEngine";
 
 const DEFAULT_PRIORITY = 1;

@@ -25,7 +25,8 @@ test("a quorum has more than half of the weight in more than half of the groups 
 test("any two quorums intersect", () => {
   fc.assert(
     fc.property(hierarchies, (hierarchy) => {
-      // A superset of a quorum is a quorum, so it suffices to compare each set with its complement.
+      // It is enough to check that a set and its complement are never both quorums, because every superset of a quorum
+      // is a quorum.
       for (let set = 0; set < 1 << hierarchy.flat().length; set++) {
         const inside = (node: string) => ((set >> Number(node)) & 1) === 1;
         assert.ok(

@@ -48,7 +48,10 @@ export function isWeightless(hierarchy: Hierarchy | undefined, node: NodeId): bo
   return hierarchy?.flat().some((one) => one.node === node && one.weight === 0) === true;
 }
 
-/** Whether the groups contain each voter once and no other node, and no learner is to become a voter. */
+/**
+ * Checks a hierarchy against a configuration. Its groups must list exactly the voters, each of them once, and no
+ * learner may be waiting for promotion.
+ */
 export function fitsVoters(
   hierarchy: Hierarchy,
   { voters, promotable = [] }: Pick<Configuration, "voters"> & Partial<Configuration>,

@@ -21,7 +21,7 @@ export function members(
   configuration: Voting & Pick<Configuration, "learners">,
 ): readonly NodeId[] {
   const voting = voters(configuration);
-  // A voter that is being demoted is already a learner, so it is listed twice.
+  // Avoid duplicates: while a voter is being demoted, it is listed both as an outgoing voter and as a learner.
   return [...voting, ...configuration.learners.filter((node) => !voting.includes(node))];
 }
 

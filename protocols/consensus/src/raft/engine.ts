@@ -19,8 +19,8 @@ export const raftEngine: Engine<RaftVocabulary> = {
 };
 
 /**
- * Returns what recovery uses instead of a damaged record. For lost entries, their terms are enough (raft-R36). A lost
- * vote has no placeholder, because the node could vote twice.
+ * Returns the placeholder that recovery uses instead of a damaged record. For damaged entries, it holds only their
+ * terms (raft-R36). A damaged vote cannot be replaced, because the node could then vote twice.
  */
 function placeholderOf(record: Record): Record | undefined {
   switch (record.type) {

@@ -83,7 +83,10 @@ interface Heartbeat {
   readonly type: "heartbeat";
   readonly term: Term;
   readonly commit: Index;
-  /** Number of the round of heartbeats. An answer confirms the leader at the time when the round was sent (§6.4). */
+  /**
+   * Sequence number of this round of heartbeats. An answer with this number proves that the sender was still the leader
+   * when it sent the round (§6.4).
+   */
   readonly round: number;
 }
 
@@ -162,7 +165,10 @@ export type Record =
   | { readonly type: "base"; readonly index: Index; readonly term: Term }
   /** Entries that replace everything from `index` on. */
   | { readonly type: "entries"; readonly index: Index; readonly entries: readonly Entry[] }
-  /** The terms of entries from `index` on that the disk has lost. Written by the driver. */
+  /**
+   * Stands in for entries from `index` on whose content was lost to disk damage, and holds only their terms. The driver
+   * creates this record.
+   */
   | { readonly type: "damaged"; readonly index: Index; readonly terms: readonly Term[] }
   /** Entries that the disk had lost, as received again from another node. */
   | { readonly type: "repaired"; readonly index: Index; readonly entries: readonly Entry[] }

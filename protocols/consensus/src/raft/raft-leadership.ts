@@ -18,8 +18,8 @@ import type { RaftVocabulary } from "./messages.ts";
 type Ctx = Context<RaftVocabulary>;
 
 /**
- * Maximum bytes of entries in a probe. Probes are small because they may conflict with the member's log, and are
- * repeated until they are answered.
+ * Maximum bytes of entries in a probe, the `AppendEntries` that tests where a follower's log matches. Probes are small
+ * because they may be rejected, and are repeated until they are answered.
  */
 const PROBE_BYTES = 256;
 
@@ -33,9 +33,8 @@ export class RaftLeadership extends Leadership {
   }
 
   /**
-   * Sends a member its missing entries within the window. Returns whether it needs a snapshot, because the next entry is
-   * compacted.
-   *
+   * Sends a member the entries that it lacks, as far as flow control allows. Returns true if the member needs a
+   * snapshot, because its next entry is compacted.
    * @param fresh - The entries that were just persisted, which most members lack.
    */
   replicate(
@@ -54,7 +53,7 @@ export class RaftLeadership extends Leadership {
       // Keep a probe small, because the follower discards its entries if the logs conflict.
       const most = progress.state === "probe" ? Math.min(appendBytes, PROBE_BYTES) : appendBytes;
       const entries = log.slice(progress.next, most, fresh);
-      // Mark the probe as in flight here, because `send` does so only if it has entries.
+      // Mark the probe as in flight here, because `send` does not do that for a probe without entries.
       progress.probing = progress.state === "probe";
       // Hold back a large entry until the probe is answered. Repeating it with every heartbeat would saturate a slow
       // link.

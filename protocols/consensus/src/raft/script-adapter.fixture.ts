@@ -100,7 +100,10 @@ export function parseLogRequest(words: readonly string[]): LogRequest {
 
 const COMPACT = "compact:";
 
-/** Parses a request to compact the log, which transcripts have in addition to those of every log. */
+/**
+ * Parses a transcript's request. In addition to the usual log requests, it accepts `compact`, which it encodes as a
+ * special proposal.
+ */
 export function compactingRequest(words: readonly string[]): LogRequest {
   if (words[0] !== "compact") return parseLogRequest(words);
   return { type: "propose", data: new TextEncoder().encode(`${COMPACT}${words[1]}`) };

@@ -28,13 +28,13 @@ const CONFIG = {
 };
 const TICK_MS = 50;
 /**
- * Ticks that a slow snapshot takes to prepare. This exceeds a transfer's idle timeout, to show that a waiting transfer
- * stays alive.
+ * Number of ticks that a slow snapshot takes to prepare. It is longer than the idle timeout of a snapshot transfer, so
+ * the test shows that the transfer does not time out while it waits.
  */
 const SNAPSHOT_TICKS = 500;
 
 class Queued extends Blobs {
-  /** Commands that the test has not worked off yet. */
+  /** Number of queued commands that the machine has not executed yet. The test decides when they are executed. */
   waiting = 0;
   openSinks = 0;
   private readonly snapshots: { isReady: boolean; ticks: number }[] = [];
@@ -176,7 +176,8 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
       const trio = new Trio(engine, seed);
       trio.simulation.partition(["c"]);
       trio.run(120, ["a"]);
-      // A transfer that began before the leader missed `c` has to time out first.
+      // The leader may have started a snapshot transfer before it noticed that `c` is unreachable. Let that transfer
+      // time out.
       trio.run(450, []);
       trio.snapshotTicks = SNAPSHOT_TICKS;
       trio.simulation.heal();

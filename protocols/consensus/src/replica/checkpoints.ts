@@ -16,11 +16,14 @@ import type { StateMachine } from "./state-machine.ts";
 const MAX_WAITING = 1_000;
 /** Estimated memory overhead of one log entry besides its data, in the log and during a restart. */
 const ENTRY_BYTES = 512;
-/** The number of entries alone makes a checkpoint due only from this count on. */
+/**
+ * Many small log entries can trigger a checkpoint even if their total size is small, but only when there are at least
+ * this many.
+ */
 const MIN_ENTRIES = 100_000;
 /**
- * While the state grows, the log may reach this multiple of the last checkpoint's size before the next one is due (Raft
- * thesis §5.1.2).
+ * If the state keeps growing, the next checkpoint is postponed. It is due at the latest when the log is this many times
+ * as large as the last checkpoint (Raft thesis §5.1.2).
  */
 const MAX_LOG_FACTOR = 4;
 /**
@@ -41,12 +44,15 @@ export class Checkpoints {
   /** Number of entries counted in `loggedBytes`. `keptEntries` counts those in `keptBytes`. */
   private loggedEntries = 0;
   private keptEntries = 0;
-  /** The last checkpoint's state, kept to know its size. */
+  /** The snapshot that was written as the last checkpoint. It is kept in order to know that checkpoint's size. */
   lastState: StateSource | undefined;
   /** The state machine's `replayBytes` and `sizeBytes` at the last checkpoint. */
   private lastReplayBytes = 0;
   private lastSizeBytes = 0;
-  /** Total bytes of large values that had been written when the last checkpoint began. */
+  /**
+   * The value of the state machine's `values.appendedBytes` when the last checkpoint began. That counter sums up all
+   * large values written to disk.
+   */
   private appendedBytes = 0;
   private requests: RequestId[] = [];
 
@@ -104,13 +110,13 @@ export class Checkpoints {
     if (this.requests.length > 0) return true;
     if (this.loggedBytes >= minBytes && this.isSlowToReplay(machine)) return true;
     const lastBytes = this.lastState?.length ?? 0;
-    // Small commands may replace large values, so the value file can grow while the log stays small. Only a checkpoint
-    // frees that space.
+    // Large values are stored in a separate file, which can grow fast even while the log stays small. Only a checkpoint
+    // frees the space of replaced values, so that growth also triggers one.
     const appendedBytes = (machine.values?.appendedBytes ?? 0) - this.appendedBytes;
     if (appendedBytes >= MAX_LOG_FACTOR * Math.max(minBytes, lastBytes)) return true;
     if (!this.hasLogged(minBytes, lastBytes)) return false;
-    // If the state has grown along with the log, wait longer, because a checkpoint would be as large as the log that it
-    // replaces.
+    // If the state has grown along with the log, wait longer. A checkpoint now would save no space, because it would be
+    // as large as the log that it replaces.
     const grownBytes = (machine.sizeBytes ?? 0) - this.lastSizeBytes;
     return this.hasLogged(minBytes, Math.min(lastBytes + grownBytes, MAX_LOG_FACTOR * lastBytes));
   }
@@ -142,7 +148,10 @@ export class Checkpoints {
   }
 }
 
-/** The records of a checkpoint: the epoch, the state and the log. Generated only when the driver reads them. */
+/**
+ * Yields the records of a checkpoint: the node's start count (epoch), the state and the rest of the log. Each record is
+ * generated only when the driver reads it.
+ */
 export class CheckpointRecords<L extends LogVocabulary> implements IterableIterator<
   ReplicaRecord<L>
 > {

@@ -16,7 +16,10 @@ export interface Quotas {
 export const NO_QUOTAS: Quotas = Object.freeze({ quotaBytes: 0, memoryQuotaBytes: 0 });
 
 export interface ClusterSettings extends Quotas {
-  /** The cluster version: the latest version of the state machine that all members have supported. It never decreases. */
+  /**
+   * The cluster version, which decides what commands are allowed. It rises once all members support a newer version of
+   * the state machine, and never decreases.
+   */
   readonly version: number;
 }
 
@@ -37,7 +40,10 @@ export function areEqual(a: ClusterSettings, b: ClusterSettings): boolean {
   );
 }
 
-/** The first byte of a settings entry. A batch starts with the length of a node's name, which is never 0. */
+/**
+ * The first byte of a log entry that changes the settings. An entry with commands cannot start with 0, because it
+ * starts with the length of a node's name.
+ */
 const MARK = 0;
 
 /** The data of an entry that changes the settings. */
@@ -51,7 +57,7 @@ export function readSettingsEntry(data: Uint8Array): ClusterSettings | undefined
   return decode(clusterSettingsCodec, data.subarray(1));
 }
 
-/** Explains why a release cannot take part in a group. */
+/** Returns the error message for a member whose software is too old for the cluster version. */
 export function laterVersionText(version: number, supported: number): string {
   return `the cluster version is ${version}, but this release supports only ${supported}: upgrade this member`;
 }

@@ -20,7 +20,7 @@ type Ctx = Pick<
 >;
 
 export class CommitMark {
-  /** The last index that was persisted or recovered. */
+  /** The commit index that was last written to disk, or recovered from it. */
   index: Index = 0;
   /**
    * Whether the next `onIdle` should write the commit index. The replica sets this when the log persists a record, so
@@ -31,8 +31,10 @@ export class CommitMark {
   private armedAt: Index | undefined;
 
   /**
-   * Call this after the log's `onIdle`, because the mark must follow the entries that it covers on the disk.
-   * @param quietMs - If the log writes nothing for this time, the mark is written by itself.
+   * Persists the commit index if that is due. Call this after the log's `onIdle`, because the index must be written
+   * after the entries that it covers.
+   * @param quietMs - Normally the index is written together with the log's next record. If none comes within this time,
+   *   it is written separately.
    */
   onIdle(ctx: Ctx, committed: Index, quietMs: number): void {
     const { isDue } = this;

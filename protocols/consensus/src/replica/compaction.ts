@@ -19,7 +19,10 @@ import type { StateSource } from "./replicated-state.ts";
 /** How often a replica checks whether its large values have reached the disk. */
 export const VALUES_POLL_MS = 2;
 
-/** A snapshot counts as costly once its large values fill this many transfer windows (`transferBytes`). */
+/**
+ * A snapshot counts as costly to send once its large values exceed this many times the transfer window
+ * (`transferBytes`). The leader then keeps more log for lagging members.
+ */
 const COSTLY_WINDOWS = 32;
 
 type Parts<L extends LogVocabulary, R> = Original<L, R> & { readonly epoch: number };
@@ -28,7 +31,10 @@ export class Compaction {
   readonly checkpoints: Checkpoints = new Checkpoints();
   readonly lagging: LaggingMembers = new LaggingMembers();
   private readonly config: ReplicaConfig;
-  /** The snapshot for the next checkpoint, while it waits for its values to become durable. */
+  /**
+   * The snapshot that will become the next checkpoint. It waits here until the large values that it refers to are on
+   * disk.
+   */
   private opened: { readonly index: Index; readonly source: StateSource } | undefined;
   /** The `checkpoint` requests that the next checkpoint will answer. */
   private requests: readonly RequestId[] = [];
@@ -52,10 +58,11 @@ export class Compaction {
     const { checkpoints, config } = this;
     const { log, execution } = parts;
     const start = log.start ?? 0;
-    // A virtual log cannot describe a state before its current generation (virtual-log-G7).
+    // Abandon the checkpoint if a snapshot is arriving, if execution has stopped, or if the log has switched engines
+    // since. After a switch, the log cannot describe earlier states (virtual-log-G7).
     if (isReceiving || execution.stop || (this.opened?.index ?? start) < start) this.abandon();
-    // Checkpoint a busy machine, too. If it is slower than its callers it never becomes idle, but its log must still be
-    // shortened.
+    // Take checkpoints even while the state machine has a backlog. A machine that is slower than its clients never
+    // becomes idle, but the log must still be compacted.
     const isBehind =
       execution.machine.isBusy === true && !execution.stop && !execution.isUnfinished;
     const canOpen = execution.isIdle || (isBehind && execution.applied >= start);
@@ -75,7 +82,10 @@ export class Compaction {
     log.compact(log.snapshotMeta(execution.applied), kept, needed);
   }
 
-  /** Gives up the checkpoint that waits for its values. Another one follows as soon as possible. */
+  /**
+   * Cancels a checkpoint that is still waiting for its large values to reach the disk. A new one starts as soon as
+   * possible.
+   */
   abandon(): void {
     if (this.opened === undefined) return;
     this.opened.source.close();
@@ -83,7 +93,10 @@ export class Compaction {
     this.checkpoints.hasten();
   }
 
-  /** Offers the state and the log after it as a replacement for all persisted records. */
+  /**
+   * Hands the driver a checkpoint, which consists of the state and the log entries after it. The checkpoint replaces
+   * all records persisted so far.
+   */
   private offer<L extends LogVocabulary, R>(
     ctx: Context<ReplicaVocabulary<L, R>>,
     { log, execution, epoch }: Parts<L, R>,

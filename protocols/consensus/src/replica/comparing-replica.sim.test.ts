@@ -16,7 +16,10 @@ const NODES = ["a", "b", "c"];
 
 interface Release {
   readonly version: number;
-  /** The version that commands with `!` need; undefined if the release does not know them. */
+  /**
+   * The cluster version that commands starting with `!` require. Undefined if this software release does not know those
+   * commands.
+   */
   readonly feature: number | undefined;
 }
 
@@ -188,7 +191,7 @@ for (const engine of Object.keys(engines) as EngineName[]) {
     const cluster = new Cluster(engine);
     for (const node of ["a", "b"]) cluster.restart(node, CARELESS);
     cluster.ask("a", { type: "transfer", to: "c" });
-    // A leader proposes no command that it does not know.
+    // A leader refuses to propose a command that its own release does not know.
     assert.equal(cluster.ask("c", "!own"), "unsupported");
     assert.equal(cluster.ask("a", "!one"), "none");
     cluster.ask("a", { type: "transfer", to: "a" });

@@ -41,10 +41,13 @@ import { ValueRepair } from "./value-repair.ts";
 type Ctx<L extends LogVocabulary, R> = Context<ReplicaVocabulary<L, R>>;
 
 const REPORT_MS = 1000;
-/** How many report intervals the digests may disagree without a majority before this replica stops serving clients. */
+/**
+ * If the members' state checksums differ and none has a majority, this replica stops serving clients after this many
+ * report intervals.
+ */
 const DISPUTE_INTERVALS = 3;
 
-/** A command that this replica has not proposed yet, because it needs a lost value. */
+/** A command whose proposal is delayed, because it needs a large value that this member's disk has lost. */
 interface HeldCommand {
   readonly id: RequestId;
   readonly request: Extract<ReplicaRequest, { type: "execute" }>;
@@ -65,15 +68,15 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   private isSlow = false;
   private isReportedSlow = false;
   /**
-   * Set while another voter's digest differs and no digest has a majority: for how many report intervals that has
-   * lasted, and a description.
+   * Set while the voters' state checksums differ and none has a majority. Holds a description, and the number of report
+   * intervals that the disagreement has lasted.
    */
   private dispute: { readonly intervals: number; readonly reason: string } | undefined;
-  /** Whether this leader has proposed settings in the current interval. */
+  /** Whether this leader has already proposed new cluster settings since it last sent its periodic report. */
   private hasProposed = false;
   /**
-   * Members that the log wanted to send a snapshot to while this replica had no usable state. They are reported as
-   * failed at the next report interval.
+   * Members that needed a snapshot which this replica could not send, because its own state was unusable. The log is
+   * told of these failures when the report timer next fires.
    */
   private readonly unsent: NodeId[] = [];
 
@@ -111,7 +114,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     super.onStart(ctx);
     const { index } = this.commitMark;
     if (index > 0) this.report(ctx, { type: "committed", index });
-    // Start catching up now rather than at the first local read, because gateways and health checks wait for it.
+    // Catch up with the leader right away instead of at the first local read, because client-facing servers and health
+    // checks wait until the replica has caught up.
     this.reads.catchUp();
     ctx.setTimer("report", 0);
     this.showFault(ctx);
@@ -125,8 +129,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const isFirst = !this.reports.has(from);
     this.reports.add(from, message);
     if (isFirst) this.sendReport(ctx, [from]);
-    // Halt on the leader's report of a newer cluster version. The entry that raised it may only arrive inside a
-    // snapshot, which this release cannot read.
+    // Halt if the leader reports a cluster version that this release does not support. Waiting for the log entry that
+    // raised the version is not enough: it may be compacted into a snapshot that this release cannot read.
     const { supported } = this.execution;
     if (from === this.leader && message.version > supported) {
       this.execution.stop = {
@@ -144,8 +148,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (timer !== "report") return super.onTimer(ctx, timer);
     ctx.setTimer("report", REPORT_MS);
     const { execution } = this;
-    // Take a digest when idle, too. Without new entries all replicas reach the same index, so their digests are
-    // comparable.
+    // Also compute a checksum of the state while idle. Without new entries all replicas reach the same index, so their
+    // checksums can be compared.
     if (execution.isIdle) execution.digests?.take(this.applied, this.machine);
     this.reports.age();
     this.reportHealth(ctx);
@@ -181,8 +185,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const { checkpoints } = this.compaction;
     const before = checkpoints.lastState;
     super.onIdle(ctx);
-    // A checkpoint replaces all records, including the commit mark, and its state may end before the mark. So write the
-    // mark again.
+    // A new checkpoint replaces all records, including the persisted commit index, which may be ahead of the
+    // checkpoint's state. So persist that index again.
     if (checkpoints.lastState !== before) this.commitMark.index = 0;
     this.commitMark.onIdle(ctx, this.execution.lastCommitted, this.config.commitMarkMs);
     this.showFault(ctx);
@@ -202,10 +206,11 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   // Lost values (replica-S22).
 
   /**
-   * Holds a command back if it needs a large value that this member has lost, and returns whether it did.
+   * Delays a command that needs a large value which this member's disk has lost. Returns true if the command was
+   * delayed.
    *
-   * This way a command enters the log only if some member had good copies of its values. Otherwise every replica could
-   * wait at that command for ever.
+   * This ensures that a command enters the log only if some member has the values that it needs. Otherwise every
+   * replica could be stuck at that command for ever.
    */
   private holdsBack(ctx: Ctx<L, R>, id: RequestId, request: HeldCommand["request"]): boolean {
     const ref = this.execution.lackOf(request.command);
@@ -238,8 +243,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   /**
-   * An explanation if this replica is stuck because a committed command needs a lost value that no member has sent.
-   * Otherwise "".
+   * Explains why this replica is stuck, if a committed command needs a large value that the disk has lost and no other
+   * member has supplied. Otherwise "".
    */
   private get lackOfValue(): string {
     const { awaited, machine, applied } = this.execution;
@@ -251,8 +256,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   // Reports.
 
   /**
-   * Tells the log whether this node is slow. A congested follower counts as slow, so that its leader does not blame
-   * itself for the stalled commits and step down (log-L10).
+   * Tells the log whether this node is slow. A follower that refuses entries because of its apply backlog also reports
+   * itself as slow. Its leader then knows that stepping down would not help (log-L10).
    */
   private reportHealth(ctx: Ctx<L, R>): void {
     const slow = this.isSlow || this.isCongested;
@@ -276,7 +281,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   private sendReport(ctx: Ctx<L, R>, to: readonly NodeId[]): void {
-    // Send without waiting for the disk, because a report describes only the release and committed entries.
+    // Send without waiting for the disk, because a status report depends only on the software version and on committed
+    // entries.
     for (const member of to) if (member !== ctx.self) ctx.sendEagerly(member, this.ownReport);
   }
 
@@ -334,8 +340,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   private fetchSnapshot(ctx: Ctx<L, R>): void {
-    // Hand over the leadership, because a leader's gateway has duties, such as expiring sessions, that need a usable
-    // state.
+    // Hand over the leadership. The service on the leader has extra duties, such as expiring sessions, and cannot
+    // perform them without a usable state.
     if (this.log.role === "leader") this.report(ctx, { type: "transfer", to: undefined });
     const { sources } = this.reports;
     if (sources.length === 0 || this.receiver.isReceiving) return;
@@ -345,8 +351,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   /**
-   * Receives a snapshot piece. After the state was discarded, the log still has its entries, so a snapshot that the log
-   * does not need replaces only the state.
+   * Receives a chunk of a snapshot. If this replica has discarded its state as wrong, its log is still intact. So a
+   * snapshot that the log already covers replaces only the state.
    */
   protected override onPiece(ctx: Ctx<L, R>, from: NodeId, message: PieceMessage): void {
     const { execution } = this;
@@ -355,7 +361,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (received === undefined) return;
     const { meta, state } = received;
     this.pending = { origin: undefined, state };
-    // Until the next checkpoint the disk still has the discarded state, and a restart fetches another snapshot.
+    // The disk keeps the discarded state until the next checkpoint. If the node restarts before then, it fetches
+    // another snapshot.
     if (meta.index <= execution.lastCommitted) this.onInstalled(ctx, meta);
     else this.report(ctx, { type: "install", meta });
     this.endTransfer(ctx, from, message);
@@ -364,8 +371,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
 
   protected override sendSnapshot(ctx: Ctx<L, R>, to: NodeId, requestedBy?: NodeId): void {
     if (this.execution.stop === undefined) return super.sendSnapshot(ctx, to, requestedBy);
-    // Only the log's own request needs a failure report. Another node that asked for the snapshot gives up after a
-    // timeout.
+    // Report the failure only if this node's log asked for the snapshot. If another node asked, that node gives up
+    // after a timeout.
     if (requestedBy === undefined) this.unsent.push(to);
   }
 }

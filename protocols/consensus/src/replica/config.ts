@@ -1,7 +1,9 @@
 /** Settings of a replica. */
 
 export interface ReplicaConfig {
-  /** Size at which a batch is closed. A log entry has at most this size plus one command. */
+  /**
+   * A batch of commands is sent once it reaches this size. So a log entry can exceed this size by at most one command.
+   */
   readonly batchBytes: number;
   /** Larger commands are rejected as `tooLarge`. */
   readonly commandBytes: number;
@@ -11,7 +13,7 @@ export interface ReplicaConfig {
   readonly windowBytes: number;
   /** Reads are rejected as `overloaded` while more than this many are waiting. */
   readonly waitingReads: number;
-  /** Minimum interval before unanswered messages are sent again; the maximum is twice as long. */
+  /** Unanswered messages are sent again after a random delay between this time and twice this time. */
   readonly retryMs: number;
   /** Maximum entry bytes applied in one step. A higher value delays heartbeats. */
   readonly applyBytes: number;

@@ -19,7 +19,10 @@ type Digested = Pick<StateMachine<unknown>, "digest">;
 
 const PERIOD_MS = 1000;
 const PERIOD_ENTRIES = 8192;
-/** Number of digests to keep. A replica that lags further than they reach is compared once it has caught up. */
+/**
+ * Number of recent digests to keep. If a replica lags behind the oldest of them, its state is compared only after it
+ * has caught up.
+ */
 const KEPT = 12;
 
 export class Digests {
@@ -27,8 +30,8 @@ export class Digests {
   latest: Digest[] = [];
 
   /**
-   * Called after the entry at `index` was applied and moved log time from `beforeMs` to `afterMs`. Takes a digest if
-   * one is due.
+   * Called after the entry at `index` was applied. Takes a digest if one is due. `beforeMs` and `afterMs` are the log's
+   * latest timestamp before and after that entry.
    */
   applied(index: Index, beforeMs: number, afterMs: number, machine: Digested): void {
     const isNewPeriod = Math.floor(afterMs / PERIOD_MS) > Math.floor(beforeMs / PERIOD_MS);

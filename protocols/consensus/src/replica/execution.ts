@@ -42,15 +42,18 @@ export interface Stop {
 interface Running<R> {
   readonly entry: Entry;
   readonly batch: Batch;
-  /** The log's time before this batch was admitted. */
+  /** The latest timestamp in the log before this batch. */
   readonly timeMs: number;
   /** The outcomes of the batch's commands that have finished so far. */
   readonly outcomes: Outcome<R>[];
-  /** The remaining work of the current command, if it is a long one that runs in slices. */
+  /** The remaining work of the current command, if that command is long and is therefore spread over several steps. */
   slices: Slices<R> | undefined;
-  /** Previews the commands that are queued behind the unfinished one, so that some can be answered early. */
+  /**
+   * While a long command is unfinished, predicts the results of the commands queued behind it, so that some can be
+   * answered early.
+   */
   lookahead?: Lookahead<R> | undefined;
-  /** The lost value without which the next command cannot begin. */
+  /** A large value that the next command needs but the disk has lost. The command waits until the value is repaired. */
   awaited?: ValueRef | undefined;
 }
 
@@ -71,11 +74,14 @@ export class Execution<R> {
   queuedBytes = 0;
   private disk: ValueDisk | undefined;
   /**
-   * The large values of states that a snapshot has replaced. A restart still needs them until a checkpoint of a later
-   * state is complete.
+   * The on-disk values of earlier states, which an installed snapshot has replaced. They cannot be deleted until the
+   * next checkpoint is complete, because a restart would still need them.
    */
   private replaced: Values[] = [];
-  /** The batch in progress. Between steps, it is set only while a command runs in slices or waits for a lost value. */
+  /**
+   * The batch being executed. It stays set between steps only if a long command is unfinished, or a command waits for
+   * the repair of a damaged value.
+   */
   private running: Running<R> | undefined;
 
   /** @param sessions - Maximum number of client sessions. */
@@ -105,8 +111,8 @@ export class Execution<R> {
   }
 
   /**
-   * Checks for damage to the large values that only a snapshot can repair. If there is any, discards the state,
-   * including a half-applied command, and returns false (replica-S22).
+   * Checks whether the large values on disk are so damaged that only a snapshot can repair them. If so, discards the
+   * state, including any half-applied command, and returns false (replica-S22).
    */
   checkValues(): boolean {
     const reason = this.machine.values?.damage ?? "";
@@ -129,12 +135,12 @@ export class Execution<R> {
     );
   }
 
-  /** The lost value that the next command waits for, if there is one. */
+  /** The large value that blocks the next command because the disk has lost it, if there is one. */
   get awaited(): ValueRef | undefined {
     return this.running?.awaited;
   }
 
-  /** Returns a lost value that the command needs, if there is one (replica-S22). */
+  /** Returns a large value that the command needs but the disk has lost, if there is one (replica-S22). */
   lackOf(command: Uint8Array): ValueRef | undefined {
     const { machine } = this;
     if (machine.checkCommand === undefined || !machine.values?.count) return undefined;
@@ -195,7 +201,9 @@ export class Execution<R> {
     this.queuedBytes += bytesOf(entries);
   }
 
-  /** Whether the state contains only a part of the entry at {@link applied}. It must not be read then (replica-S19). */
+  /**
+   * Whether the entry at {@link applied} is only half applied. The state must not be read while it is (replica-S19).
+   */
   get isUnfinished(): boolean {
     return this.running !== undefined;
   }
@@ -210,8 +218,8 @@ export class Execution<R> {
   }
 
   /**
-   * Applies {@link next} or one slice of it, or halts before it. Returns the entry's batch if the entry is finished and
-   * has one.
+   * Applies the entry {@link next}, or continues a long command in it. Halts instead if this release cannot apply the
+   * entry. Returns the entry's batch of commands once all of them are finished.
    * @param onOutcome - Called with each command's outcome, before the next command is applied.
    */
   applyNext(onOutcome?: OnOutcome<R>): Executed<R> | undefined {
@@ -282,8 +290,8 @@ export class Execution<R> {
   }
 
   /**
-   * While a command runs in slices, reports the outcomes of later commands that are already certain (replica-S24).
-   * Examines about `bytes` of entries in one call.
+   * While a long command is unfinished, reports the outcomes of later commands whose results are already certain
+   * (replica-S24). One call examines about `bytes` bytes of entries.
    */
   lookAhead(bytes: number, onOutcome: OnOutcome<R>): void {
     const { running, machine, applied } = this;
@@ -307,7 +315,10 @@ export class Execution<R> {
     return this.state.nodes.admitBatch(batch);
   }
 
-  /** Applies the rest of a batch. Returns undefined if a command pauses between slices or lacks a value. */
+  /**
+   * Applies the remaining commands of a batch. Returns undefined if it has to pause, because a long command yields or a
+   * command needs a value that the disk has lost.
+   */
   private execute(
     running: Running<R>,
     onOutcome: OnOutcome<R> | undefined,
@@ -338,7 +349,10 @@ export class Execution<R> {
     return { batch, admission: "next" };
   }
 
-  /** Runs a command or its next slice. Returns undefined if it ran into a lost value. */
+  /**
+   * Runs a command, or the next part of a long command. Returns undefined if the command tried to read a value that the
+   * disk has lost.
+   */
   private step(
     { slices, entry }: Running<R>,
     item: Item,
@@ -386,12 +400,18 @@ export class Execution<R> {
     return outcome;
   }
 
-  /** The last executed batch of a node's epoch; 0 if there is none. */
+  /**
+   * Returns the sequence number of the last executed batch that node `client` sent during its start number `epoch`, or
+   * 0 if there is none.
+   */
   lastOf(client: NodeId, epoch: number): number {
     return this.state.nodes.lastOf(client, epoch);
   }
 
-  /** The outcomes of a batch that was executed, unless its node has acknowledged them. */
+  /**
+   * Returns the stored outcomes of an executed batch. They are kept only until the node that sent the batch has
+   * acknowledged them.
+   */
   outcomesOf(client: NodeId, epoch: number, sequence: number): readonly Outcome<R>[] | undefined {
     const admission = this.state.nodes.admit(client, epoch, sequence);
     return admission.type === "repeated" ? (admission.results ?? []) : undefined;
@@ -421,8 +441,8 @@ export class Execution<R> {
   }
 
   /**
-   * Opens a snapshot for founding another cluster. It leaves out the nodes' sessions, because no node has proposed a
-   * batch there yet.
+   * Opens a snapshot from which a new cluster can start. It omits the sessions that deduplicate each node's batches,
+   * because no node has sent a batch in the new cluster yet.
    */
   snapshotForOthers(onLost: OnLost): StateSource {
     const { state, outcome } = this;

@@ -20,7 +20,10 @@ import {
 import type { Replica } from "./replica.ts";
 import type { StateMachine } from "./state-machine.ts";
 
-/** `a/1#2(x,y)`: the second batch of a's first epoch, with commands x and y. */
+/**
+ * Formats a batch of commands. `a/1#2(x,y)` is the second batch that node a sent after its first start, with the
+ * commands x and y.
+ */
 const batchText: DataText = (data) => {
   const batch = readBatch(data);
   if (batch === undefined) return "no batch";

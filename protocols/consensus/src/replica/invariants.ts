@@ -17,7 +17,10 @@ export function replicaInvariants<L extends LogVocabulary>(): readonly Invariant
 class ExactlyOnce<L extends LogVocabulary> implements Invariant<Replica<L, number>> {
   readonly name = "replica-S1";
   readonly sentence = "the state machine sees every committed command, once and in order";
-  /** The command that was executed first at each index, and the index of each command. */
+  /**
+   * The reference order of commands, as set by the first node to execute each one. `commands` maps positions to
+   * commands, and `indices` is its inverse.
+   */
   private readonly commands: BoundedMap<number, string> = new BoundedMap(4 * REMEMBERED_COMMANDS);
   private readonly indices: BoundedMap<string, number> = new BoundedMap(4 * REMEMBERED_COMMANDS);
   private length = 0;

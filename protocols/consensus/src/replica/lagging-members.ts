@@ -15,13 +15,13 @@ import type { PeerStatus } from "../log/ordered-log.ts";
 const PATIENCE_MS = 60_000;
 
 export class LaggingMembers {
-  /** The last entry of each member, and the time at which that was first seen. */
+  /** For each member, the last log index that it has, and when the leader first saw it at that index. */
   private readonly reached: Map<NodeId, { readonly index: Index; readonly atMs: number }> =
     new Map();
 
   /**
-   * Records that a member has the log up to `index`. The replica also calls this after a snapshot, because some engines
-   * notice that only later.
+   * Records that a member has the log up to `index`. The replica also calls this when a member has received a snapshot,
+   * because some engines update their match index only later.
    */
   onProgress(node: NodeId, index: Index, nowMs: number): void {
     if (index > (this.reached.get(node)?.index ?? 0))

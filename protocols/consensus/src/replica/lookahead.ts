@@ -16,7 +16,10 @@ export type OnOutcome<R> = (batch: Batch, offset: number, outcome: Outcome<R>) =
 export class Lookahead<R> {
   /** The last entry that was examined. */
   index: Index;
-  /** The state machine's preview. Dropped at the first entry or command whose effect is uncertain. */
+  /**
+   * Predicts the results of queued commands. It becomes undefined, which ends the predictions, at the first entry or
+   * command whose effect is uncertain.
+   */
   private preview: Preview<R> | undefined;
   private readonly nodes: Sessions<never>;
 
@@ -36,7 +39,10 @@ export class Lookahead<R> {
     } else if (this.nodes.admitBatch(batch) === "next") this.onBatch(batch, 0, onOutcome);
   }
 
-  /** Examines the commands of an admitted batch from `first` on. */
+  /**
+   * Predicts the results of a batch's commands, starting at offset `first`. The batch must be one that will be
+   * executed, not a duplicate.
+   */
   onBatch(batch: Batch, first: number, onOutcome: OnOutcome<R>): void {
     for (let offset = first; offset < batch.items.length; offset++) {
       const { session, command } = batch.items[offset]!;

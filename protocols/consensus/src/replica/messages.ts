@@ -25,11 +25,13 @@ export type ReplicaRequest =
   /** Opens a client session, whose name later commands pass in `once`. */
   | { readonly type: "open"; readonly timeMs: number }
   /**
-   * Answered when a read of the state machine has the given consistency. `lease` is linearizable as
-   * long as clocks drift less than the settings say. `local` may return stale data, but never older
-   * data than this member has shown before, so after a start it waits until the replica has caught
-   * up once (replica-S25). `stale` gives up that promise in order to need no quorum at all: it waits
-   * only for the entries that this member knows to be committed.
+   * Answered once the state machine may be read with the requested consistency:
+   * - `linearizable`: the read sees every completed write.
+   * - `lease`: also linearizable, as long as clocks drift less than the settings allow.
+   * - `local`: may be stale, but never older than what this member has shown before. After a start, it waits until the
+   *   replica has caught up once (replica-S25).
+   * - `stale`: needs no quorum, and may go back in time. It waits only for the entries that this member knows to be
+   *   committed.
    */
   | { readonly type: "read"; readonly level: ReadLevel }
   | { readonly type: "checkpoint" }
@@ -66,9 +68,15 @@ export type ReplicaResponse<Result> =
   | Outcome<Result>
   | { readonly type: "readable"; readonly index: Index }
   | { readonly type: "checkpointed"; readonly index: Index }
-  /** Too many requests already wait for the next checkpoint, which an incoming snapshot delays. */
+  /**
+   * The checkpoint request was refused, because too many are already waiting. They pile up while the replica is
+   * receiving a snapshot.
+   */
   | { readonly type: "checkpointRefused"; readonly waiting: number }
-  /** The command was not proposed, because it needs a value of which no reachable member has a good copy. */
+  /**
+   * The command was not proposed. It needs a large value that is damaged on disk, and no reachable member has a good
+   * copy.
+   */
   | { readonly type: "valueLost"; readonly reason: string }
   /** Acknowledges `health`, `arriving` and `refresh`. */
   | { readonly type: "noted" }
@@ -80,11 +88,14 @@ export type ReplicaOutput =
   | { readonly type: "applied"; readonly index: Index }
   /** A snapshot has replaced the whole state of the state machine. */
   | { readonly type: "restored"; readonly index: Index }
-  /** The state is at least as new as any that this member had before its start, and may be shown from now on. */
+  /**
+   * The replica has caught up after its start. Its state is now at least as new as before the restart, so it may serve
+   * local reads.
+   */
   | { readonly type: "caughtUp"; readonly index: Index }
   /**
-   * The replica has stopped serving clients, or serves them again if `reason` is "". With `isPermanent`, only another
-   * release can continue.
+   * The replica has stopped serving clients for the given `reason`, or has resumed if `reason` is "". `isPermanent`
+   * means that only another software release can continue.
    */
   | { readonly type: "fault"; readonly reason: string; readonly isPermanent: boolean }
   /** The log has ended: commands that were not executed are refused as `sealed`. */
@@ -102,7 +113,9 @@ export type ReplicaNote =
   | { readonly type: "snapshotRejected"; readonly from: string; readonly reason: string }
   /** A member forwarded bytes that are not a batch of known commands. They were dropped. */
   | { readonly type: "batchRejected"; readonly from: string }
-  /** This member cannot read a large value. Here and below, `value` is the label that the state machine has given it. */
+  /**
+   * This member cannot read a large value from its disk. `value` is the state machine's human-readable label for it.
+   */
   | { readonly type: "valueDamaged"; readonly value: string; readonly reason: string }
   | {
       readonly type: "valueRepaired";
@@ -110,7 +123,7 @@ export type ReplicaNote =
       readonly from: string;
       readonly bytes: number;
     }
-  /** No member that has answered has a copy of a damaged value. */
+  /** A damaged value cannot be repaired for now, because none of the members that answered has a copy. */
   | { readonly type: "valueUnavailable"; readonly value: string }
   | Discarded;
 
@@ -166,8 +179,8 @@ export interface Piece {
 }
 
 /**
- * An empty piece that is sent after real ones. When it arrives, any earlier piece that is still missing must have been
- * lost.
+ * A probe for lost snapshot pieces, called a mark. It is an empty piece that is sent after the real ones. When it
+ * arrives, any earlier piece that is still missing must have been lost.
  */
 export const MARK: Piece = {
   offset: Number.MAX_SAFE_INTEGER,
@@ -190,7 +203,7 @@ export type PieceMessage = {
 } & Transfer &
   Piece;
 
-/** Asks for the bytes of a lost value from `offset` on. */
+/** Asks another member for a large value that the sender's disk has lost, starting at byte `offset`. */
 export interface ValueRequest {
   readonly type: "valueRequest";
   /** The name by which all members know the value. */
@@ -235,7 +248,8 @@ export type ReplicaPeerMessage =
       readonly index: Index;
     }
   /**
-   * A leader-only request that another node forwards, and the leader's response. `epoch` and `number` match the two up.
+   * Forwards a request that only the leader can serve. The leader's response repeats `epoch` and `number`, so that it
+   * can be matched with the request.
    */
   | {
       readonly type: "leaderRequest";
@@ -254,11 +268,11 @@ export type ReplicaPeerMessage =
   | ValuePart
   | PieceMessage
   /**
-   * Requests the pieces whose offsets are at least `from` and below `to`. All bytes before `stored` are on the
+   * Requests the snapshot pieces whose offsets are at least `from` and below `to`. All bytes before `stored` are on the
    * receiver's disk.
    *
-   * An empty range requests a {@link MARK}. An empty range with `sentAt` 0 means that the receiver is busy with another
-   * snapshot.
+   * An empty range requests a probe for lost pieces ({@link MARK}). If `sentAt` is also 0, it instead means that the
+   * receiver is busy with another snapshot.
    */
   | ({
       readonly type: "pieceRequest";
@@ -268,7 +282,10 @@ export type ReplicaPeerMessage =
       /** Time in milliseconds by the receiver's clock, which identifies the request. */
       readonly sentAt: number;
     } & Transfer)
-  /** The receiver needs no more pieces, or cannot use them. Its log is committed up to `index`. */
+  /**
+   * The receiver of a snapshot ends the transfer, because it needs no more pieces or cannot use them. Its log is
+   * committed up to `index`.
+   */
   | ({ readonly type: "transferEnded"; readonly index: Index } & Transfer)
   /** The leader asks a follower to send a third node a snapshot of the state at `atLeast` or later. */
   | { readonly type: "sendSnapshot"; readonly to: NodeId; readonly atLeast: Index }
@@ -299,7 +316,10 @@ export interface PieceRecord {
   readonly data: Uint8Array;
 }
 
-/** The entries up to `index`, which precede this record on the disk, are committed (replica-S26). */
+/**
+ * A disk record which says that the entries up to `index` are committed. It is always written after those entries
+ * (replica-S26).
+ */
 export interface CommittedRecord {
   readonly type: "committed";
   readonly index: Index;
@@ -323,7 +343,7 @@ export interface ReplicaVocabulary<L extends LogVocabulary, Result> {
   Note: { readonly type: "log"; readonly note: L["Note"] } | ReplicaNote;
 }
 
-/** The context for the parts of a replica, independent of its log and state machine. */
+/** The context type of a replica's helper classes. It does not depend on the types of the log or the state machine. */
 export type PartContext = Context<{
   Message: ReplicaPeerMessage;
   Timer: "pieces";

@@ -10,7 +10,7 @@ import { type Batch, batchCodec, type Item, WITHDRAWN } from "./batch.ts";
 import type { ReplicaConfig } from "./config.ts";
 import type { PartContext } from "./messages.ts";
 
-/** An encoded batch, and the request behind each of its commands. */
+/** An encoded batch of this node's commands, with the id of the client request for each command. */
 export interface OwnBatch {
   readonly sequence: number;
   readonly data: Uint8Array;
@@ -24,19 +24,22 @@ export class Outbox {
   epoch = 0;
   /** Total size of the commands in the outbox. */
   bytes = 0;
-  /** Sequence number of the last closed batch. */
+  /** Sequence number of the last batch that was completed and encoded. */
   private sequence = 0;
   /** The batches up to this sequence number are executed, and this node knows their outcomes. */
   private applied = 0;
   /** The value of `applied` at the last call of `checkIfStuck`. */
   private appliedBefore = 0;
-  /** The value of `applied` when the last gap was reported. */
+  /**
+   * The value of `applied` when a lost batch last caused a resend (`reportGap`). It prevents a second resend for the
+   * same gap.
+   */
   private gapAt = -1;
-  /** Counts the checks in which this node has asked the leader whether a batch is lost. */
+  /** How many times this node has asked the leader whether a batch is lost. Each question carries this number. */
   private round = 0;
   /**
-   * The value of `round` at the last `rewind`. Loss reports up to that round are ignored, because their batches were
-   * already sent again.
+   * The value of `round` when this node last resent its batches. The leader's loss reports for that round or earlier
+   * ones are outdated, and are ignored.
    */
   private rewoundAt = 0;
   /** The last batch sent to the current leader. */
@@ -53,7 +56,7 @@ export class Outbox {
   private itemBytes = 0;
   private timeMs = 0;
 
-  /** Adds a command to the batch of this turn. Returns whether the batch has reached `batchBytes`. */
+  /** Adds a command to the batch that is being collected. Returns whether the batch has reached `batchBytes`. */
   add(id: RequestId, item: Item, timeMs: number, batchBytes: number): boolean {
     this.items.push(item);
     this.ids.push(id);
@@ -64,7 +67,7 @@ export class Outbox {
     return this.itemBytes >= batchBytes;
   }
 
-  /** Closes the batch of this turn, unless it is empty. */
+  /** Completes the batch that is being collected and queues it for sending. Does nothing if the batch is empty. */
   close(client: string): void {
     if (this.items.length === 0) return;
     const sequence = ++this.sequence;
@@ -90,9 +93,9 @@ export class Outbox {
   }
 
   /**
-   * Withdraws a request's command, so that it is not sent from now on. It may still be executed if it was sent before,
-   * because its batch keeps its number, and replicas execute the first batch with that number.
-   * @param isOrdered - Whether later commands must not be executed without this one. Such a command is not withdrawn
+   * Cancels a request's command, so that it is left out whenever its batch is sent from now on. If the batch was sent
+   * before, the command may still be executed, because replicas execute whichever copy of a batch is committed first.
+   * @param isOrdered - Whether later commands must not be executed without this one. Such a command is not cancelled
    *   once it was sent, because a delayed copy of a later batch may still arrive. This relies on increasing request
    *   ids.
    */
@@ -108,7 +111,10 @@ export class Outbox {
     this.rewoundAt = this.round;
   }
 
-  /** Resends after the leader has answered the check of `round` with `batchLost`. */
+  /**
+   * Handles the leader's answer `batchLost` by resending the batches that are not executed yet. Ignores the answer if
+   * they were already resent after the question with this `round`.
+   */
   reportLoss(round: number): void {
     if (round > this.rewoundAt) this.rewind();
   }
@@ -134,7 +140,7 @@ export class Outbox {
     this.gapAt = -1;
     if (!isStuck || leader === undefined) return;
     if (leader === ctx.self) return this.rewind();
-    // Send this eagerly like the batches, so that it stays in order with them.
+    // Send without waiting for the disk, as the batches are, so that this message stays in order with them.
     ctx.sendEagerly(leader, { type: "forwarded", epoch, round: ++this.round, sequence });
   }
 
@@ -175,7 +181,7 @@ export class Outbox {
     return ids.filter((id) => id !== undefined);
   }
 
-  /** The batches that are not settled, in order. */
+  /** Returns the batches whose outcomes are not known yet, in order. */
   unsettled(): readonly OwnBatch[] {
     return [...this.batches.values()];
   }

@@ -27,8 +27,8 @@ export interface OpenedSnapshot {
 }
 
 /**
- * The start of a transfer that has no open snapshot yet: a reader of the running state's large values, if it has any,
- * and the index applied so far.
+ * The first phase of a snapshot transfer, in which large values are read from the live state before the snapshot is
+ * opened. `index` is the last applied entry. `reader` is undefined if the state machine keeps no large values.
  */
 export interface RunningValues {
   readonly index: Index;
@@ -42,8 +42,8 @@ export interface Original<L extends LogVocabulary, R> {
 }
 
 /**
- * Decides how a transfer begins: with the snapshot itself if there are no large values and it can be opened now, or
- * else with the running state's values.
+ * Decides how a snapshot transfer begins. Normally it first sends the large values of the live state, and opens the
+ * snapshot later. If there are no large values, it opens the snapshot at once where possible.
  */
 export function beginningOf<L extends LogVocabulary, R>(
   original: Original<L, R>,
@@ -51,20 +51,24 @@ export function beginningOf<L extends LogVocabulary, R>(
   const { applied: index, machine } = original.execution;
   const { values } = machine;
   if ((values?.lastRef ?? 0) === 0 && canOpen(original)) return openSnapshot(original, 0);
-  // Try again to fetch lost values. The receiver may have the last good copy, which it would drop with its old state.
+  // Try once more to fetch the values that this node's disk has lost. The snapshot's receiver may have the last good
+  // copy, and will delete that copy when it installs the snapshot.
   values?.lost.retry();
   return { index, reader: values && new ValueReader(values, values.live) };
 }
 
 /**
- * Whether a snapshot can be opened now. The last entry must be fully applied (replica-S19), and must not precede the
- * log's current generation (virtual-log-G7).
+ * Whether a snapshot can be opened now. No entry may be half applied (replica-S19). If the log has switched engines,
+ * the state must also have reached the switch (virtual-log-G7).
  */
 export function canOpen<L extends LogVocabulary, R>({ log, execution }: Original<L, R>): boolean {
   return !execution.isUnfinished && execution.applied >= (log.start ?? 0);
 }
 
-/** Opens a snapshot of the applied state, leaving out the large values up to the reference `omitted`. */
+/**
+ * Opens a snapshot of the applied state. It leaves out the large values with references up to `omitted`, which were
+ * already sent.
+ */
 export function openSnapshot<L extends LogVocabulary, R>(
   { log, execution }: Original<L, R>,
   omitted: ValueRef,
@@ -88,7 +92,10 @@ export class Outgoing {
   /** The reason why no further piece can be read, or "" if reading works. */
   failure = "";
   private snapshot: OpenedSnapshot | undefined;
-  /** Pieces that were read but not stored by the receiver. The last piece is kept until the transfer ends. */
+  /**
+   * The snapshot pieces that this node has read, but that the receiver has not stored yet. The last piece is kept until
+   * the transfer ends.
+   */
   private readonly pieces: Piece[] = [];
   /** Bytes of the snapshot read so far. `requested` is the offset up to which the receiver has asked for pieces. */
   private length = 0;
@@ -123,8 +130,8 @@ export class Outgoing {
   }
 
   /**
-   * Continues the transfer with a snapshot that leaves out the values read so far. Returns the new pieces that the
-   * receiver has already requested.
+   * Switches the transfer from the live state's large values to `snapshot`, which holds the rest of the state. Returns
+   * the new pieces that the receiver has already requested.
    */
   open(snapshot: OpenedSnapshot): readonly Piece[] {
     const before = this.pieces.length;
@@ -136,7 +143,10 @@ export class Outgoing {
     return this.pieces.slice(before);
   }
 
-  /** The pieces that start at `from` or later and before `to`. Drops those before `stored`. */
+  /**
+   * Returns the snapshot pieces whose offsets are at least `from` and below `to`. Also frees the pieces before offset
+   * `stored`, which the receiver has on disk.
+   */
   range(stored: number, from: number, to: number): readonly Piece[] {
     while (this.pieces.length > 1 && this.pieces[0]!.offset < stored) this.pieces.shift();
     const end = Math.min(to, stored + MAX_BYTES);
@@ -152,13 +162,13 @@ export class Outgoing {
   /** Reads pieces until the requested offset is reached or no more are available yet. */
   private read(): void {
     while (!this.isRead && !this.isCaughtUp && this.length < this.requested) {
-      // Stop if the snapshot is not ready. The receiver takes the missing pieces for lost at its next mark, and asks
-      // again (replica-S27).
+      // Stop if the state machine is still preparing the snapshot. The receiver will treat the missing pieces as lost,
+      // and request them again (replica-S27).
       if (this.snapshot?.source.isReady === false || !this.readPiece()) return;
     }
   }
 
-  /** Returns false if the next piece has to wait for the repair of a value. */
+  /** Reads the next piece of the snapshot. Returns false if it must wait until a damaged value is repaired. */
   private readPiece(): boolean {
     const { length: offset, snapshot } = this;
     const data = (snapshot?.source ?? this.reader)?.next();

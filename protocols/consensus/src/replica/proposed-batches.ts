@@ -9,11 +9,11 @@ import type { Batch } from "./batch.ts";
 
 interface Proposed {
   readonly epoch: number;
-  /** The last batch proposed without a gap before it. */
+  /** The leader has proposed all of the node's batches up to this sequence number. */
   last: number;
-  /** The highest batch proposed after a gap. */
+  /** The highest sequence number that was proposed out of order, while an earlier batch was missing. */
   ahead: number;
-  /** The value of `last` when a batch was last proposed after a gap. */
+  /** The value of `last` when a batch was most recently proposed out of order. It identifies the gap. */
   gapAfter: number;
 }
 
@@ -21,12 +21,11 @@ export class ProposedBatches {
   private readonly proposed: Map<NodeId, Proposed> = new Map();
 
   /**
-   * Whether to propose a batch.
+   * Whether the leader should propose a batch that a node has sent.
    *
-   * A batch after a gap has no effect, except that its node learns of the gap and resends from
-   * there (replica-S3). One such batch per gap is enough.
-   *
-   * @param executed - The last batch of that epoch of the node that was executed.
+   * A batch whose predecessor is missing will not be executed. Proposing it only tells its node to resend from the gap
+   * on (replica-S3), so one such batch per gap is enough.
+   * @param executed - Sequence number of the last executed batch from that node and epoch.
    */
   admits(
     { client, epoch, sequence }: Pick<Batch, "client" | "epoch" | "sequence">,
@@ -39,8 +38,8 @@ export class ProposedBatches {
       proposed.last = sequence;
       return true;
     }
-    // The batch follows a gap. The gap may be only apparent, because this node may have executed fewer batches than the
-    // sender.
+    // An earlier batch seems to be missing. It may not really be, because this leader may be behind the sender in
+    // executing the log.
     if (sequence <= proposed.ahead && proposed.gapAfter === last) return false;
     proposed.ahead = Math.max(proposed.ahead, sequence);
     proposed.gapAfter = last;

@@ -16,7 +16,7 @@ import type { PartContext } from "./messages.ts";
 
 type Level = "linearizable" | "lease";
 
-/** Reads that wait for an index from the log. */
+/** A group of reads that share one request to the log for a read index. */
 interface Round {
   readonly ids: readonly RequestId[];
   readonly peers: readonly PeerRound[];
@@ -29,30 +29,36 @@ interface PeerRound {
   readonly round: number;
 }
 
-/** Maximum number of waiting rounds of other replicas. Further ones are dropped, and resent by their senders. */
+/**
+ * Maximum number of other replicas' requests for a read index that may wait at the leader. Further ones are dropped,
+ * and their senders repeat them.
+ */
 const MAX_PEER_ROUNDS = 10_000;
 
 /**
- * The request id of the internal read with which a replica catches up after its start. It cannot collide, because
- * drivers use no negative ids.
+ * After a start, a replica catches up by making an internal read with this request id. It cannot collide with other
+ * ids, because drivers use no negative ones.
  */
 const CATCH_UP: RequestId = -1;
 
 export class Reads {
-  /** Whether the state machine has reached a read index that was requested after this start. */
+  /**
+   * Whether the replica has caught up since its start: it has fetched a read index, and applied the log up to that
+   * index.
+   */
   hasCaughtUp = false;
   /** The `local` reads that wait until the replica has caught up. Undefined unless it is catching up. */
   private held: RequestId[] | undefined;
   private waiting: { readonly [L in Level]: RequestId[] } = { linearizable: [], lease: [] };
   private peers: PeerRound[] = [];
-  /** Rounds requested from the local log, by request id. */
+  /** The reads that wait for a read index from the local log, by the id of the request to the log. */
   private readonly asked: Map<RequestId, Round> = new Map();
-  /** Reads requested from the leader, by round. */
+  /** The reads that wait for a read index from the leader, by the number of the request to the leader. */
   private readonly forwarded: Map<number, readonly RequestId[]> = new Map();
   private rounds = 0;
   /** The value of `rounds` at the last call of `repeatIfStuck`. */
   private roundsBefore = 0;
-  /** Whether a round sent to the leader has gone unanswered for so long that another one is due. */
+  /** Whether a request for a read index has gone unanswered by the leader for so long that it must be repeated. */
   private isOverdue = false;
   /** Reads that are served once the state machine has applied their index. */
   private confirmed: { readonly index: Index; readonly ids: readonly RequestId[] }[] = [];
@@ -77,7 +83,10 @@ export class Reads {
     this.size++;
   }
 
-  /** Requests the read index after which local reads are served, unless that has happened already. */
+  /**
+   * Starts catching up after a start, unless that has already begun. The replica requests a read index, and holds back
+   * `local` reads until it has applied that index.
+   */
   catchUp(): void {
     if (this.hasCaughtUp || this.held !== undefined) return;
     this.held = [];
@@ -89,7 +98,7 @@ export class Reads {
     if (this.peers.length < MAX_PEER_ROUNDS) this.peers.push(round);
   }
 
-  /** Whether any reads wait for a round. */
+  /** Whether any reads are waiting for a new read index to be requested. */
   wantsRound(isLeader: boolean): boolean {
     const hasOwn = this.waiting.linearizable.length > 0 || this.waiting.lease.length > 0;
     return hasOwn || (isLeader ? this.peers.length > 0 : this.isOverdue);
@@ -129,8 +138,8 @@ export class Reads {
   }
 
   /**
-   * Handles the leader's read index for round `last`. The index also serves all earlier rounds, because it was
-   * requested after them.
+   * Handles the leader's answer to read index request number `last`. The index is also valid for the reads of all
+   * earlier requests, because it was requested after they arrived.
    */
   onReadAt(last: number, index: Index): void {
     for (const [round, ids] of this.forwarded) {
@@ -158,8 +167,8 @@ export class Reads {
   }
 
   /**
-   * Called periodically. Asks the leader again if a round from before the last call is still unanswered. A late answer
-   * to the old round still counts.
+   * Called periodically. Repeats the request for a read index if the leader has left one unanswered since before the
+   * previous call. A late answer to the old request still counts.
    */
   repeatIfStuck(): void {
     const [oldest = Infinity] = this.forwarded.keys();

@@ -84,15 +84,16 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   private readonly sender: SnapshotSender = new SnapshotSender();
   readonly receiver: SnapshotReceiver<StateSink<R>>;
   /**
-   * Disk position of the `boot` record that holds this start's epoch. No batch is sent before it is durable, because
-   * two starts could otherwise use the same epoch.
+   * Disk position of the `boot` record, which holds the number of this start (the epoch). No batch is sent until that
+   * record is durable, because the next start could otherwise reuse the number.
    */
   private bootPosition: Position = 0;
   private isBooted = false;
   /** The id of the last request to the log. */
   private requests: RequestId = PROPOSAL;
   /**
-   * A state that was recovered from disk or received as a snapshot. It takes effect with the log's `snapshot` record.
+   * A completely read snapshot, from disk or from another member, that is not installed yet. It replaces the state when
+   * the log's `snapshot` record follows.
    */
   protected pending:
     | { readonly origin: TransferId | undefined; readonly state: StateSink<R> }
@@ -129,14 +130,17 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     return this.log.leader;
   }
 
-  /** Whether the state is known to be at least as new as any that this member had before its start (replica-S25). */
+  /**
+   * Whether the replica has caught up since its start, so that its state is at least as new as before the restart
+   * (replica-S25).
+   */
   get hasCaughtUp(): boolean {
     return this.reads.hasCaughtUp;
   }
 
   /**
-   * Whether this follower refuses new entries, because too many committed ones are waiting and it cannot apply them now
-   * (replica-S23).
+   * Whether this follower refuses new entries from the leader, because it has too large a backlog of committed entries
+   * that it cannot apply yet (replica-S23).
    */
   protected get isCongested(): boolean {
     const { execution, config, log } = this;
@@ -176,7 +180,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   onStart(ctx: Ctx<L, R>): void {
     this.outbox.epoch++;
     this.bootPosition = ctx.persist({ type: "boot", epoch: this.outbox.epoch });
-    // Pieces without a `snapshot` record belong to a transfer that the restart interrupted.
+    // If snapshot pieces were recovered without a final `snapshot` record, the restart has interrupted their transfer.
+    // Resume it if possible.
     const { origin, state } = this.pending ?? {};
     this.pending = undefined;
     if (origin !== undefined && state?.isResumable) this.receiver.begin(ctx, origin, state);
@@ -215,8 +220,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
         return;
       }
       case "readAt":
-        // Ignore an answer to a read from before the restart, because its index may be too low (transcript
-        // duplicate-read-context).
+        // Ignore the answer if the read was requested before this node restarted, because the index may be too low. The
+        // transcript `duplicate-read-context` shows this case.
         if (message.epoch === this.epoch) this.reads.onReadAt(message.round, message.index);
         return;
       case "leaderRequest": {
@@ -322,8 +327,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     if (isLocal && reads.hasCaughtUp && !execution.isUnfinished) {
       return ctx.replyEagerly(id, { type: "readable", index: this.applied });
     }
-    // Stale reads are exempt from the limit below. Otherwise reads that wait for a lost quorum could block the backup
-    // of the last surviving member.
+    // Stale reads bypass the limit on waiting reads. After the quorum is lost, other reads may fill that limit, and a
+    // backup of the last surviving member must still work.
     if (level === "stale") return reads.addAt(id, reads.hasCaughtUp ? 0 : execution.lastCommitted);
     if (reads.size >= this.config.waitingReads) return this.reject(ctx, id, "overloaded");
     reads.add(id, level);
@@ -359,8 +364,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     batch: Pick<Batch, "client" | "epoch" | "sequence">,
     data: Uint8Array,
   ): void {
-    // Apply backpressure. A leader cannot refuse entries as a follower does, so it drops batches, and their nodes
-    // resend them (replica-S23).
+    // Apply backpressure while the state machine has a large backlog. The leader drops the batch, and the node that
+    // sent it will send it again (replica-S23).
     if (this.machine.isBusy && this.execution.queuedBytes > this.config.queuedBytes) return;
     const executed = this.execution.lastOf(batch.client, batch.epoch);
     if (this.proposed.admits(batch, executed)) this.ask(ctx, PROPOSAL, { type: "propose", data });
@@ -513,7 +518,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   }
 
   protected endTransfer(ctx: Ctx<L, R>, from: NodeId, { epoch, stream }: PieceMessage): void {
-    // If the state is still pending, the log did not need the snapshot, so release it.
+    // If `pending` is still set, the log has rejected the snapshot as unnecessary, so release it.
     this.pending?.state.discard();
     this.pending = undefined;
     ctx.send(from, { type: "transferEnded", epoch, stream, index: this.log.commitIndex });

@@ -33,7 +33,9 @@ import { transferChecksum } from "./transfer-checksum.ts";
 const sealCodec: Codec<Seal | undefined> = option(struct<Seal>({ index: uint, data: bytes }));
 
 export class ReplicatedState<Result> {
-  /** One session for each node that has ever proposed a batch. */
+  /**
+   * One session for each node that has ever sent a batch of commands. It ensures that each batch is executed only once.
+   */
   readonly nodes: Sessions<Outcome<Result>> = new Sessions(Infinity);
   /** Sessions opened by clients. */
   readonly clients: Sessions<Outcome<Result>>;
@@ -87,8 +89,8 @@ export class StateSource implements SnapshotSource {
   /** Bytes read so far. */
   length = 0;
   /**
-   * Set only for a checkpoint: what `completed` may clean up. It holds the state's large values, the release generation
-   * that this checkpoint began, and the values of replaced states.
+   * Set only if this snapshot is a checkpoint. It tells `completed` what to free: the large values that were released
+   * up to `generation`, and all values of states that were `replaced` by a snapshot.
    */
   private kept: { values: Values; generation: number; replaced: readonly Values[] } | undefined;
   private values: ValueSource | undefined;
@@ -112,16 +114,16 @@ export class StateSource implements SnapshotSource {
   }
 
   /**
-   * Whether all pieces can be read, and the large values that they refer to are durable. If not, the caller should ask
-   * again later.
+   * Whether the snapshot is ready to be written: the state machine has prepared it, and the large values that it refers
+   * to are on disk. If not, the caller should ask again later.
    */
   sync(): boolean {
     return (this.values?.sync() ?? true) && this.machine?.isReady !== false;
   }
 
   /**
-   * Called when the checkpoint is complete. Frees the values that were released or replaced before it, because no
-   * restart needs them any more.
+   * Called when the checkpoint is complete. Frees the large values that went out of use before the checkpoint began,
+   * because no restart needs them any more.
    */
   completed(): void {
     const { kept } = this;
@@ -175,16 +177,16 @@ export class StateSink<Result> {
   }
 
   /**
-   * Whether an interrupted transfer can continue from this state. It cannot if the recovered pieces refer to a value
-   * file, because they then differ from the bytes that the sender sent.
+   * Whether a snapshot transfer that a restart has interrupted can be resumed. It cannot if large values were stored in
+   * a separate file, because the recovered pieces then differ from the bytes that were sent.
    */
   get isResumable(): boolean {
     return this.valueSink?.isOfFile !== true;
   }
 
   /**
-   * Adds a piece to the state, and returns what the node should persist for it. For a piece with large values, that is
-   * where they are stored instead of their bytes.
+   * Adds a snapshot piece to the state, and returns the bytes that the node should persist for it. Large values go to a
+   * separate file, so for them the result holds only their location.
    * @param isOwn - Whether the piece was recovered from this node's own disk.
    * @throws MalformedInput for bytes that no snapshot contains.
    */

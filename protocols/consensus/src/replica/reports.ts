@@ -10,15 +10,15 @@ import { members } from "../membership/quorum.ts";
 import type { ClusterSettings, Quotas } from "./cluster-settings.ts";
 import type { Report } from "./messages.ts";
 
-/** A report is dropped after this many intervals without a new one. */
+/** A member's status report is dropped after this many reporting intervals without a newer one. */
 const MAX_AGE = 4;
 
 export type Verdict =
-  /** No voter is known to differ, or only a minority does. */
+  /** This replica's state checksum is not disputed: no voter is known to have another one, or only a minority has. */
   | { readonly type: "agreed" }
   /**
-   * With `outvoted`, `others` are a majority of the voters that share a different digest. With `disputed`, `others`
-   * differ from this replica, but no digest has a majority.
+   * The voters in `others` have a different state checksum than this replica. With `outvoted`, they agree with each
+   * other and are a majority. With `disputed`, no checksum has a majority.
    */
   | {
       readonly type: "outvoted" | "disputed";
@@ -59,18 +59,18 @@ export class Reports {
   }
 
   /**
-   * Computes the settings that the cluster should have. The version rises when all members support a later one
+   * Computes the settings that the cluster should have. The cluster version rises once all members support a later one
    * (replica-S14).
    *
-   * Each quota is the highest that a majority of the voters allows (replica-S18). So one member can neither change it
-   * through a misconfiguration nor block a change by being down.
+   * Each quota is the highest value that a majority of the voters allows (replica-S18). So a single misconfigured
+   * member cannot change a quota, and a single member that is down cannot block a change.
    */
   settings(own: Own, configuration: Configuration, current: ClusterSettings): ClusterSettings {
     const supported = members(configuration).map((each) => this.of(each, own)?.supported ?? 0);
     const agreed = (name: keyof Quotas): number => {
       const quotas = configuration.voters.map((each) => this.of(each, own)?.[name]);
-      // A voter without a report might want any quota. So compute both extremes, and change the quota only as far as
-      // they require.
+      // A voter that has not reported could have any quota. Compute the result for both extremes, and keep the current
+      // quota if it lies between the two. Otherwise move it to the nearer one.
       const least = medianOf(quotas.map((quota) => quota ?? 0));
       const most = medianOf(quotas.map((quota) => quota ?? Number.MAX_SAFE_INTEGER));
       return Math.min(Math.max(current[name] || own[1][name], least), most);
@@ -105,7 +105,7 @@ export class Reports {
   }
 }
 
-/** Returns the highest number that more than half of `values` are equal to or above. */
+/** Returns the median of `values`: the highest number that more than half of them reach. */
 function medianOf(values: readonly number[]): number {
   return values.toSorted((a, b) => b - a)[values.length >> 1] ?? 0;
 }

@@ -46,7 +46,7 @@ function replicaConfig(settings: ReadonlyMap<string, string>): ReplicaConfig {
   for (const [name, value] of settings) {
     if (name in config) config[name] = Number(value);
   }
-  // The loop above changes values, not names.
+  // The cast is safe, because the loop above only changes the values of existing settings.
   return config as unknown as ReplicaConfig;
 }
 

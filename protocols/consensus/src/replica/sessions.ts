@@ -21,7 +21,8 @@ import {
 import type { Batch } from "./batch.ts";
 
 /**
- * Maximum total size of the results that a snapshot keeps. The limit is needed because all sessions go into one record.
+ * Maximum total size of the cached command results in a snapshot. The limit is needed because all sessions are written
+ * as one record.
  */
 const MAX_RESULT_BYTES = 16 << 20;
 
@@ -82,8 +83,8 @@ export class Sessions<Result> {
   }
 
   /**
-   * Like {@link admit}, for a node's batch. The first batch of an epoch opens the node's session (replica-S2), and
-   * later batches are `early` until it has.
+   * Like {@link admit}, but for a batch from a cluster node. After each start of the node, its first batch opens a new
+   * session (replica-S2). Batches that overtake that first one are classified as `early`.
    */
   admitBatch({ client, epoch, sequence }: Batch): Admission<Result>["type"] {
     const isNew = epoch > this.epochOf(client);

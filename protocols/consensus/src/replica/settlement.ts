@@ -32,8 +32,8 @@ export function settleExecuted<R>(ctx: Ctx<R>, outbox: Outbox, executed: Execute
 }
 
 /**
- * Answers this node's requests whose batches an installed snapshot covers. The snapshot's sessions contain their
- * outcomes.
+ * Answers this node's pending requests after it has installed a snapshot. Their commands may be covered by the
+ * snapshot, whose sessions then contain the outcomes.
  */
 export function settleRestored<R>(ctx: Ctx<R>, outbox: Outbox, execution: Execution<R>): void {
   for (const { sequence } of outbox.unsettled()) {
@@ -42,7 +42,7 @@ export function settleRestored<R>(ctx: Ctx<R>, outbox: Outbox, execution: Execut
   }
 }
 
-/** Answers the requests behind a batch that this node has not applied itself. */
+/** Answers the requests of a batch from stored outcomes, for a batch that this node has not executed itself. */
 function answer<R>(
   ctx: Ctx<R>,
   outbox: Outbox,

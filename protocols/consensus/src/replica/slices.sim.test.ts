@@ -18,8 +18,8 @@ const NODES = ["a", "b", "c"];
 const SLICE_MS = 10;
 
 /**
- * A state machine that runs each command in one go. A command's first byte gives its amount of work, in units of two
- * slices.
+ * A state machine that runs each command without yielding. The command's first byte gives its duration, in units of `2
+ * * SLICE_MS`.
  */
 class Unsliced extends Blobs {
   workMs = 0;
@@ -47,7 +47,10 @@ class Unsliced extends Blobs {
   }
 }
 
-/** A state machine that runs commands in slices. Its preview knows the result of any command that has a second byte. */
+/**
+ * A state machine that yields during long commands. It can predict the result of any queued command that is longer than
+ * one byte.
+ */
 class Sliced extends Unsliced {
   applyInSlices(command: Uint8Array): number | Slices<number> {
     return Slices.begin(this.work(command));
@@ -67,7 +70,7 @@ class Sliced extends Unsliced {
 type Member = Replica<VirtualLogVocabulary, number>;
 const machineOf = ({ machine }: Member) => machine as Unsliced; // `create` gives every member such a machine.
 
-/** Applies the long command between two short ones, while every node is read. */
+/** Applies a short command, a long one and another short one, while clients read from every node. */
 function run(engine: EngineName, Machine: typeof Unsliced) {
   let roles = 0;
   const simulation = new Simulation<ReplicaVocabulary<VirtualLogVocabulary, number>, Member>({
@@ -122,7 +125,7 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
   });
 }
 
-/** Three members that keep no log for each other. */
+/** A cluster of three members that keep almost no log after a checkpoint, so that a lagging member needs a snapshot. */
 class Trio {
   readonly simulation;
   /** All responses to commands, in the order of their arrival. */

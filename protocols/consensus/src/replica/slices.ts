@@ -15,7 +15,10 @@ export class Slices<Result> {
   private readonly work: Work<Result>;
   private last: IteratorResult<undefined, Result> | undefined;
 
-  /** Runs the first slice. Returns the result if that was the only one. */
+  /**
+   * Runs a long command until it first yields. Returns its result if it has already finished, and otherwise an object
+   * that runs the rest.
+   */
   static begin<Result>(work: Work<Result>): Result | Slices<Result> {
     const first = work.next();
     return first.done === true ? first.value : new Slices(work);

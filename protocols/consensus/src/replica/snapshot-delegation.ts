@@ -9,7 +9,10 @@ import type { Index } from "../log/entry.ts";
 import type { LogOutput, LogRequest } from "../log/ordered-log.ts";
 import type { PartContext, ReplicaPeerMessage } from "./messages.ts";
 
-/** If the sender is silent for this many ticks of the retry timer, the leader sends the snapshot itself. */
+/**
+ * The leader can delegate a snapshot transfer to a follower. If that follower is silent for this many ticks of the
+ * retry timer, the leader sends the snapshot itself.
+ */
 const MAX_QUIET_TURNS = 4;
 
 interface Delegated {
@@ -24,7 +27,10 @@ export class SnapshotDelegation {
   /** Delegated transfers by receiver. */
   private readonly delegated: Map<NodeId, Delegated> = new Map();
 
-  /** The lowest index of any delegated snapshot. Its receiver still needs the entries after that index. */
+  /**
+   * The lowest index of any snapshot that a follower is sending for this leader. The leader must keep the later entries
+   * for the snapshot's receiver.
+   */
   get oldestIndex(): Index {
     return Math.min(...[...this.delegated.values()].map(({ index }) => index));
   }
@@ -44,7 +50,8 @@ export class SnapshotDelegation {
   }
 
   /**
-   * Handles a sender's status message. If the transfer has ended, returns the request that tells the log its outcome.
+   * Handles a status message from a follower that sends a snapshot for this leader. If the transfer has ended, returns
+   * the request that reports the outcome to the log.
    */
   onStatus(
     from: NodeId,
@@ -63,7 +70,8 @@ export class SnapshotDelegation {
   }
 
   /**
-   * Called on each tick of the retry timer. Returns a failure report for the log for each sender that has gone silent.
+   * Called on each tick of the retry timer. Finds the transfers whose sending follower has gone silent, and returns a
+   * `snapshotFailed` request to the log for each.
    */
   repeat(): readonly LogRequest[] {
     return [...this.delegated]
@@ -71,13 +79,16 @@ export class SnapshotDelegation {
       .map(([to, delegated]) => failed(to, delegated));
   }
 
-  /** Forgets all delegated transfers, because this node no longer leads. The followers continue to send them. */
+  /** Forgets all delegated snapshot transfers, because this node no longer leads. The transfers themselves continue. */
   clear(): void {
     this.delegated.clear();
   }
 }
 
-/** Returns the failure report for the log, and stops keeping entries for the receiver, which may never return. */
+/**
+ * Marks a delegated transfer as failed, and returns the request that tells the log so. The leader stops keeping entries
+ * for the receiver, which may never come back.
+ */
 function failed(to: NodeId, delegated: Delegated): LogRequest {
   delegated.index = Infinity;
   return { type: "snapshotFailed", to };

@@ -16,7 +16,7 @@ const PIECE_BYTES = 256 << 10;
 /** Maximum length of an item. */
 const ITEM_BYTES = 1 << 30;
 
-/** An item that readers may ignore. Its body can hold data that earlier releases do not need. */
+/** The kind of snapshot item that readers may skip. Its body can hold data that earlier releases do not need. */
 export const PADDING = 0;
 
 /** The error for a row that a state machine cannot read: its kind is either retired, or newer than this release. */
@@ -139,9 +139,9 @@ export class RowSnapshotSource implements SnapshotSource {
 /** Reassembles the rows of a snapshot from its pieces. */
 export class RowSnapshotSink<Rows extends RowSink> implements SnapshotSink {
   readonly rows: Rows;
-  /** The start of an incomplete item. */
+  /** Buffers the beginning of an item whose remaining bytes are in a later piece of the snapshot. */
   private readonly input: Writer = new Writer();
-  /** Checksum of the items that were removed from the input, without the trailer. */
+  /** Running checksum of the items that have been read so far, not including the snapshot's trailer. */
   private checksum = 0;
   private isBegun = false;
   private isEnded = false;

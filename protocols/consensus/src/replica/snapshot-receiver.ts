@@ -58,9 +58,12 @@ interface Incoming<State> {
   readonly early: Map<number, Piece>;
   /** Pieces before this offset were requested. */
   requested: number;
-  /** The oldest unanswered request for a mark, with the value that `requested` had when it was sent. */
+  /**
+   * The oldest unanswered probe for lost pieces (a mark): when it was requested, and up to which offset pieces had been
+   * requested by then.
+   */
   mark: { readonly sentAt: number; readonly requested: number } | undefined;
-  /** Ticks of the retry timer since the last piece or mark. */
+  /** Ticks of the retry timer since anything last arrived from the snapshot's sender. */
   quietTurns: number;
 }
 
@@ -162,7 +165,8 @@ export class SnapshotReceiver<State extends StateBuilder> {
         return undefined;
       }
       if (end.checksum !== state.checksum) throw new MalformedInput("its checksum is wrong");
-      // Wait until the large values are durable. This check runs again when the next mark arrives.
+      // Do not finish until the snapshot's large values are on disk. This check is repeated when the sender's next
+      // periodic probe (mark) arrives.
       if (state.values?.sync() === false) return undefined;
       state.finish();
       this.end(ctx);
@@ -176,8 +180,8 @@ export class SnapshotReceiver<State extends StateBuilder> {
   }
 
   /**
-   * Handles a mark. Pieces that were requested before it and are still missing must be lost, so they are requested
-   * again.
+   * Handles a mark, the empty piece that the sender queues behind the real ones. Pieces that were requested before the
+   * mark and are still missing must be lost, so they are requested again.
    */
   private onMark(ctx: PartContext, incoming: Incoming<State>, requestSentAt: number): void {
     const { mark, state, early } = incoming;
@@ -194,7 +198,10 @@ export class SnapshotReceiver<State extends StateBuilder> {
     if (from < mark.requested) this.request(ctx, incoming, from, mark.requested);
   }
 
-  /** Writes the pieces that follow the stored ones. Returns the end of the snapshot, if it was reached. */
+  /**
+   * Stores the buffered pieces that continue the snapshot without a gap. Returns the snapshot's trailer if the last
+   * piece was among them.
+   */
   private store(ctx: PartContext, { id, state, early }: Incoming<State>): SnapshotEnd | undefined {
     for (;;) {
       const { length } = state;
@@ -210,7 +217,7 @@ export class SnapshotReceiver<State extends StateBuilder> {
     }
   }
 
-  /** Requests further pieces when half of the window is stored, unless the disk lags. */
+  /** Requests more pieces once half of the flow control window is free, unless the disk is behind with its writes. */
   private requestNext(ctx: PartContext, incoming: Incoming<State>): void {
     if (incoming.state.values?.file?.isFull === true) return;
     const from = Math.max(incoming.requested, incoming.state.length);
@@ -222,8 +229,8 @@ export class SnapshotReceiver<State extends StateBuilder> {
   }
 
   /**
-   * Requests a range of pieces. The request waits for the disk, because the sender drops the pieces that it reports as
-   * stored.
+   * Requests a range of snapshot pieces. The request also acknowledges the pieces stored so far, which the sender then
+   * frees. So it is sent only once those pieces are on disk.
    */
   private request(ctx: PartContext, incoming: Incoming<State>, from: number, to: number): void {
     const { node, epoch, stream } = incoming.id;
@@ -232,7 +239,10 @@ export class SnapshotReceiver<State extends StateBuilder> {
     ctx.send(node, { type: "pieceRequest", epoch, stream, stored, from, to, sentAt });
   }
 
-  /** Called when the `pieces` timer fires. Requests a mark, which reveals lost pieces. */
+  /**
+   * Called when the `pieces` timer fires. Asks the sender for a probe (a mark), which shows whether any requested
+   * pieces were lost.
+   */
   onTimeout(ctx: PartContext): void {
     const { incoming } = this;
     if (incoming === undefined) return;

@@ -67,8 +67,9 @@ export class SnapshotSender {
   }
 
   /**
-   * Advances the transfers that are still sending large values from the running state, and opens their snapshots once
-   * they have caught up. Returns failure reports for the log.
+   * Advances the transfers that are in their first phase, in which large values are sent from the live state. Once a
+   * transfer has sent the newest value, this opens its snapshot. Returns the requests that tell the log of failed
+   * transfers.
    */
   follow<L extends LogVocabulary, R>(ctx: PartContext, original: Original<L, R>): LogRequest[] {
     const { applied, machine, stop } = original.execution;
@@ -149,8 +150,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Ends a transfer at the receiver's request. It has succeeded if the receiver's commit index, `index`, has reached
-   * the snapshot.
+   * Ends a snapshot transfer at the receiver's request. `index` is the receiver's commit index, and the transfer counts
+   * as successful if that has reached the snapshot's index.
    */
   private onTransferEnded(
     ctx: PartContext,
@@ -166,8 +167,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Called on each tick of the retry timer. Probes silent receivers, and returns failure reports for the log for those
-   * that stay silent.
+   * Called on each tick of the retry timer. Probes receivers that have gone silent. If one stays silent for too long,
+   * its transfer fails, and the result has a request that tells the log so.
    */
   repeat(ctx: PartContext): readonly LogRequest[] {
     const failed: LogRequest[] = [];

@@ -44,7 +44,7 @@ class Bytes {
 
 const states = { receive: () => new Bytes() };
 
-/** Records effects. The test takes the sent messages. */
+/** A fake context that records a node's effects. The test delivers the recorded messages by hand. */
 class Node implements PartContext {
   now = 1_000;
   sent: (readonly [to: NodeId, message: ReplicaPeerMessage])[] = [];

@@ -40,21 +40,26 @@ export interface StateMachine<Result> {
   readonly results: Codec<Result>;
 
   /**
-   * The current state's large values. Each state has its own `Values`, and {@link install} adopts the sink's.
+   * The large byte strings that the current state keeps on disk. Each state has its own `Values`, so {@link install}
+   * must take over those of the new state.
    *
-   * The machine's snapshot contains only references: all that were not released when it was opened. The machine reads
-   * no value to write or load a snapshot, because the replica adds the values for followers and backups.
+   * The machine's snapshot contains only references to these values: all references that were in use when it was
+   * opened. The machine never reads a value to write or load a snapshot. The replica itself adds the values for
+   * followers and backups.
    */
   readonly values?: Values;
 
   /**
-   * Names values that the disk has lost, so that the replica can fetch them from other members (replica-S22). The result leaves
-   * out values that nothing will read again, and those that the machine has repaired by itself. Without this method and {@link copyValue}, a lost value costs a whole snapshot.
+   * Returns cluster-wide names for values that the disk has lost, so that the replica can fetch them from other members
+   * (replica-S22). Leave out values that will never be read again, and those that the machine has repaired by itself.
+   *
+   * Without this method and {@link copyValue}, the replica has to fetch a whole snapshot to repair one value.
    */
   nameValues?(refs: ReadonlySet<ValueRef>): ReadonlyMap<ValueRef, ValueName>;
 
   /**
-   * Returns the value that another member has named, or undefined if this state does not have it.
+   * Returns the large value with this `id`, for another member whose disk has lost it. Returns undefined if this state
+   * does not have the value.
    * @throws ValueLost
    */
   copyValue?(id: string): Uint8Array | undefined;
@@ -96,8 +101,10 @@ export interface StateMachine<Result> {
   readonly isBusy?: boolean;
 
   /**
-   * The latest cluster version that this release supports. Default 1. A release that changes the result of a command, the
-   * rows of a snapshot or the digest does so by a new command, which needs the next version.
+   * The latest cluster version that this release supports. Default 1.
+   *
+   * All members must behave alike during an upgrade. So a release that changes a command's result, the snapshot's rows
+   * or the digest must do so through a new command, which requires the next cluster version.
    */
   readonly version?: number;
 
@@ -124,8 +131,8 @@ export interface StateMachine<Result> {
   applyInSlices?(command: Uint8Array, at: Applied): Result | Slices<Result>;
 
   /**
-   * Creates a preview, which lets a command be answered as soon as it is committed, even behind a long command that
-   * runs in slices. Lease renewals need this.
+   * Creates an object that predicts the results of queued commands. With it, a command can be answered as soon as it is
+   * committed, even while it waits behind a long command. Lease renewals need this.
    */
   preview?(): Preview<Result>;
 
@@ -169,7 +176,10 @@ export interface SnapshotSource {
 
 /** Takes the pieces of a snapshot in order. */
 export interface SnapshotSink {
-  /** The empty values of the new state, if the state machine has `values`. The replica fills them. */
+  /**
+   * If the state machine keeps large values on disk, this is the new state's `Values`. It starts empty, and the replica
+   * fills it.
+   */
   readonly values?: Values | undefined;
   /** @throws MalformedInput for bytes that no snapshot contains. */
   write(piece: Uint8Array): void;

@@ -14,8 +14,8 @@ export function urgentForm<L extends LogVocabulary>(
       return message === outer.message ? outer : { type: "log", message };
     }
     case "piece": {
-      // The urgent copy of a mark may overtake pieces, so it must not reveal losses. With `requestSentAt` 0 it only
-      // shows that the transfer is alive.
+      // A mark is a probe that queues behind snapshot pieces to reveal their loss. Its urgent copy may overtake the
+      // pieces, so it gets `requestSentAt` 0, which only says that the transfer is alive.
       const isRequestedMark = isMark(outer) && outer.requestSentAt > 0;
       return isRequestedMark ? { ...outer, requestSentAt: 0 } : undefined;
     }

@@ -19,15 +19,24 @@ import type { StateMachine } from "./state-machine.ts";
 
 /** A larger value is sent in parts of this size, so that it does not delay other messages. */
 const PART_BYTES = 1 << 20;
-/** The number of values that are fetched at the same time, not counting those that a reader or a command waits for. */
+/**
+ * Maximum number of damaged values that are fetched from other members at the same time. Values that a reader or a
+ * command waits for are exempt from this limit.
+ */
 const FETCHES = 32;
-/** The number of values that are named at once. Naming may search the whole state, so it pays to do it in batches. */
+/**
+ * How many damaged values are passed to the state machine's `nameValues` at once. That call may search the whole state,
+ * so large batches pay off.
+ */
 const NAMED = 2048;
 /** Ticks of the retry timer after which a member that does not answer is skipped. */
 const ANSWER_TURNS = 3;
 /** Ticks of the retry timer between attempts to fetch the values that no member had. */
 const RETRY_TURNS = 6;
-/** Labels are cut to this length, because a key may be far too long for a log line or a status report. */
+/**
+ * Maximum length of a damaged value's description. A description may contain a key, which can be far too long for a log
+ * line.
+ */
 const LABEL_LENGTH = 300;
 
 const NOTHING: Uint8Array = new Uint8Array(0);
@@ -52,10 +61,13 @@ export class ValueRepair {
   repaired = 0;
   /** The large values of the state under repair. The references in the other fields belong to it. */
   private values: Values | undefined;
-  /** Lost values that are named and waiting to be fetched, with their ids. */
+  /** The damaged values that are queued for fetching, each with the id by which the other members know it. */
   private readonly named: Map<ValueRef, string> = new Map();
   private readonly fetches: Map<ValueRef, Fetch> = new Map();
-  /** Among the members that had no copy of the value that a command waits for, the highest applied index. */
+  /**
+   * While a command waits for a damaged value: the highest applied index among the members that have answered that they
+   * lack the value.
+   */
   private appliedElsewhere = 0;
   private turns = 0;
 
@@ -86,8 +98,8 @@ export class ValueRepair {
       if (fetches.size >= FETCHES) break;
       this.begin(ctx, machine, ref, members);
     }
-    // If another member has already applied the waiting command and no longer has the value, only a snapshot of its
-    // state can help.
+    // The blocked command needs a value that no member has any more. If another member has already applied that
+    // command, a snapshot of its state is the only way forward.
     const isHopeless = awaited !== undefined && lost.all.has(awaited) && !lost.isAwaited(awaited);
     if (isHopeless && this.appliedElsewhere >= execution.applied) {
       values.damage ||= `${lost.all.get(awaited)!.label || "a value"} is damaged`;
@@ -99,7 +111,8 @@ export class ValueRepair {
   onRequest<R>(ctx: PartContext, execution: Parts<R>, from: NodeId, request: ValueRequest): void {
     const { id, ref, offset } = request;
     const isUsable = execution.stop === undefined;
-    // Answer from a state that was discarded for damage, too. It may have the last good copy of another value.
+    // Answer even if this replica has discarded its state because of disk damage. The requested value may be intact,
+    // and may be the last good copy.
     const isRight = isUsable || (execution.machine.values?.damage ?? "") !== "";
     const value = isRight ? copyOf(execution.machine, id) : undefined;
     const part = value && {
@@ -145,7 +158,10 @@ export class ValueRepair {
     }
   }
 
-  /** Switches to the current state's values. If the state was replaced or discarded, its repairs are abandoned. */
+  /**
+   * Points the repair at the large values of the current state. If the state was replaced or discarded, the repairs in
+   * progress are abandoned.
+   */
   private follow(values: Values | undefined): void {
     const former = this.values;
     if (values === former) return;
@@ -170,7 +186,8 @@ export class ValueRepair {
       // The state machine may have repaired or released the value by itself.
       if (value === undefined) continue;
       values.lost.due.delete(ref);
-      // Without names, the members cannot tell each other which value they mean, and only a snapshot repairs it.
+      // This state machine does not implement `nameValues`, so the value cannot be requested from other members. Only a
+      // snapshot can repair it.
       if (names === undefined) values.damage ||= value.cause;
       else if (name === undefined) value.status = "obsolete";
       else {
@@ -185,7 +202,7 @@ export class ValueRepair {
     }
   }
 
-  /** Starts fetching a value, if it is named and still waiting in the queue. */
+  /** Starts fetching a damaged value from the other members, if it is still in the queue `named`. */
   private begin(
     ctx: PartContext,
     machine: StateMachine<unknown>,
@@ -244,7 +261,7 @@ export class ValueRepair {
     if (value === undefined) return;
     if (id === undefined) this.values!.replace(ref, bytes);
     else restoreValue(machine, ref, id, bytes);
-    // The value is still lost, because the state has changed and given it another name. Queue it again.
+    // The fetched copy was not used, because the value's id has changed in the meantime. Queue the value again.
     if (lost.all.has(ref)) return void lost.due.add(ref);
     this.repaired++;
     ctx.note({ type: "valueRepaired", value: value.label, from, bytes: bytes.length });

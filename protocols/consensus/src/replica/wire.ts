@@ -196,8 +196,8 @@ export function replicaRecordCodec<L extends LogVocabulary>(
 }
 
 /**
- * Wraps a log's `placeholderOf`, which says what recovery uses instead of a damaged record, for a replica's records. Of
- * the replica's own records, only the commit mark has a placeholder.
+ * Extends a log's `placeholderOf` to a replica's records. That function says what recovery uses instead of a damaged
+ * record. Among the replica's own records, only the persisted commit index can be replaced.
  */
 export function replicaPlaceholder<L extends LogVocabulary>(
   placeholderOf: (record: L["Record"]) => L["Record"] | undefined,

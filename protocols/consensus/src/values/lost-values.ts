@@ -23,11 +23,13 @@ export class LostValues {
   /** The values that the replica should ask for next, in this order. */
   readonly due: Set<ValueRef> = new Set();
   /**
-   * Callbacks of the readers that wait for each value. Only gateways register any, so a replica on its own stays plain
-   * data (kernel K2).
+   * For each lost value, the callbacks of the readers that wait for its repair. Only client-facing servers register
+   * callbacks, so a replica on its own remains plain data (kernel K2).
    */
   readonly readers: Map<ValueRef, (() => void)[]> = new Map();
-  /** Whether a running replica fetches these values. If none does, waiting for a value would be in vain. */
+  /**
+   * Whether a running replica is fetching lost values from other members. If not, readers should not wait for a repair.
+   */
   isFetched = false;
 
   /** Records that a value cannot be read, unless that is known already. */
@@ -64,7 +66,7 @@ export class LostValues {
     return new ValueLost(this.describe(ref), this.isAwaited(ref) ? { ref, whenFetched } : { ref });
   }
 
-  /** Says in one sentence which value is lost, and what follows from that. */
+  /** Returns a one-sentence description of a lost value and of the state of its repair. */
   describe(ref: ValueRef): string {
     const { status, cause, label } = this.all.get(ref)!;
     if (label === "") return cause;
@@ -73,7 +75,7 @@ export class LostValues {
     return `${label} is damaged, and no member that is reachable has a good copy: start the other members, or overwrite or delete it`;
   }
 
-  /** Calls the readers whose value has arrived, or will not arrive soon. */
+  /** Calls back the waiting readers whose value has been repaired, or cannot be repaired for now. */
   wakeReaders(): void {
     for (const [ref, retries] of this.readers) {
       if (this.isAwaited(ref)) continue;

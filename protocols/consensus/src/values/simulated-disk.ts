@@ -61,8 +61,8 @@ export class SimulatedValueDisk {
   }
 
   /**
-   * Damages a different value on each of the disks. Each such value keeps its good copies on all other disks, so the members can
-   * always repair it. Returns whether any value was damaged.
+   * Damages one value on each disk, and a different value on each. So every damaged value has good copies on the other
+   * disks, and can be repaired. Returns whether anything was damaged.
    */
   static damageAll(disks: readonly SimulatedValueDisk[]): boolean {
     const intact = disks.map(({ files }) => {

@@ -35,7 +35,7 @@ export class ValueLost extends Error {
     return value instanceof Error && value.name === "ValueLost";
   }
 
-  /** Whether all members were asked for the value in vain, so that a retry is unlikely to help. */
+  /** Whether the repair has failed, because no member had a copy of the value. A retry is then unlikely to help. */
   get isFinal(): boolean {
     return this.ref !== undefined && this.whenFetched === undefined;
   }
@@ -76,7 +76,9 @@ export interface ValueFile {
   readonly lastRef: ValueRef;
   /** Whether writers must wait, since many bytes are not on the disk yet. */
   readonly isFull: boolean;
-  /** The arguments of {@link delete} that are not durable yet, oldest first. */
+  /**
+   * The deletions that are not durable yet, oldest first. Each element is the argument of one call of {@link delete}.
+   */
   readonly undeleted: readonly (readonly ValueRef[])[];
   /** Adds a copy of `bytes`, which can be read at once. `ref` is higher than all earlier ones. */
   write(ref: ValueRef, bytes: Uint8Array): void;

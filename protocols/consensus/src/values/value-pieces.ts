@@ -20,14 +20,17 @@ import type { ValueRef } from "./value-disk.ts";
 import type { Hold, Values } from "./values.ts";
 
 /**
- * Which large values a snapshot leaves out: those up to a reference, or with `"stored"` (for a checkpoint) all that are
- * already in a file.
+ * Says which large values a snapshot leaves out. A number omits all values with references up to that number.
+ * `"stored"` omits all values that are already in a file, which is what a checkpoint needs.
  */
 export type Omitted = ValueRef | "stored";
 
 /**
- * Called for a value that cannot be read. Returns the label under which the snapshot marks it as lost, or "" if nobody will miss it.
- * If it returns undefined, the snapshot waits for a repair: `next` returns an empty piece, and tries the value again at its next call.
+ * Decides what a snapshot does about a value that cannot be read.
+ * - A string makes the snapshot record the value as lost, with that string as its label. Use "" if nobody will miss the
+ *   value.
+ * - Undefined makes the snapshot wait for a repair: `next` returns an empty piece, and tries the value again at its
+ *   next call.
  */
 export type OnLost = (ref: ValueRef, values: Values) => string | undefined;
 
@@ -43,15 +46,16 @@ const AHEAD_REFS = 256;
 const MAX_VALUE_BYTES = 1 << 30;
 
 /**
- * Whether a snapshot piece holds large values or their references. The answer is valid only if all earlier pieces did.
+ * Whether a snapshot piece holds large values or their references. Such pieces come first in a snapshot. Do not call
+ * this after it has returned false, because later pieces may start with any byte.
  */
 export function isValuePiece(piece: Uint8Array): boolean {
   return (piece[0] ?? 0) % 2 === 1;
 }
 
 /**
- * Returns the label of the value that a `LOST` piece marks. Returns "" for other pieces, and for a value that nobody
- * will miss.
+ * If this snapshot piece records that a value is lost, returns the value's label. Returns "" for other pieces, and for
+ * a lost value that nobody will miss.
  */
 export function omittedBy(piece: Uint8Array): string {
   if (piece[0] !== LOST) return "";
@@ -93,7 +97,7 @@ export class ValueReader {
       uint.write(writer, this.value.length);
       bytes.write(writer, part);
     } while (writer.length < PIECE_BYTES && this.advance());
-    // Copy a partly sent value, because peeked bytes are valid only during this step.
+    // If only part of the value fits in this piece, copy the value. Bytes from `peek` are valid only during this step.
     if (this.offset < this.value.length && this.isPeeked) this.value = this.value.slice();
     this.isPeeked = false;
     return writer.length < PIECE_BYTES ? writer.finish() : writer.view();
@@ -115,7 +119,9 @@ export class ValueReader {
     return true;
   }
 
-  /** The piece for the lost value at which {@link advance} has stopped. Undefined if it stopped at the end of the list. */
+  /**
+   * Returns the snapshot piece which records that the next value is lost. Returns undefined if there is no next value.
+   */
   private markLost(): Uint8Array | undefined {
     const [ref] = this.refs.after(this.lastRef, 1);
     if (ref === undefined) return undefined;
@@ -138,13 +144,16 @@ export class ValueSource implements SnapshotSource {
   private readonly hold: Hold | undefined;
   private readonly reader: ValueReader | undefined;
   /**
-   * For a checkpoint that refers to a value file: the release generation that it began. `garbage` holds the released
-   * references that `STORED` pieces still have to list.
+   * Used if this snapshot is a checkpoint that refers to a value file. Once the checkpoint is complete, values released
+   * before `generation` may be deleted. `garbage` holds the released references that the snapshot has yet to list.
    */
   readonly generation: number = 0;
   private readonly garbage: ValueRef[] = [];
   private isNamed = true;
-  /** The last `LIVE` reference that was returned; undefined before the first such piece. */
+  /**
+   * The last reference that the snapshot has listed as being in use (in a `LIVE` piece). Undefined before the first
+   * such piece.
+   */
   private listed: ValueRef | undefined;
 
   constructor(values: Values, after: Omitted, onLost?: OnLost) {
@@ -165,11 +174,12 @@ export class ValueSource implements SnapshotSource {
       after === "stored" ? 0 : after,
       after === "stored" ? atOnce : onLost,
     );
-    // A state without values needs no `LIVE` piece, unless earlier pieces have carried values that were released since.
+    // An empty list of live references can be left out, unless this transfer has already sent values that were released
+    // since.
     if (values.count === 0 && this.reader.lastRef === 0) this.listed = 0;
   }
 
-  /** Whether the file has all values that the pieces refer to. If not, it will soon. */
+  /** Whether all values that this snapshot refers to are durable in the value file. If not, they will be soon. */
   sync(): boolean {
     return this.reader !== undefined || this.values.file!.sync(this.lastRef);
   }
@@ -206,7 +216,7 @@ export class ValueSink {
   private lastLive: ValueRef = 0;
   /** The parts received so far of a value that spans several pieces. */
   private readonly parts: Writer = new Writer();
-  /** Whether the pieces have referred to a file, in place of containing the values. */
+  /** Whether the snapshot referred to values in a file on this node, instead of containing their bytes. */
   isOfFile = false;
 
   constructor(values: Values) {
@@ -238,7 +248,7 @@ export class ValueSink {
     return piece;
   }
 
-  /** Called after the last piece about values. */
+  /** Called after the last snapshot piece that holds large values or their references. */
   finish(): void {
     const { values, lastRef } = this;
     const garbage = this.stored.filter((ref) => !values.live.has(ref));

@@ -66,7 +66,10 @@ class Cluster {
     return NODES.find((node) => node !== this.leader)!;
   }
 
-  /** Writes a value that no other command has. Its result must be a value that was written, and is replaced only once. */
+  /**
+   * Writes a unique value under `key`. Checks that the command returns an earlier written value, and that no value is
+   * returned twice.
+   */
   put(node: NodeId, key: number, length: number = 300): void {
     const command = new Uint8Array(length).fill(key);
     new DataView(command.buffer).setUint32(1, this.written.size);

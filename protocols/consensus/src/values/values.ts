@@ -22,7 +22,10 @@ import {
 /** Values of at least this size are worth storing here. Smaller ones are cheaper to keep inside the state. */
 export const LARGE_VALUE_BYTES = 256;
 
-/** While a hold lasts, values that are released after it began stay readable. */
+/**
+ * Delays the deletion of large values. A value that is released while the hold is active stays readable until the hold
+ * ends.
+ */
 export interface Hold {
   /** Ends the hold. Calling this again is harmless. */
   end(): void;
@@ -61,11 +64,20 @@ export class Values {
   private readonly memory: Map<ValueRef, Uint8Array> = new Map();
   private memoryBytes = 0;
   generation = 0;
-  /** Released values that are not deleted yet, by the generation in which they were released. */
+  /**
+   * Released values that are not deleted yet, grouped by the value of the `generation` counter at their release. Each
+   * hold and each checkpoint increments that counter.
+   */
   private readonly released: Map<number, ValueRef[]> = new Map();
-  /** The generation that each active hold began, oldest first. */
+  /**
+   * For each active hold, the value of `generation` when it began, oldest first. Values released since then must not be
+   * deleted.
+   */
   private readonly holds: Set<number> = new Set();
-  /** The generation that began with the last complete checkpoint. */
+  /**
+   * The value of `generation` when the last complete checkpoint began. A restart may still need the values that were
+   * released since then.
+   */
   checkpointed = 0;
   isDropped = false;
 
@@ -84,7 +96,10 @@ export class Values {
     return this.lastRef;
   }
 
-  /** Adds a value that cannot be computed here, because an input is lost. The replica fetches it from another member. */
+  /**
+   * Reserves a reference for a new value that this member cannot compute, because its disk has lost the input. The
+   * replica then fetches the new value from another member.
+   */
   appendLost(): ValueRef {
     this.store(this.lastRef + 1, undefined);
     this.live.push(this.lastRef);
@@ -124,8 +139,8 @@ export class Values {
   }
 
   /**
-   * Keeps all current values readable until the hold ends, for a reader that takes several steps. A hold even outlasts
-   * the installation of another state.
+   * Keeps all current values readable until the returned hold ends. Use it for a read that takes several steps. The
+   * values stay readable even if a snapshot replaces the state.
    */
   hold(): Hold {
     const generation = ++this.generation;
@@ -165,7 +180,7 @@ export class Values {
     this.disk = disk;
   }
 
-  /** Continues with a file of an earlier run. */
+  /** Opens the value file that an earlier run of the node has written. */
   open(name: string): void {
     invariant(this.disk !== undefined, "a replica with values on a disk is given that disk");
     this.file ??= this.disk.open(name);
@@ -208,7 +223,8 @@ export class Values {
   }
 
   /**
-   * Schedules the deletion of values that came with a checkpoint or a snapshot, but that its state does not contain.
+   * Schedules the deletion of values that were loaded with a checkpoint or a snapshot, but that the loaded state no
+   * longer uses.
    */
   discard(refs: ValueRef[]): void {
     if (refs.length > 0) this.released.set(-1, refs);
@@ -221,7 +237,10 @@ export class Values {
     return this.file?.sync(this.lastRef) ?? true;
   }
 
-  /** Returns the generation that begins with a checkpoint, and the released values that the file may still contain. */
+  /**
+   * Called when a checkpoint begins. Returns the `generation` to pass to {@link onCheckpoint} later, and the released
+   * values that may still be in the file.
+   */
   beginCheckpoint(): { generation: number; garbage: (readonly ValueRef[])[] } {
     const garbage = [...(this.file?.undeleted ?? []), ...this.released.values()];
     return { generation: ++this.generation, garbage };
@@ -239,7 +258,9 @@ export class Values {
     this.collect();
   }
 
-  /** Deletes the released values that no hold and no checkpoint needs any more. */
+  /**
+   * Deletes the released values that neither an active reader (a hold) nor a restart from the last checkpoint can need.
+   */
   collect(): void {
     const [held = Infinity] = this.holds;
     if (this.isDropped) return held === Infinity ? this.file?.remove() : undefined;

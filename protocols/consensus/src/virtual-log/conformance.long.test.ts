@@ -40,7 +40,10 @@ class SwitchingLog extends VirtualLog {
 /** Scenarios that are skipped while engines switch, because they assert who leads, and a switch changes that. */
 const STATIONARY = ["leadership moves to", "a leader that is removed"];
 
-/** The scenario that is skipped, because a virtual log rejects a seal that names no next engine. */
+/**
+ * This scenario is always skipped. It ends the log for good, but a virtual log only accepts a seal that names the next
+ * engine.
+ */
 const FINAL = "a seal ends the log";
 
 for (const scenario of conformance.filter(({ name }) => !name.startsWith(FINAL))) {

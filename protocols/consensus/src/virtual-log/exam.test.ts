@@ -25,7 +25,10 @@ function inside(virtualLog: VirtualLog): Inside {
   return virtualLog as unknown as Inside;
 }
 
-/** virtual-log-G2: the next generation begins when the seal is appended, not when it is committed. */
+/**
+ * Planted bug (virtual-log-G2): switches to the next engine as soon as the entry that orders the switch is appended,
+ * without waiting for its commit.
+ */
 class BeginsEarly extends VirtualLog {
   override onRequest(ctx: Ctx, id: RequestId, request: LogRequest): void {
     super.onRequest(ctx, id, request);
@@ -44,7 +47,7 @@ class BeginsEarly extends VirtualLog {
   }
 }
 
-/** virtual-log-G3: messages of an earlier generation are delivered to the present one. */
+/** Planted bug (virtual-log-G3): delivers messages from before an engine switch to the current engine's log. */
 class MixesGenerations extends VirtualLog {
   override onMessage(ctx: Ctx, from: NodeId, message: VirtualLogMessage): void {
     const mixed = message.type === "inner" && message.generation.engine === this.generation.engine;
@@ -52,14 +55,14 @@ class MixesGenerations extends VirtualLog {
   }
 }
 
-/** virtual-log-G4: the record of a new generation is lost. */
+/** Planted bug (virtual-log-G4): forgets an engine switch when the node restarts. */
 class ForgetsMoves extends VirtualLog {
   override recover(record: VirtualLogRecord): void {
     if (record.type !== "begin") super.recover(record);
   }
 }
 
-/** virtual-log-G4: the entries before the seal are not delivered again after a restart. */
+/** Planted bug (virtual-log-G4): after a restart, does not output the entries from before the engine switch again. */
 class SkipsRecovered extends VirtualLog {
   override onStart(ctx: Ctx): void {
     const { undelivered } = inside(this);
@@ -69,7 +72,7 @@ class SkipsRecovered extends VirtualLog {
   }
 }
 
-/** log-L8: entries after the seal are executed. */
+/** Planted bug (log-L8): outputs entries that the old engine commits after the seal, its final entry. */
 class IgnoresTheSeal extends VirtualLog {
   protected override onOutput(ctx: Ctx, loglet: Loglet, value: LogOutput): void {
     if (value.type === "committed" && loglet.end !== undefined) ctx.outputEagerly(value);
@@ -77,7 +80,7 @@ class IgnoresTheSeal extends VirtualLog {
   }
 }
 
-/** virtual-log-G6: a member that lags in a dropped generation rejects snapshots of the present one. */
+/** Planted bug (virtual-log-G6): a member that has missed an engine switch rejects snapshots taken after the switch. */
 class RejectsSnapshots extends VirtualLog {
   override onRequest(ctx: Ctx, id: RequestId, request: LogRequest): void {
     const late = request.type === "install" && generationOf(request.meta) > this.generation.number;
@@ -123,7 +126,8 @@ for (const Mutant of MUTANTS) {
 function play(seed: number, Mutant: Kind): void {
   const nodes = ["a", "b", "c"];
   const replica = { checkpointBytes: seed % 2 === 0 ? 400 : 1 << 20, keepBytes: 1 };
-  // Switches back and forth, so that messages of an earlier generation on the same engine are still in flight.
+  // Switch back and forth between two engines, so that messages from an engine's earlier turn can arrive during its
+  // next turn.
   const between = ["raft", "paxos"];
   const setting = { seed, nodes, conditions: randomFaults(seed), replica };
   const cluster = new MovingCluster(between[seed % 2]!, setting, { Log: Mutant, between });

@@ -61,7 +61,7 @@ const checkerOf: Readonly<Record<string, () => InvariantCheck<LogVocabulary>>> =
 
 export const ENGINE_NAMES: readonly string[] = Object.keys(makers);
 
-/** Checks the invariants of each generation's engine separately. */
+/** Checks the engines' invariants. Each engine switch starts a new log (a generation), which gets its own checker. */
 class VirtualLogInvariants implements InvariantCheck<VirtualLogVocabulary> {
   private readonly checker: Map<number, InvariantCheck<LogVocabulary>> = new Map();
 
@@ -138,7 +138,7 @@ export class MovingCluster extends TestCluster<VirtualLogVocabulary> {
     return this.simulation.process(node)?.log as VirtualLog | undefined;
   }
 
-  /** The latest generation of any running node. */
+  /** The highest generation number on any running node. The number increases with each engine switch. */
   get newest(): number {
     return Math.max(...this.up.map((node) => this.virtualLog(node)!.generation.number));
   }
@@ -167,7 +167,9 @@ export class MovingCluster extends TestCluster<VirtualLogVocabulary> {
     });
   }
 
-  /** Waits until every node is in this generation and has retired all others. */
+  /**
+   * Waits until every node has switched to the log of generation `number`, and has dropped the earlier engines' logs.
+   */
   allIn(number: number): void {
     const all = (holds: (virtualLog: VirtualLog) => boolean) =>
       this.nodes.every((node) => {

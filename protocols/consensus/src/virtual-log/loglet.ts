@@ -15,20 +15,24 @@ import type { VirtualLogMessage, VirtualLogRecord, VirtualLogVocabulary } from "
 
 export type Ctx = Context<VirtualLogVocabulary>;
 
-/** The number of the first generation. Its messages, records and timers look exactly like those of the plain engine. */
+/**
+ * The generation number before any engine switch. In this generation, messages, records and timers carry no extra
+ * prefix.
+ */
 export const FIRST = 1;
 
 export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
   readonly generation: Generation;
   readonly log: OrderedLog<LogVocabulary>;
-  /** The last entry before this loglet. */
+  /** Index of the last entry before this engine's part of the log. */
   readonly start: Index;
-  /** The last entry of this loglet, once the next generation has begun. */
+  /** Index of the last entry in this engine's part of the log. Set once the next engine has taken over. */
   end: Index | undefined;
-  /** Ticks of the retire timer since the loglet ended. */
+  /** Ticks of the retire timer since the next engine took over. After too many ticks, this log is dropped. */
   turns = 0;
   /**
-   * The requests that the log has not answered yet. Proposals are not tracked, because a seal leaves none unanswered.
+   * The requests that this engine's log has not answered yet. Proposals need no tracking, because all of them are
+   * answered by the time the log ends.
    */
   private readonly requests: Map<RequestId, LogRequest["type"]> = new Map();
   private outputs: LogOutput[] = [];
@@ -63,7 +67,7 @@ export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
     return outputs;
   }
 
-  /** Answers the open requests when the generation is dropped (virtual-log-G8). */
+  /** Rejects the unanswered requests when this engine's log is dropped after an engine switch (virtual-log-G8). */
   abandonRequests(ctx: Ctx, leader: string | undefined): void {
     for (const [id, type] of this.requests) {
       const definite = type === "read";
@@ -96,7 +100,8 @@ export class Loglet implements Embedding<VirtualLogVocabulary, LogVocabulary> {
     this.requests.delete(id);
     const isSealed = response.type === "rejected" && response.reason === "sealed";
     const isChange = type === "seal" || type === "reconfigure";
-    // Report the seal as a change in progress, because the request can succeed once the next generation has begun.
+    // During an engine switch, refuse a change as `pending` instead of `sealed`, because a retry can succeed once the
+    // next engine has taken over.
     const pending = { type: "changeRefused", problem: "pending", node: undefined } as const;
     ctx.reply(id, isSealed && isChange ? pending : response);
   }
@@ -131,7 +136,7 @@ export function withoutGeneration(meta: SnapshotMeta): SnapshotMeta {
   return { index, term, configuration, configurationIndex, sealed };
 }
 
-/** The generation that a timer belongs to, and the engine's name for it. */
+/** Splits a timer's name into the generation number of the log that set it, and the engine's own name for the timer. */
 export function timerParts(name: string): readonly [generation: number, timer: string] {
   const colon = name.indexOf(":");
   return colon < 0 ? [FIRST, name] : [Number(name.slice(0, colon)), name.slice(colon + 1)];

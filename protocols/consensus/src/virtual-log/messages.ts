@@ -22,7 +22,7 @@ export interface LogletFactory {
 export interface VirtualLogConfig {
   /** The engines that this node can run, by name. */
   readonly engines: Readonly<Record<string, LogletFactory>>;
-  /** The engine of the first generation, unless there is data on disk. */
+  /** The engine that a new log starts with. A log that is recovered from disk keeps its own engine. */
   readonly engine: string;
   /** The founding members. A node that joins a running cluster has no voters here. */
   readonly initial: InitialMembers;
@@ -40,8 +40,8 @@ export type VirtualLogMessage =
       readonly message: LogVocabulary["Message"];
     }
   /**
-   * The sender has durably begun this generation, or none if it is 0. With `asks`, the receiver answers with its own
-   * generation.
+   * Tells a peer which generation the sender has durably entered, where each engine switch starts a new generation. 0
+   * means none yet. With `asks`, the receiver answers with its own generation.
    */
   | { readonly type: "at"; readonly generation: number; readonly asks: boolean };
 
@@ -51,22 +51,27 @@ export type VirtualLogRecord =
       readonly generation: Generation;
       readonly record: LogVocabulary["Record"];
     }
-  /** Records that a new generation begins. `seal` is the previous engine's snapshot metadata for its last entry. */
+  /**
+   * Records an engine switch, which starts a new generation of the log. `seal` describes the last entry of the previous
+   * engine, in the form of snapshot metadata.
+   */
   | { readonly type: "begin"; readonly generation: Generation; readonly seal: SnapshotMeta }
   /** A snapshot, taken in `meta.generation`, covers the log up to `meta.index`. */
   | { readonly type: "snapshot"; readonly meta: SnapshotMeta };
 
 export type VirtualLogNote =
   | Dropped
-  /** This node continues in another generation, after the entry at `index`. */
+  /** This node has switched to the next engine, which continues the log after the entry at `index`. */
   | { readonly type: "moved"; readonly generation: Generation; readonly index: Index }
   /**
    * The data on disk belongs to a different engine than the settings name. The node continues with the engine on disk.
    */
   | { readonly type: "otherEngine"; readonly set: string; readonly found: string }
-  /** Another node runs this generation on another engine, because its settings differed when the cluster was founded. */
+  /**
+   * A peer runs this part of the log on a different engine, because its settings differed when the cluster was created.
+   */
   | { readonly type: "engineDiffers"; readonly peer: NodeId; readonly generation: Generation }
-  /** This node has dropped an earlier generation. */
+  /** This node has dropped the log of an engine that was in use before a switch. */
   | { readonly type: "retired"; readonly generation: Generation };
 
 export interface VirtualLogVocabulary extends LogVocabulary {

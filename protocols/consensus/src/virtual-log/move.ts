@@ -5,7 +5,10 @@ import { bytes, decode, encode, MalformedInput, struct, text, uint } from "@quor
 import type { Entry } from "../log/entry.ts";
 
 export interface Move {
-  /** The generation that the seal ends. Naming it keeps a repeated request from ending the next generation, too. */
+  /**
+   * The number of the generation to end. Each engine switch increments that number, so a repeated request cannot cause
+   * a second switch.
+   */
   readonly from: number;
   /** The engine of the next generation. */
   readonly to: string;
@@ -35,7 +38,7 @@ export function readMove(data: Uint8Array): Move | undefined {
   }
 }
 
-/** Turns the seal between two generations into a no-op, which is what the layer above sees. */
+/** Turns the entry that orders an engine switch into a no-op, so that the layer above does not notice the switch. */
 export function asNoop({ term }: Entry): Entry {
   return { term, kind: "noop", data: new Uint8Array(0) };
 }

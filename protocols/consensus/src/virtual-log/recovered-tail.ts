@@ -45,8 +45,8 @@ export class RecoveredTail {
   }
 
   /**
-   * Called when a snapshot replaces the log. The snapshot certainly contains the recovered entries if its last entry
-   * has the same term as the last one that it covers.
+   * Called when a snapshot replaces the log. Returns the recovered entries that may have been dropped. They are
+   * certainly in the snapshot if the last one that it covers has the snapshot's own term.
    */
   onInstalled({ index, term }: SnapshotMeta): Dropped | undefined {
     const covered = Math.min(index - this.first + 1, this.entries.length);

@@ -33,7 +33,7 @@ for (const first of ENGINE_NAMES) {
   });
 }
 
-// Zab is left out, because its election needs no timeout anyway, and waits for better candidates.
+// Zab is left out. Its election does not start with a timeout, and it deliberately waits for better candidates.
 for (const engine of ["raft", "paxos"]) {
   test(`the first candidate of a new log on ${engine} leads before another node campaigns`, () => {
     const cluster = new MovingCluster(engine, { seed: 1, nodes: THREE, conditions: NO_FAULTS });

@@ -28,24 +28,30 @@ import { asNoop, readMove } from "./move.ts";
 import { type Dropped, RecoveredTail } from "./recovered-tail.ts";
 
 /**
- * A new generation's term starts this far above the seal's term. The sealed log may still hold elections, and the gap
- * keeps its terms below the new ones.
+ * After an engine switch, the new log's term starts this far above the old log's. The old log may still hold elections,
+ * and the gap keeps its terms below the new ones.
  */
 const TERM_GAP = 1000;
 /**
- * The timer that retires earlier generations. Its prefix 0 cannot clash with an engine's timer, because generations
- * start at 1.
+ * The timer that drops the logs of earlier engines. Engines' timers are prefixed with generation numbers, which start
+ * at 1, so the prefix 0 cannot clash.
  */
 const RETIRE = "0:retire";
 const RETIRE_MS = 1000;
-/** Ticks of the retire timer after which an old generation is dropped, even if some members are still in it. */
+/**
+ * After an engine switch, the old engine's log is kept for lagging members for at most this many ticks of the retire
+ * timer.
+ */
 const MAX_TURNS = 60;
 /**
- * How long a member that is still in an old generation may try to catch up through that generation's leader. After that
- * it is sent a snapshot.
+ * A member that has missed an engine switch gets this long to catch up through the old engine's log. After that it is
+ * sent a snapshot.
  */
 const CATCH_UP_MS = 3000;
-/** Maximum number of messages that are kept for the next generation. */
+/**
+ * Maximum number of buffered messages for the next engine, which may arrive before this node has switched to that
+ * engine.
+ */
 const MAX_EARLY = 16;
 
 /** Requests that only inform the log, and get no response. */
@@ -64,26 +70,29 @@ type Committed = Extract<LogOutput, { type: "committed" }>;
 export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   private readonly config: VirtualLogConfig;
   /**
-   * The logs of the generations that this node serves, oldest first. The last is the current one, and the others serve
-   * lagging members.
+   * One log for each engine switch that this node still remembers, oldest first. The last is the current log. The
+   * earlier ones are kept so that lagging members can catch up.
    */
   private loglets: Loglet[];
-  /** Whether this node has a generation yet. A joining node gets its first one from another node's message. */
+  /** Whether this node knows which engine the cluster runs. A joining node learns that from another node's message. */
   private hasBegun: boolean;
   private isRecovered = false;
   /** The layer above has received all entries up to this one, or a snapshot that covers them. */
   private delivered: Index = 0;
-  /** Recovered entries after `delivered` that are committed, because a seal follows them on this disk. */
+  /**
+   * Entries recovered from disk that have not been output yet. They are known to be committed, because the record of an
+   * engine switch follows them.
+   */
   private undelivered: Entry[] = [];
-  /** The latest generation that each member has durably begun. */
+  /** For each member, the latest generation that it has durably entered. Each engine switch starts a new generation. */
   private readonly reached: Map<NodeId, number> = new Map();
-  /** For each lagging member, the local time at which it was first seen in an earlier generation. */
+  /** For each member that has missed an engine switch, the local time at which this node first noticed that. */
   private readonly laggingSince: Map<NodeId, number> = new Map();
   private tail: RecoveredTail = new RecoveredTail(0, []);
   private isSlow = false;
   /**
-   * Messages for the next generation that arrived before this node saw the seal committed, such as the new leader's
-   * campaign.
+   * Messages from members that have already switched to the next engine, such as vote requests. They are buffered until
+   * this node switches, too.
    */
   private early: { readonly from: NodeId; readonly message: Inner }[] = [];
 
@@ -161,8 +170,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   recover(record: VirtualLogRecord): void {
     switch (record.type) {
       case "inner":
-        // Skip a record of a dropped generation, which may have kept writing after the checkpoint that dropped it
-        // (virtual-log-G7).
+        // The record is skipped if a checkpoint has already dropped its engine's log. That log may have written more
+        // records after the checkpoint (virtual-log-G7).
         this.recovered(record.generation)?.log.recover?.(record.record);
         break;
       case "begin":
@@ -181,7 +190,10 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     this.hasBegun = true;
   }
 
-  /** Returns the loglet that a recovered record belongs to. The very first record determines the first loglet. */
+  /**
+   * Returns the engine's log that a recovered record belongs to. The first record on disk determines which engine the
+   * node starts with.
+   */
   private recovered(generation: Generation): Loglet | undefined {
     if (!this.isRecovered || generation.number > this.generation.number) {
       this.loglets = [this.create(generation, 0)];
@@ -190,8 +202,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   }
 
   /**
-   * Queues the recovered entries up to `seal` for delivery. The members that could confirm them may no longer exist,
-   * but the seal's record proves that they are committed (virtual-log-G4).
+   * Queues the recovered entries up to an engine switch at index `seal` for output. The switch was recorded on disk, so
+   * they are committed, even if no member is left to confirm that (virtual-log-G4).
    */
   private recoverCommitted(seal: Index): void {
     const first = this.delivered + this.undelivered.length + 1;
@@ -208,7 +220,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     return new Loglet(generation, engine.create(founding), start);
   }
 
-  /** Ends the current generation with the entry that `seal` describes, and creates the next. */
+  /** Switches engines: ends the current log at the entry that `seal` describes, and creates the next engine's log. */
   private append(generation: Generation, seal: SnapshotMeta): Loglet {
     this.current.end = seal.index;
     const loglet = this.create(generation, seal.index);
@@ -289,8 +301,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     if (type === "health") this.isSlow = request.slow;
     if (!this.hasBegun) return isReport ? undefined : this.reject(ctx, id, "notLeader");
     if (type === "snapshotSent") this.onSnapshotSent(ctx, id, request);
-    // Only the current generation gets this. An earlier one may have uncommitted entries with the same indices after
-    // its seal.
+    // Pass the recovered commit index only to the current engine's log. An earlier log may have uncommitted entries at
+    // the same indices, beyond its end.
     else if (type === "committed") this.current.request(ctx, id, request);
     else if (isReport) for (const loglet of this.loglets) loglet.request(ctx, id, request);
     else {
@@ -315,8 +327,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   }
 
   /**
-   * Tells each generation's log that a snapshot was sent, with the index capped at that generation's end. Generations
-   * that start after the snapshot are not told.
+   * Reports a finished snapshot transfer to the logs of the current and earlier engines. Each log gets the snapshot's
+   * index, capped at its own last entry. Logs that start after the snapshot are not told.
    */
   private onSnapshotSent(
     ctx: Ctx,
@@ -329,7 +341,10 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     }
   }
 
-  /** Returns the reason to reject a seal: the log must not end without a successor (virtual-log-G1). */
+  /**
+   * Returns the reason to reject a request to seal the current log, if there is one. A seal must name a valid next
+   * engine (virtual-log-G1).
+   */
   private problemOf(seal: Uint8Array): ChangeProblem | undefined {
     if (this.role !== "leader") return undefined;
     const move = readMove(seal);
@@ -341,20 +356,20 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   // Outputs of the loglets.
 
   /**
-   * Passes the loglets' outputs to the layer above. This runs at the end of a step, so that a loglet's records are
-   * persisted before the seal's record that depends on them (virtual-log-G4).
+   * Passes the outputs of the engines' logs to the layer above. An output may trigger an engine switch, whose record
+   * must follow the old log's records on disk. That is why this runs at the end of a step (virtual-log-G4).
    */
   private passOutputs(ctx: Ctx): void {
-    // An output may append a loglet, and this loop then visits it, too.
+    // An output may cause an engine switch, which appends to `loglets`. This loop then visits the new log, too.
     for (const loglet of this.loglets) {
       for (const output of loglet.takeOutputs()) this.onOutput(ctx, loglet, output);
     }
   }
 
   protected onOutput(ctx: Ctx, loglet: Loglet, value: LogOutput): void {
-    // A member that lags in an earlier generation is sent a snapshot of the present one.
+    // Even an earlier engine's log may ask for a snapshot for a lagging member. The member then gets the current state.
     if (value.type === "snapshotWanted") return ctx.outputEagerly(value);
-    // Entries after a seal have no effect (log-L8).
+    // Ignore all other outputs of an earlier engine's log, because entries after its end have no effect (log-L8).
     if (loglet !== this.current) return;
     if (value.type === "committed") return this.onCommitted(ctx, value);
     if (value.type !== "installed") return ctx.outputEagerly(value);
@@ -373,7 +388,7 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     if (move !== undefined) this.moveTo(ctx, index + at, move.to);
   }
 
-  /** The seal at `index` is committed: the next generation begins after it (virtual-log-G2). */
+  /** Switches to `engine`, because the entry at `index` that orders the switch is committed (virtual-log-G2). */
   private moveTo(ctx: Ctx, index: Index, engine: string): void {
     const { current } = this;
     // Flush the old log first, because an engine may output entries before it persists them in `onIdle`.
@@ -387,11 +402,13 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     this.begin(ctx, loglet, current.log.role === "leader");
   }
 
-  /** Starts the log of the current generation, without an election timeout if this node led the previous one. */
+  /**
+   * Starts the new engine's log after a switch. If this node was the leader before the switch, it campaigns at once.
+   */
   private begin(ctx: Ctx, loglet: Loglet, wasLeader: boolean): void {
     const { log } = loglet;
     loglet.run(ctx, wasLeader);
-    // This node may vote at once, because all leases of the previous generation have expired before the seal is known
+    // This node may vote at once. All leases from before the engine switch have expired by the time the switch is known
     // to be committed (virtual-log-G9).
     log.markNew?.();
     if (this.isSlow) loglet.request(ctx, 0, { type: "health", slow: true }); // The request has no response.
@@ -420,8 +437,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   }
 
   /**
-   * Tells a member this node's generation. The message waits until the generation's beginning is durable
-   * (virtual-log-G5).
+   * Tells a member which generation of the log this node is in. The message is held until this node's last engine
+   * switch is on disk (virtual-log-G5).
    */
   private sendGeneration(ctx: Ctx, to: NodeId, asks: boolean): void {
     if (to === ctx.self) return;
@@ -440,7 +457,10 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     if (generation < own && generation >= known) this.onLagging(ctx, from, generation);
   }
 
-  /** A lagging member catches up through the log of its generation, or through a snapshot (virtual-log-G6). */
+  /**
+   * Handles a member that has missed an engine switch. It catches up through the old engine's log, or else through a
+   * snapshot (virtual-log-G6).
+   */
   private onLagging(ctx: Ctx, node: NodeId, generation: number): void {
     if (this.role !== "leader" || !members(this.configuration).includes(node)) return;
     const since = this.laggingSince.get(node) ?? ctx.now;
@@ -473,7 +493,10 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     this.passOutputs(ctx);
   }
 
-  /** Drops the generations that all members have left, and asks lagging members which generation they are in. */
+  /**
+   * Drops the logs of earlier engines once all members have switched away from them. Asks the lagging members how far
+   * they have come.
+   */
   private onRetireTimer(ctx: Ctx): void {
     const lagging = members(this.configuration).filter(
       (node) => node !== ctx.self && (this.reached.get(node) ?? 0) < this.generation.number,

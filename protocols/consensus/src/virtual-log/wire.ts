@@ -36,7 +36,7 @@ export type EngineCodecs = Readonly<Record<string, EngineCodec>>;
 
 /** The tag of the virtual log's own messages and records. */
 const OWN = 254;
-/** The tag that precedes the number of a later generation. */
+/** The tag for messages and records written after an engine switch. It is followed by the generation's number. */
 const LATER = 255;
 
 type At = Omit<Extract<VirtualLogMessage, { type: "at" }>, "type">;
@@ -52,7 +52,10 @@ const beginCodec: Codec<Begin> = struct<Begin>({
 /** Codec for the messages or records of several engines, each with its own encoding. */
 class EngineUnion<T> {
   private readonly codecs: Map<string, Codec<T>> = new Map();
-  /** For each tag, the engine that uses it, as a ready-made `Generation` with number 1. */
+  /**
+   * Maps each tag to the engine that uses it. The engine is stored as a first-generation `Generation` object, which the
+   * decoder can return as it is.
+   */
   private readonly byTag: (Generation | undefined)[] = [];
 
   constructor(of: Iterable<readonly [engine: string, codec: Codec<T>, tags: Tags]>) {

@@ -38,7 +38,7 @@ suite("synchronisation, the follower", () => {
     const harness = new Harness();
     harness.followIt("c", 2);
     harness.clear();
-    // Deliver all messages in one turn, so that nothing is persisted in between.
+    // Deliver all messages without calling `onIdle`, so that nothing is persisted in between.
     harness.zab.onMessage(harness, "c", { ...diff(0, 0), epoch: 2, session: 1, number: 1 });
     harness.zab.onMessage(harness, "c", { ...propose(1, "x@1"), epoch: 2, session: 1, number: 2 });
     harness.zab.onMessage(harness, "c", { ...newLeader, epoch: 2, session: 1, number: 3 });

@@ -21,11 +21,15 @@ import { compareZxids, zxidIn } from "./zxid.ts";
 
 type Ctx = Context<ZabVocabulary>;
 
-/** The rank of a node that the last leader has named as its successor: above all priorities. */
+/**
+ * When a leader resigns in favour of a successor, that node campaigns with this rank. It beats every configured
+ * priority.
+ */
 const SUCCESSOR_RANK: number = 2 ** 32;
 
 /**
- * An election without a result is restarted after a random time between this many election timeouts and twice as many.
+ * An election without a result is restarted after a random delay of between one and two times this many election
+ * timeouts.
  */
 const ELECTION_TIMEOUTS = 2;
 
@@ -168,13 +172,14 @@ export class Election {
   /** Called when the election has timed out without a leader. */
   fail(ctx: Ctx): void {
     if (this.vote?.node === ctx.self) this.withdraw(ctx);
-    // An isolated node undoes the next round's increment, so that it does not disturb the others with a high round when
-    // it reconnects.
+    // This node has no vote, so it is probably isolated. Cancel out the next increment of the round, because a high
+    // round would disturb the others when the node reconnects.
     if (this.vote === undefined) this.round--;
   }
 
   /**
-   * Stops running for leader for a while, because some nodes may be able to reach other candidates but not this one.
+   * Withdraws this node's candidacy for a while. Some voters may be unable to reach this node, and another candidate
+   * may do better.
    */
   withdraw(ctx: Ctx, timeouts: number = 1): void {
     this.isWithdrawn = true;
@@ -237,8 +242,8 @@ export class Election {
   }
 
   /**
-   * Returns this node if it has won outright: by all votes, or by a quorum as the named successor. With a mere quorum,
-   * it starts the wait for a better vote (zab-B3).
+   * Returns this node if it has won at once: with all votes, or with a quorum if the last leader named it as the
+   * successor. With any other quorum, it first waits briefly for a better vote (zab-B3).
    */
   private result(ctx: Ctx, voter: Voter): NodeId | undefined {
     const wasFinalizing = this.isFinalizing;

@@ -19,10 +19,13 @@ import { continues, indexIn, type Zxid, zxidIn, zxidOf } from "./zxid.ts";
 
 type Ctx = Context<ZabVocabulary>;
 
-/** How many out-of-order messages are buffered, on top of the leader's window of proposals. */
+/**
+ * The follower buffers out-of-order messages. The buffer holds as many as the leader may have proposals in flight, plus
+ * this number.
+ */
 const EARLY_MESSAGES = 64;
 
-/** What processing a message means for the rest of the node. */
+/** The result of processing one message from the leader. */
 export interface Outcome {
   /** The index up to which the node may now commit, or 0 if the message says nothing about that. */
   readonly committed: Index;
@@ -48,14 +51,14 @@ export class FollowerSession {
   private early: Map<number, Streamed> = new Map();
   /** The value of `processed` when a ping first showed that a message is missing, or -1 if none is missing. */
   private missingAfter = -1;
-  /** Number of consecutive pings from another session. */
+  /** How many pings in a row have named a different session than this one. */
   private strayPings = 0;
   /** Whether this node has accepted NEWLEADER in this session. */
   private isSynced = false;
   private isAckDue = false;
   /**
-   * Whether this node had lost entries when the session began. The leader then resends them, although the history still
-   * has later entries (zab-B25).
+   * Whether this node's disk had lost entries when the session began. The leader then resends entries from the middle
+   * of the history, not only those after its end (zab-B25).
    */
   private isRepairing = false;
 
@@ -73,9 +76,9 @@ export class FollowerSession {
   }
 
   /**
-   * Whether a NEWEPOCH (LEADERINFO) answers this request, and proposes an epoch that this node may accept. If it may
-   * not, the repeated FOLLOWERINFO tells the leader this node's accepted epoch, so that a later one is proposed
-   * (zab-B7).
+   * Whether this node may accept a NEWEPOCH (LEADERINFO). The message must answer the current request, and propose an
+   * acceptable epoch. Otherwise the node keeps repeating FOLLOWERINFO, from which the leader learns that it needs a
+   * later epoch (zab-B7).
    */
   mayOpen(history: History, { attempt, epoch }: Received<"leaderInfo">): boolean {
     const isAnswer = attempt === this.attempt && this.processed === 0;
@@ -86,7 +89,7 @@ export class FollowerSession {
   open(ctx: Ctx, history: History, m: Received<"leaderInfo">, commitIndex: Index): void {
     const { epoch, session } = m;
     const isNewEpoch = epoch > history.acceptedEpoch;
-    // Early messages of another session are dropped (zab-B17).
+    // Drop the out-of-order messages that were buffered for another session (zab-B17).
     if (isNewEpoch || session !== this.id) this.early = new Map();
     if (isNewEpoch || history.acceptedFrom === "") history.acceptEpoch(ctx, epoch, this.leader);
     this.id = session;
@@ -178,8 +181,8 @@ export class FollowerSession {
     if (m.mode === "snap") return DONE;
     const common = indexIn(history, m.zxid);
     if (common === undefined) return FAILED;
-    // Ignore TRUNC if this node has already entered the epoch. It then has only its leader's entries, so the message
-    // must be old (zab-B11).
+    // Ignore TRUNC if this node has already entered the leader's epoch. All its entries then come from this leader, so
+    // the message must be outdated (zab-B11).
     const drops = m.mode === "trunc" && history.currentEpoch < m.epoch;
     const reconfigured = drops && history.truncate(ctx, common, commitIndex);
     // The leader's next entries follow `common`, so the session fails unless the history now ends there.

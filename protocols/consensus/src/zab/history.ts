@@ -21,7 +21,7 @@ import { compareZxids, isCounterFull, type Zxid, zxidIn } from "./zxid.ts";
 
 type Ctx = Context<ZabVocabulary>;
 
-/** Stands in for an epoch's leader if the record with its name is missing. No node has this name. */
+/** Recovery uses this name for an epoch's leader if the record with the real name is missing. It matches no node. */
 const LOST_NAME: NodeId = "?";
 
 export class History extends Log {
@@ -87,8 +87,8 @@ export class History extends Log {
   }
 
   /**
-   * Returns the index from which a recovered record may replace entries. Committed entries are skipped, because a
-   * checkpoint may already contain the first entries of a later record.
+   * Returns the first index that a recovered record starting at `index` may overwrite. Committed entries are left
+   * alone, because a checkpoint may already contain the beginning of a later record.
    */
   private firstReplaceable(index: Index): Index {
     return Math.max(index, Math.min(this.settledIndex, this.knownIndex) + 1);
@@ -109,7 +109,7 @@ export class History extends Log {
     return zxidIn(this, this.lastIndex);
   }
 
-  /** Whether no entry is lost. */
+  /** Whether the history is intact, which means that no entry is lost to disk damage. */
   get isWhole(): boolean {
     return this.lost.size === 0;
   }
@@ -147,8 +147,8 @@ export class History extends Log {
   }
 
   /**
-   * Enters the accepted epoch with this history, which is its leader's. The history is persisted before the epoch
-   * (zab-B14).
+   * Makes the accepted epoch the current one, once this node's history equals the leader's. The history is persisted
+   * before the epoch (zab-B14).
    */
   enterEpoch(ctx: Ctx): Position | undefined {
     const position = this.persist(ctx);
@@ -158,7 +158,8 @@ export class History extends Log {
   }
 
   /**
-   * Summarises the history for ACK-E: the zxid of the last committed entry, and of each epoch's last entry after it.
+   * Summarises the history for the ACK-E message. The summary has the zxid of the last committed entry, followed by the
+   * last zxid of each epoch in the uncommitted part.
    */
   epochEnds(commitIndex: Index): readonly Zxid[] {
     const ends: Zxid[] = [];
@@ -183,8 +184,8 @@ export class History extends Log {
   }
 
   /**
-   * The configuration whose quorums decisions need. While the latest one may be uncommitted, decisions need a quorum of
-   * both it and the previous one (zab-B22).
+   * The configuration that determines quorums. While the latest configuration may be uncommitted, this is the joint of
+   * the latest and the previous one (zab-B22).
    */
   get decidingConfiguration(): Configuration {
     const { index, configuration } = this.control.last;

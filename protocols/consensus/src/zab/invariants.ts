@@ -132,7 +132,10 @@ class InitialHistoryFirst implements Invariant<Zab> {
     { readonly index: Index; readonly term: Term | undefined }
   > = new BoundedMap(EPOCHS);
   private readonly nodes: Set<NodeId> = new Set();
-  /** The epoch in which a node has lost entries: it may drop some of that epoch's history (zab-B26). */
+  /**
+   * For each node whose disk has lost entries, the epoch in which that happened. The node is then allowed to drop part
+   * of that epoch's history (zab-B26).
+   */
   private readonly damagedIn: Map<NodeId, Term> = new Map();
 
   check(node: NodeId, { leadership, log }: Zab): undefined {
@@ -201,7 +204,8 @@ class AcknowledgedIsDurable implements Invariant<Zab> {
     // The leader of a later epoch may have replaced the entry since.
     if (log.acceptedEpoch > message.epoch || indexIn(log, message.zxid) !== undefined)
       return undefined;
-    // The counter equals the index, since runs are short.
+    // Treat the zxid's counter as a log index. The two are equal in test runs, which are too short for the counter to
+    // wrap.
     if (counter <= log.base.index) return undefined;
     return `${node} acknowledges ${epoch}:${counter}, which its disk does not hold`;
   }

@@ -16,8 +16,8 @@ import { indexAtOrBelow, indexIn, type Zxid, zxidIn } from "./zxid.ts";
 
 const NO_MESSAGES: readonly Streamed[] = [];
 /**
- * Maximum bytes of entries in one proposal during a slow start. A member leaves if one proposal takes longer to arrive
- * than its election timeout.
+ * Maximum bytes of entries in one proposal after a failed synchronisation (slow start). Proposals must be small on a
+ * slow link, because the member gives up if one takes longer than its election timeout to arrive.
  */
 const SLOW_START_BYTES = 64 << 10;
 
@@ -26,7 +26,7 @@ type Header = Pick<Streamed, "epoch" | "session" | "number">;
 export class LeaderSession extends Progress {
   /** Number of the session, unique under this leader; 0 without a session. */
   id = 0;
-  /** Number of the member's request that this session answers. */
+  /** The member numbers its requests for a session. This is the number of the request that opened this session. */
   attempt = 0;
   /** Whether the member is an observer, which receives only committed entries (zab-B20). */
   isObserver = false;
@@ -51,8 +51,9 @@ export class LeaderSession extends Progress {
    */
   private isSlowStart = false;
   /**
-   * Maximum number of proposals in flight during a slow start. It doubles with each acknowledgement. It is 0 until the
-   * first pong, because a message sent right behind a ping and SYNC would be lost in every session.
+   * Maximum number of proposals in flight after a failed synchronisation (slow start). It doubles with each
+   * acknowledgement. It stays 0 until the member answers a ping, because a low-capacity link would always drop a
+   * proposal sent right behind the ping and SYNC.
    */
   private window = 0;
 
@@ -116,8 +117,8 @@ export class LeaderSession extends Progress {
    */
   advance(log: Log, commitIndex: Index, settings: LeaderSettings): readonly Streamed[] {
     if (!this.hasBegun || this.state !== "replicate") return NO_MESSAGES;
-    // Announce a snapshot even if the window is full, because the entry will still be compacted when there is room.
-    // Skip a member that does not answer: it would get no snapshot, so every turn would repeat the message.
+    // The member's next entry is compacted, so announce a snapshot, even if the flow control window is full. Skip a
+    // member that is not answering: no snapshot would be sent to it, and the announcement would repeat endlessly.
     if (this.next < log.firstIndex) return this.isRecent ? [this.snapshot(log)] : NO_MESSAGES;
     if (this.isSlowStart && this.window === 0) return NO_MESSAGES;
     const horizon = this.horizon(log, commitIndex);
@@ -168,7 +169,10 @@ export class LeaderSession extends Progress {
     return [this.commit("upToDate", log, commitIndex)];
   }
 
-  /** Returns a final commit for a member that the entry at `index` has removed, if the member was sent that entry. */
+  /**
+   * Returns the last COMMIT for a member that was removed by the configuration entry at `index`. Returns nothing if the
+   * member was never sent that entry.
+   */
   finalMessages(log: Log, commitIndex: Index, index: Index): readonly Streamed[] {
     const wasSent = this.hasBegun && this.state === "replicate" && this.next > index;
     return wasSent ? [this.commit("commit", log, commitIndex)] : NO_MESSAGES;
@@ -233,8 +237,8 @@ export class LeaderSession extends Progress {
 
 /**
  * Returns the last entry that `log` shares with a member's history, or `undefined` if that entry is compacted. The
- * member reports the last zxid of each of its epochs. That is enough, because two histories with entries of the same
- * epoch agree up to the end of the shorter part (zab-B11).
+ * member reports only the last zxid of each epoch. That is enough, because each epoch has one leader: within an epoch,
+ * one history is a prefix of the other (zab-B11).
  */
 function lastCommon(log: Log, { index, ends }: AckEpoch): Index | undefined {
   let near = index;
@@ -246,6 +250,6 @@ function lastCommon(log: Log, { index, ends }: AckEpoch): Index | undefined {
       return common < log.base.index ? undefined : common;
     }
   }
-  // The member's first reported zxid is committed, so the leader has it. It is not in the log, so it must be compacted.
+  // No reported zxid is in the log. The first of them is committed, so the leader must have had it and compacted it.
   return undefined;
 }

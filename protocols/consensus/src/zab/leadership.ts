@@ -14,10 +14,11 @@ import type { Received, ZabVocabulary } from "./messages.ts";
 
 type Ctx = Context<ZabVocabulary>;
 
-/** A committed configuration that a quorum of its members may not know to be committed yet (zab-B22). */
+/** A membership change that is committed, although a quorum of the new members may not know that yet (zab-B22). */
 interface PendingChange {
   /**
-   * Index of the no-op after the configuration. Once it is committed, a quorum knows that the configuration is, too.
+   * Index of the no-op that the leader appends once the configuration is committed. When this no-op is committed too, a
+   * quorum knows about the configuration's commit.
    */
   readonly index: Index;
   /** The request to answer when the membership change is complete, if there is one. */
@@ -60,16 +61,16 @@ export class ZabLeadership extends Leadership<LeaderSession> {
   }
 
   /**
-   * Handles a member's CEPOCH (FOLLOWERINFO) by opening a session. Returns false if the member has accepted an epoch
-   * that keeps it from following this node (zab-B7).
+   * Handles a member's CEPOCH (FOLLOWERINFO) by opening a session. Returns false if the member cannot follow this node,
+   * because it has accepted a later epoch, or the same epoch from another leader (zab-B7).
    */
   report(ctx: Ctx, from: NodeId, m: Received<"followerInfo">): boolean {
     const session = this.progress.get(from);
     if (session === undefined) return true;
     session.active = true;
     session.hasReported = true;
-    // A new member may know this epoch from a snapshot, without a leader's name. Once the epoch is established, that
-    // leader can only be this node.
+    // A new member may have learned this epoch from a snapshot, which does not name the epoch's leader. If the epoch is
+    // already established, that leader can only be this node.
     const isSnapshot = m.acceptedFrom === "" && this.phase === "broadcast";
     const isOwn = m.acceptedEpoch === this.epoch && (isSnapshot || m.acceptedFrom === ctx.self);
     if (this.epoch > 0 && m.acceptedEpoch >= this.epoch && !isOwn) return false;
@@ -89,7 +90,7 @@ export class ZabLeadership extends Leadership<LeaderSession> {
     if (session > 0) ctx.send(peer, { type: "leaderInfo", attempt, epoch: this.epoch, session });
   }
 
-  /** Returns the session that a message belongs to. If it is over, informs the sender. */
+  /** Returns the session that a member's message belongs to. If that session has ended, tells the member so. */
   sessionOf(
     ctx: Ctx,
     from: NodeId,
@@ -106,8 +107,8 @@ export class ZabLeadership extends Leadership<LeaderSession> {
   }
 
   /**
-   * Called when a member turns up in an election. If it had accepted this epoch, it has left its session, for example
-   * by restarting, so the session is closed.
+   * Called when a member sends an election message. If the member had accepted this leader's epoch, it must have left
+   * its session, for example by restarting. So the session is closed.
    */
   closeSession(peer: NodeId, acceptedEpoch: Term): void {
     if (this.epoch > 0 && acceptedEpoch >= this.epoch) this.progress.get(peer)?.close();
@@ -147,8 +148,8 @@ export class ZabLeadership extends Leadership<LeaderSession> {
     for (const [peer, progress] of this.progress) {
       const { id: session } = progress;
       const sent = isRegular ? progress.ping() : 0;
-      // Only an established leader pings members without a session. That invites them, because a new member knows no
-      // other node (zab-B4).
+      // Ping members without a session only once this leader is established. The ping invites them to follow, which a
+      // new member needs because it knows no other node (zab-B4).
       if (session === 0 && !established) continue;
       ctx.sendEagerly(peer, { type: "ping", epoch, session, established, round, sent });
     }

@@ -68,7 +68,10 @@ export interface AckEpoch {
   readonly currentEpoch: Term;
   /** Index of the last entry in the sender's history. */
   readonly index: Index;
-  /** The last entry before the first one that the disk has lost; `index` if none is (zab-B24). */
+  /**
+   * The sender's history is intact up to this index, and the next entry is lost to disk damage. Equals `index` if there
+   * is no damage (zab-B24).
+   */
   readonly known: Index;
   /**
    * A summary of the sender's history: the zxid of its last committed entry, then that of each later epoch's last
@@ -161,7 +164,8 @@ interface Ping {
   /** Number of the round of pings, for reads and leases (zab-B23). */
   readonly round: number;
   /**
-   * The number of the session's last message that should have arrived by now, or 0 if the receiver should not check.
+   * The receiver should have all of the session's messages up to this number by now, and can use that to detect a loss.
+   * 0 disables the check.
    */
   readonly sent: number;
 }
@@ -200,8 +204,8 @@ interface Fetch {
   readonly index: Index;
   readonly zxid: Zxid;
   /**
-   * The sender's accepted epoch. A member without the entry accepts a later epoch and answers `absent`. If this is
-   * `undefined`, such a member stays silent.
+   * The sender's accepted epoch. A receiver that lacks the entry moves to a later epoch and answers `absent`. If this
+   * field is `undefined`, such a receiver does not answer.
    */
   readonly acceptedEpoch: Term | undefined;
 }
@@ -249,11 +253,11 @@ export type Record =
   /** Entries that replace the history from `index` on. */
   | { readonly type: "history"; readonly index: Index; readonly entries: readonly Entry[] }
   /**
-   * The epochs of entries from `index` on that the disk has lost. The driver recovers this in place of a damaged
-   * record.
+   * Stands in for entries from `index` on whose content was lost to disk damage, and holds only their epochs. The
+   * driver passes this to recovery instead of the damaged record.
    */
   | { readonly type: "damaged"; readonly index: Index; readonly terms: readonly Term[] }
-  /** Lost entries that were repaired with those of another node. */
+  /** Entries that this node's disk had lost, as received again from another node. */
   | { readonly type: "repaired"; readonly index: Index; readonly entries: readonly Entry[] }
   /** All entries up to `index` are committed. Written for configurations only (zab-B22). */
   | { readonly type: "committed"; readonly index: Index }

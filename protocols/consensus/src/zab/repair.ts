@@ -15,7 +15,10 @@ import { type Zxid, zxidIn } from "./zxid.ts";
 type Ctx = Context<ZabVocabulary>;
 
 export class EntryRepair {
-  /** The last requested entry, with the nodes that do not have it. */
+  /**
+   * The lost entry that this node has most recently asked the others for, and the nodes that have answered that they
+   * lack it.
+   */
   private wanted: Wanted | undefined;
 
   /**

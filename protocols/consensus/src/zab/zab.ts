@@ -251,8 +251,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (this.phase === "election") return this.join(ctx, election.process(ctx, voter, from, m));
     if (m.state !== "looking") return;
     if (from === this.session?.leader) {
-      // This node's own leader is looking for a leader. It has resigned if it has already proposed its epoch, or is in
-      // a later round than the one that elected it.
+      // The node that this one follows is taking part in an election. It must have resigned if it had already proposed
+      // its epoch, or if its round is later than the one that elected it. In that case, start looking too.
       const hasProposed = from === log.acceptedFrom && m.acceptedEpoch >= log.acceptedEpoch;
       if (hasProposed || m.round > election.round) return this.look(ctx);
     }
@@ -296,8 +296,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
   }
 
   /**
-   * Gives all followers about the same timeout. They need not be staggered as in Raft, because the votes decide who
-   * leads next.
+   * Gives all followers about the same election timeout. Unlike Raft, Zab needs no widely randomised timeouts, because
+   * comparing the votes decides who leads next.
    */
   protected override resetElectionTimer(ctx: Ctx): void {
     ctx.setTimer("election", this.config.electionMs, this.config.heartbeatMs);
@@ -468,8 +468,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     ctx.note({ type: "steppedDown", term: leadership.epoch, reason });
     if (this.role === "leader") {
       this.rejectProposals(ctx, leadership);
-      // The outcome of a pending membership change is reported as unknown. It is committed, but some members may still
-      // use the previous configuration.
+      // Report the outcome of a pending membership change as unknown. The change is committed, but some members may
+      // still use the previous configuration.
       const change = leadership.pendingChange?.id;
       if (change !== undefined) ctx.reply(change, this.rejected("lostLeadership", false));
       this.rejectReads(ctx, leadership);
@@ -484,8 +484,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
   }
 
   /**
-   * Steps down and stays out of the next elections. In Zab, `resign` does the latter by withdrawing the candidacy when
-   * the reason is `cannotCommit`.
+   * Steps down so that another member can lead. With the reason `cannotCommit`, `resign` also keeps this node out of
+   * the next elections.
    */
   protected override makeWay(ctx: Ctx): void {
     if (this.leadership !== undefined) this.resign(ctx, this.leadership, "cannotCommit");
@@ -546,7 +546,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
       session.isSynced = true;
       this.checkSynced(ctx, leadership);
     }
-    // The initial history may hold a configuration that removes the member, or this leader.
+    // Becoming established commits the initial history, which may hold a configuration that removes the member or this
+    // leader. So check that both are still in place.
     if (this.role !== "leader" || this.progress.get(from) !== session) return;
     this.send(ctx, from, session, session.upToDate(log, this.commitIndex));
     this.advanceCommitIndex(ctx);
@@ -574,7 +575,10 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     return this.progress.get(node)?.heldIndex ?? 0;
   }
 
-  /** Resigns in favour of the target of a transfer, once it holds all entries and all are committed (zab-B22). */
+  /**
+   * Completes a leadership transfer by resigning, once the successor has all entries and all of them are committed
+   * (zab-B22).
+   */
   protected override onProgress(ctx: Ctx, peer: NodeId, { match }: LeaderSession): void {
     const { leadership } = this;
     if (leadership === undefined || this.transfer?.to !== peer) return;
@@ -658,8 +662,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     // End the lease, because it relied on a quorum of the previous members.
     leadership.reads.endLease();
     leadership.dropRemoved(ctx, log, commitIndex);
-    // Answer the request only when a following no-op is committed. A member that holds the no-op knows that the
-    // configuration is committed, so removed members may then be shut down.
+    // Append a no-op, and answer the request only when that is committed. A quorum then knows that the configuration is
+    // committed, so the operator may safely shut down removed members.
     const id = leadership.takeProposal(configurationIndex);
     leadership.pendingChange = { index: this.lastIndex + 1, id };
     this.submit(ctx, leadership, { term, kind: "noop", data: new Uint8Array(0) }, undefined);
@@ -723,7 +727,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (this.phase !== "election") return;
     const absentOn = this.repair.absent(this.log, from, m);
     if (absentOn === undefined || !this.isQuorum((node) => absentOn.has(node))) return;
-    // The entry is not committed, and no leader that this node has followed can commit it any more (zab-B26).
+    // Drop the entry that this node's disk has lost. A quorum lacks it, so it is not committed, and no leader that this
+    // node has followed can commit it any more (zab-B26).
     this.truncate(ctx, m.index - 1);
   }
 }

@@ -47,7 +47,10 @@ export function isCounterFull(index: Index): boolean {
   return counterOf(index) === HALF - 1;
 }
 
-/** Returns the highest index up to `near` with that counter; negative if there is none. */
+/**
+ * Converts a zxid's counter to a log index. Counters wrap at 2³², so this returns the highest matching index up to
+ * `near`, or a negative number if there is none.
+ */
 export function indexAtOrBelow(near: Index, counter: number): Index {
   const above = counterOf(near) - counter;
   return near - (above < 0 ? above + HALF : above);

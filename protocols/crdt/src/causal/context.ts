@@ -42,7 +42,7 @@ export class CausalContext {
     return this.cloud.get(index)?.at(-1) ?? this.upTo(index);
   }
 
-  /** The lowest observed counter of an actor that has any. */
+  /** Returns the lowest counter observed for an actor, or 0 if none was observed. */
   lowest(index: number): number {
     return this.upTo(index) > 0 ? 1 : (this.cloud.get(index)?.[0] ?? 0);
   }

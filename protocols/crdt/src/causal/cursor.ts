@@ -48,8 +48,8 @@ export class Cursor {
   }
 
   /**
-   * Returns the store at this path, and creates it and its ancestors if they are missing. The caller must add something
-   * to it.
+   * Returns the store at this path, creating it and its ancestors if they are missing. The caller must then add
+   * something, because empty stores are not allowed.
    */
   private open(): Store {
     if (this.parent === undefined) return this.state.root;
@@ -87,8 +87,8 @@ export class Cursor {
   }
 
   /**
-   * Changes the item of an existing dot. This is allowed only if no other replica has the dot yet, or if the type can
-   * join differing items.
+   * Changes the data attached to an existing dot. This is allowed only if no other replica has received the dot yet, or
+   * if the CRDT type can merge different data for the same dot.
    */
   amend(at: number, item: unknown): void {
     this.touch();

@@ -61,7 +61,10 @@ export class State {
   readonly indexes: Map<Actor, number>;
   /** All observed dots. */
   readonly context: CausalContext = new CausalContext();
-  /** Dots of merged changes. Differs from `context` only after deltas that arrived early. */
+  /**
+   * The dots of the changes that this replica has merged. A delta that arrives out of order can remove dots whose
+   * changes are still missing. Such dots are in `context`, but not here.
+   */
   readonly taken: CausalContext = new CausalContext();
   readonly root: Store;
 
@@ -72,8 +75,8 @@ export class State {
   count = 0;
 
   /**
-   * The next delta in the making. `pending` has the dots added or removed since the last delta, `made` only the added
-   * ones, and `touched` their paths.
+   * The changes that will go into the next delta. `pending` has the dots added or removed since the last delta, `made`
+   * only the added ones, and `touched` the paths that changed.
    */
   pending: CausalContext = new CausalContext();
   made: CausalContext = new CausalContext();
@@ -81,11 +84,14 @@ export class State {
   /** The latest time written since the last delta. */
   pendingWritten: Written = { ms: 0, count: 0 };
   /**
-   * The stable version that garbage collection used, if it ran since the last delta. A replica that is behind this
-   * version cannot merge the next delta yet.
+   * If garbage collection has run since the last delta, this is the version that it assumed all replicas to have. A
+   * replica must reach this version before it can merge the next delta.
    */
   pendingAfter: VersionVector = VersionVector.empty;
-  /** This replica's dots up to this counter may have been sent to others, so their items must not change any more. */
+  /**
+   * The highest counter of this replica's own dots that may have been sent to others. The data attached to those dots
+   * must not change any more.
+   */
   published = 0;
 
   /** The wall clock of the current change; `undefined` between changes. */
@@ -145,7 +151,7 @@ export class State {
     return dot;
   }
 
-  /** Adds a dot to the next delta's context, because the dot was removed or its item has changed. */
+  /** Adds a dot to the causal context of the next delta. Called when the dot is removed, or when its data changes. */
   cover(dot: PackedDot): void {
     this.mustChange();
     this.pending.add(dot);
@@ -165,7 +171,7 @@ export class State {
     return this.pendingWritten;
   }
 
-  /** Advances the clock to a merged time. */
+  /** Advances the hybrid logical clock to a timestamp received from another replica. */
   witness({ ms, count }: Written): void {
     if (ms < this.ms || (ms === this.ms && count <= this.count)) return;
     this.ms = ms;
@@ -179,7 +185,10 @@ export class State {
     return (this.touched ??= new Touched());
   }
 
-  /** Whether only this replica has the dot, so that its item may still change. */
+  /**
+   * Whether the dot was created here and has not been sent to any replica, so that its data may still be changed in
+   * place.
+   */
   isUnsent(dot: PackedDot): boolean {
     return indexOf(dot) === 0 && dot > pack(0, this.published);
   }

@@ -57,8 +57,8 @@ export class Leaf {
 export class Node {
   readonly children: Map<Key, Store> = new Map();
   /**
-   * For a decoded store, whether the keys that it lacks are known to be empty. This is false where a delta covers only
-   * the keys that it names.
+   * Only for a store decoded from a message: whether it lists all of its keys. False in a delta that says nothing about
+   * the keys that it omits.
    */
   whole = true;
   /** A cache that the type computes from the children. Not part of the state. */

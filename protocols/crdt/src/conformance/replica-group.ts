@@ -12,7 +12,10 @@ export class ReplicaGroup<Value, Handle, Edit> {
   readonly subject: Subject<Value, Handle, Edit>;
   readonly random: Random;
   readonly replicas: Crdt<Value, Handle>[];
-  /** All deltas in the order of their creation. For each delta, `after` has its author's version before it. */
+  /**
+   * All deltas in the order of their creation. `after[i]` is the version that the author of `sent[i]` had before making
+   * that delta.
+   */
   readonly sent: Uint8Array[] = [];
   private readonly after: VersionVector[] = [];
   /** For each actor, how many of its own dots have gone into deltas so far. */

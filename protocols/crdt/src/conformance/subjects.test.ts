@@ -95,8 +95,8 @@ examineType("counter", counter, {
 examineType("boundedCounter", boundedCounter, {
   draw: (random) => ({ by: random.below(9) - 4, to: ["a", "b", "c"][random.below(3)]! }),
   apply(handle, { by, to }) {
-    // How much an actor may decrement depends on how the rights are distributed, which the model does not know. So a
-    // negative edit only transfers rights, which leaves the value unchanged.
+    // The model does not track each actor's rights to decrement, so it cannot predict decrements. A negative edit
+    // therefore only transfers rights, which leaves the value unchanged.
     if (by >= 0) handle.increment(by);
     else if (handle.rights() >= -by) handle.transfer(to, -by);
   },

@@ -17,7 +17,8 @@ function withoutPairs(edit: Edit): Edit {
 }
 
 function settle(peers: readonly Peer[]): void {
-  // Repeat until no replica deletes redundant marks any more, and all have confirmed the deletions of the others.
+  // Exchange updates until the replicas stop deleting redundant format marks, and each has received the others'
+  // deletions.
   for (let quietRounds = 0; quietRounds < 2; quietRounds++) {
     for (const from of peers) {
       for (const to of peers) if (from !== to) to.apply(from.encode(to.stateVector()));

@@ -42,7 +42,10 @@ export interface Peer {
   apply(update: Uint8Array): void;
   encode(stateVector?: Uint8Array): Uint8Array;
   stateVector(): Uint8Array;
-  /** The updates made here since the last call, deletions of redundant marks included. */
+  /**
+   * Returns the updates that this replica has made since the last call. They include its automatic deletions of
+   * redundant format marks.
+   */
   take(): Uint8Array[];
   state(): unknown;
 }

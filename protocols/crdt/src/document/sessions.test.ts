@@ -58,7 +58,10 @@ class User {
   }
 }
 
-/** Exchanges full states until no replica deletes redundant marks any more, and all deletions are confirmed. */
+/**
+ * Exchanges full states until the replicas stop deleting redundant format marks, and each has received the others'
+ * deletions.
+ */
 function settle(peers: readonly OurPeer[]): void {
   for (let quiet = 0, rounds = 0; quiet < 2; quiet++, rounds++) {
     assert.ok(rounds < 50, "the exchange does not end");

@@ -49,7 +49,7 @@ class RecordingContext implements Context<TestVocabulary> {
   readonly records: SyncRecord[] = [];
   readonly notes: SyncNote[] = [];
   readonly replies: SyncResponse<Value>[] = [];
-  /** The number of records written before each message was sent. */
+  /** For each sent message, how many records had been written before it was sent. */
   readonly writtenAt: number[] = [];
 
   constructor(self: NodeId) {

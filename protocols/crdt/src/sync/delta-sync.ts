@@ -64,8 +64,8 @@ export const SYNC_DEFAULTS: SyncConfig = Object.freeze({
 });
 
 /**
- * Applies an application's command to the value. It must be frozen, because the simulator's copies of the process share
- * it.
+ * Applies an application's command to the value. The editor object must be frozen, because the simulator's copies of
+ * the process share it.
  */
 export interface Editor<Handle, Command> {
   apply(handle: Handle, command: Command): void;
@@ -80,7 +80,7 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
   private readonly editor: Editor<Handle, Command>;
   private readonly config: SyncConfig;
   private readonly incarnations: Incarnations;
-  /** The other nodes that must merge a change before it is stable. */
+  /** The other nodes. Garbage is collected only for changes that all of them have merged. */
   private peers: readonly NodeId[];
 
   private replica: Replica<Value, Handle> | undefined = undefined;
@@ -93,7 +93,7 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
   private waiting: RequestId[] = [];
   /** For each peer, the changes that both it and this node have merged. */
   private readonly seen: Map<NodeId, VersionVector> = new Map();
-  /** When this node last sent each peer a digest because of a gap. */
+  /** For each peer, when this node last asked it for missing changes. */
   private readonly askedMs: Map<NodeId, number> = new Map();
   /** Difference between the wall clock and this process's clock at the last edit. */
   private wallAheadMs: number | undefined = undefined;
@@ -171,7 +171,8 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
   }
 
   onMessage(ctx: Ctx<Command, Value>, from: NodeId, message: SyncMessage): void {
-    // Ignore an evicted node, because it may be behind the stable version. It must rejoin as a new node.
+    // Ignore a node that was evicted. It may lack changes whose metadata has been garbage-collected, so it must rejoin
+    // as a new node.
     if (!this.peers.includes(from)) return;
     // Persist pending edits first, because what we send in reply may depend on them.
     this.flush(ctx);
@@ -272,7 +273,7 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
     return true;
   }
 
-  /** Persists a change and keeps it for other nodes. Returns the version before it. */
+  /** Persists a change, and buffers it for peers that lag. Returns this node's version before the change. */
   private note(ctx: Ctx<Command, Value>, bytes: Uint8Array): VersionVector {
     const after = this.shared!;
     ctx.persist({ type: "merged", bytes });
@@ -293,8 +294,8 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
   }
 
   /**
-   * Sends a digest to ask for missing changes, at most once per quarter of `gossipMs`, because one gap can block many
-   * deltas.
+   * Asks a peer for missing changes by sending it this node's version. This happens at most once per quarter of
+   * `gossipMs`, because many deltas may arrive behind the same gap.
    */
   private askOnce(ctx: Ctx<Command, Value>, peer: NodeId): void {
     const lastMs = this.askedMs.get(peer);
@@ -336,7 +337,7 @@ export class DeltaSync<Value, Handle, Command> implements Process<SyncVocabulary
     ]);
   }
 
-  /** Switches to a new actor, because another node has used this node's current one. */
+  /** Switches to a new actor name, because another node has made changes under the current name. */
   private renew(ctx: Ctx<Command, Value>): void {
     const actor = this.incarnations.renew(disk(ctx), ctx.choose(NONCES));
     this.become(actor);

@@ -31,8 +31,8 @@ export type SyncMessage =
   /** The full state, for nodes that lack more than the recent deltas. */
   | { readonly type: "state"; readonly bytes: Uint8Array }
   /**
-   * The sender's durable version. It acknowledges those changes, and unless it is an `answer`, it also asks for the
-   * receiver's digest and newer changes.
+   * Reports the sender's durable version, which acknowledges all changes in it. Unless `answer` is set, the receiver
+   * replies with its own version and any newer changes.
    */
   | { readonly type: "digest"; readonly version: VersionVector; readonly answer: boolean };
 

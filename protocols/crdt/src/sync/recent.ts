@@ -31,7 +31,7 @@ export class Recent {
 
   /** The deltas that a replica at `version` lacks, or `undefined` if some were dropped. */
   since(version: VersionVector): readonly Change[] | undefined {
-    // Search for the latest possible start, to repeat as little as possible.
+    // Search from the newest delta backwards, so that the peer gets as few deltas as possible that it already has.
     for (let start = this.changes.length - 1; start >= 0; start--) {
       if (version.includes(this.changes[start]!.after)) return this.changes.slice(start);
     }

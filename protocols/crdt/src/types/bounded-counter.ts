@@ -61,7 +61,7 @@ class BoundedCounterHandle extends Handle<number> {
   }
 
   /**
-   * Increments the counter, and gives this replica the same amount of rights.
+   * Increments the counter. This replica may then decrement it by the same amount.
    * @param by - An unsigned integer.
    */
   increment(by: number = 1): void {

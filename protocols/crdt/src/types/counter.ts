@@ -33,7 +33,10 @@ function total(store: Store | undefined): number {
   return sum;
 }
 
-/** Returns the index of this replica's newest dot in the leaf, or -1. Only that dot can still be unsent. */
+/**
+ * Returns the index of this replica's newest dot in the leaf, or -1. That is the only dot which may be unsent, and so
+ * may still be updated in place.
+ */
 function ownAt(leaf: Leaf | undefined): number {
   return leaf === undefined ? -1 : leaf.dots.findLastIndex((dot) => indexOf(dot) === 0);
 }
@@ -107,8 +110,8 @@ function unsigned(by: number): number {
 }
 
 /**
- * Joins two versions of one dot's amounts by taking the greater. Amounts only grow, when garbage collection adds
- * earlier stable dots to them.
+ * Merges two replicas' amounts for the same dot by taking the greater ones. They differ only if garbage collection has
+ * added the amounts of earlier dots on one side.
  */
 function joinItems(mine: unknown, theirs: unknown): Amounts {
   const [a, b] = [mine as Amounts, theirs as Amounts];
@@ -116,8 +119,8 @@ function joinItems(mine: unknown, theirs: unknown): Amounts {
 }
 
 /**
- * Adds up each actor's stable dots into the last one. This is safe because any later reset has seen them all, and
- * removes them together.
+ * Collects garbage: for each actor, folds the amounts of all dots that every replica has merged into the last such dot.
+ * This is safe, because any later reset removes all of these dots together.
  */
 function settle(cursor: Cursor, stability: Stability): number {
   const leaf = cursor.peekLeaf()!;

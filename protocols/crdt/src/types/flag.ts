@@ -26,8 +26,8 @@ function isUnanimous(store: Store | undefined): boolean {
 }
 
 /**
- * The parts of a leaf type that holds booleans, where `false` wins over a concurrent `true`. A `false` is kept as a
- * tombstone until it is stable.
+ * The shared definition of boolean types in which `false` wins over a concurrent `true`. A `false` is kept as a
+ * tombstone until every replica has merged it.
  */
 export const noWins: Omit<LeafParts<boolean, never>, "name" | "open"> = {
   item: bool,

@@ -179,7 +179,10 @@ class JsonHandle extends Handle<Json | undefined> {
     this.cursor.child(kind).replace();
   }
 
-  /** Removes the known content, except for the kind `kept`, which the caller replaces. */
+  /**
+   * Removes the content that this replica has seen at this path, except the part under the key `kept`. The caller
+   * replaces that part itself.
+   */
   private clearBut(kept: number): void {
     for (const key of [PLAIN, OBJECT, ENTRIES, ARRAY, ELEMENTS]) {
       if (key !== kept) this.cursor.child(key).clear();

@@ -105,8 +105,8 @@ class ElementType extends Type<undefined, undefined> {
 }
 
 /**
- * The cached order of a list's elements. `own` has the position branches that this actor can extend (see
- * `position.ts`).
+ * The cached order of a list's elements. `own` has the runs of positions that this actor has created, and can extend to
+ * keep new positions short (see `position.ts`).
  */
 interface Order extends Derived {
   /** Keys and positions of the elements, in two parallel arrays. */
@@ -115,7 +115,10 @@ interface Order extends Derived {
   readonly own: Map<string, Extent>;
 }
 
-/** How many of its own position branches an actor remembers. Forgetting one only makes later positions longer. */
+/**
+ * An actor remembers this many of the runs of list positions (branches) that it has created. Forgetting a run is
+ * harmless, and only makes later position strings longer.
+ */
 const BRANCHES = 256;
 
 export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]> {

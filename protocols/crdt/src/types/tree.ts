@@ -256,7 +256,8 @@ export class TreeType<T extends AnyType> extends Type<
   override settle(cursor: Cursor, stability: Stability): number {
     const tree = cursor.peekNode()!;
     const all = sequence(tree, cursor.state);
-    // Only the stable moves before the first unstable one are final, because no new move can be ordered before them.
+    // Find the first move that some replica may not have merged yet. Only the moves before it are final, because no new
+    // move can be ordered before them.
     const end = all.findIndex(({ dot }) => !stability.isStable(dot));
     const settled = end < 0 ? all : all.slice(0, end);
     const unsettled = new Set(end < 0 ? [] : all.slice(end).map(({ node }) => node));

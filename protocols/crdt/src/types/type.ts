@@ -25,7 +25,7 @@ export interface Stability {
    * here.
    */
   isStable(dot: PackedDot): boolean;
-  /** Whether all changes merged here are stable. */
+  /** Whether every change that this replica has merged is causally stable. */
   readonly quiet: boolean;
 }
 
@@ -60,16 +60,15 @@ export abstract class Type<Value, Handle> implements Shape {
 
   /** Makes an element exist without content. */
   create(_cursor: Cursor): void {
-    // Types without a presence dot exist only with content.
+    // Nothing to do by default, because most types exist only while they have content.
   }
 
   /** Whether the type ever has garbage to collect. */
   readonly collects: boolean = false;
 
   /**
-   * Removes stable metadata that only replicas behind the frontier need. This is an edit that replicates, but it
-   * changes no value.
-   *
+   * Collects garbage: removes metadata that is no longer needed now that all replicas have merged certain changes. The
+   * removal is replicated like any edit, but does not change the value.
    * @returns the number of removed entries.
    */
   settle(cursor: Cursor, stability: Stability): number {

@@ -11,7 +11,7 @@ import { sequencerText } from "./sequencer.ts";
 
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 40);
 
-/** A cell with a master and one way to open files. */
+/** A test wrapper around a Chubby cell. It acts as the master, and opens all files with the same default options. */
 class TestCell {
   cell = new Cell();
   private epoch = 0;

@@ -50,7 +50,7 @@ export class Cell implements StateMachine<CellResult> {
   handles: Handles = new Handles();
   sessions: Map<string, SessionRecord> = new Map();
   readonly events: Events = new Events();
-  /** The sum of all sessions' `retries`, modulo 2^32, for the state's digest. */
+  /** The sum of all sessions' retry counters, modulo 2^32. It is part of the checksum that replicas compare. */
   private retries = 0;
 
   /** An upper estimate of the cell's memory use, for the quota. */
@@ -119,11 +119,12 @@ export class Cell implements StateMachine<CellResult> {
       this.countRetries(-(this.sessions.get(session)?.retries ?? 0));
       if (!this.sessions.delete(session)) continue;
       const handles = this.handles.ofSession(session);
-      // Take the session's waiting handles out of their queues first, so that none is granted a lock that the next loop
-      // releases.
+      // First take the session's waiting handles out of the lock queues. Otherwise one of them could be granted a lock
+      // that the next loop releases.
       for (const each of handles) if (each.lock === "waiting") release(this, each);
       for (const { number } of handles) this.drop(this.handles.get(session, number)!, isAbnormal);
-      // Reap in reverse order of paths, so that files go before the directories that contain them.
+      // Delete unused ephemeral files in reverse order of their paths, so that files go before the directories that
+      // contain them.
       const paths = new Set(handles.map(({ path }) => path));
       for (const path of [...paths].toSorted().toReversed()) this.reap(path);
       this.events.ended(session);
@@ -136,8 +137,8 @@ export class Cell implements StateMachine<CellResult> {
   }
 
   /**
-   * Closes a handle and releases its lock. If the client was lost, the lock-delay starts first, so that no waiting
-   * handle gets the lock early.
+   * Closes a handle and releases its lock. If the session has expired (`isAbnormal`), the lock-delay starts first, so
+   * that no waiting client gets the lock too early.
    */
   private drop(handle: Handle, isAbnormal: boolean): void {
     if (isAbnormal && handle.instance !== 0) delay(this, handle);
@@ -229,8 +230,9 @@ export class Cell implements StateMachine<CellResult> {
   }
 
   /**
-   * Deletes an ephemeral file once no handle has it open, and then its ephemeral directory if that is empty. A running
-   * lock-delay must pass first, because a new file of the same name would have a fresh lock without the delay.
+   * Deletes an ephemeral file once no handle has it open, and then its ephemeral directory if that is empty. Deletion
+   * waits for a running lock-delay to pass, because a client could otherwise bypass the delay by creating the file
+   * again.
    */
   private reap(path: string): void {
     const node = this.files.get(path);
@@ -287,8 +289,8 @@ export class Cell implements StateMachine<CellResult> {
       case "delete":
         if (path === ROOT) return refused("badRequest", "the root cannot be deleted");
         if (!this.files.isEmpty(path)) return refused("notEmpty", `${path} is not empty`);
-        // A held or delayed lock prevents deletion, because a new file of the same name would have a fresh lock that
-        // another client could take.
+        // Refuse to delete a file whose lock is held or in its lock-delay. Another client could otherwise create the
+        // file again and take its lock.
         if (this.isLocked(path)) {
           return refused("busy", `the lock of ${path} is held: release or break it first`);
         }
@@ -342,7 +344,8 @@ export class Cell implements StateMachine<CellResult> {
     this.events.tell(holders, "lockLost", path);
     const result = refused("lockLost", `the lock of ${path} was broken`);
     for (const holder of holders) {
-      // Apply the lock-delay, because the holder may keep acting until the event reaches it, just like a lost one.
+      // Apply the lock-delay as if the holder's session had expired. The holder may keep acting until it learns that
+      // its lock was broken.
       delay(this, holder);
       this.handles.put({ ...holder, lock: "none", result });
     }

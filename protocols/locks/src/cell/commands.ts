@@ -80,8 +80,8 @@ export interface OpenOp {
   /** The client's authenticated names, which are checked against ACLs. */
   readonly principals: readonly string[];
   /**
-   * How many times the client has retried an `open` of any handle in this session; undefined if never. The cell refuses
-   * a number lower than the last one, so that a delayed duplicate cannot reopen a closed handle.
+   * The client's count of retried `open` requests in this session, or undefined if there were none. A request with a
+   * lower count than an earlier one is refused, so that a delayed duplicate cannot reopen a closed handle.
    */
   readonly retries?: number | undefined;
 }

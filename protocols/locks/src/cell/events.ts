@@ -37,7 +37,8 @@ export type CellEvent =
   | { readonly type: "ended"; readonly session: string };
 
 /**
- * The interest that a handle must have subscribed to in order to get each event. Events not listed go to every handle.
+ * For each kind of event, the subscription that a handle needs in order to receive it. Events that are not listed need
+ * no subscription.
  */
 const INTEREST_IN: { readonly [E in EventName]?: Interest } = {
   contents: "contents",
@@ -53,7 +54,7 @@ export class Events {
   private isObserved = false;
   private events: CellEvent[] = [];
 
-  /** Returns the events since the last call. The first call switches collection on. */
+  /** Returns the events since the last call. Events are recorded only from the first call on. */
   take(): readonly CellEvent[] {
     this.isObserved = true;
     if (this.events.length === 0) return this.events;

@@ -9,8 +9,8 @@ const ROOT_NODE: FileNode = Object.freeze({
   path: ROOT,
   isDirectory: true,
   isEphemeral: false,
-  // Instance 0 marks the handles of deleted files, so the root takes 1. No other file can get that number, because the
-  // first command creates none.
+  // The root has instance number 1, because 0 marks the handles of deleted files. Other files take the number of the
+  // command that creates them, and command 1 never creates a file.
   instance: 1,
   contentGeneration: 0,
   lockGeneration: 0,
@@ -25,7 +25,7 @@ export class Files {
   private readonly nodes: Map<string, FileNode> = new Map([[ROOT, ROOT_NODE]]);
   /** The paths of each directory's children. */
   private readonly children: MultiMap<string, string> = new MultiMap();
-  /** Files with a running lock-delay. Their locks cannot be acquired for a while, because a holder was lost. */
+  /** Files whose locks cannot be acquired for a while, because a holder's session has expired (Chubby's lock-delay). */
   readonly delayed: Map<string, FileNode> = new Map();
   /** Approximate memory of all files. */
   bytes = 0;

@@ -140,8 +140,8 @@ function keyOf(session: string, number: number): string {
 const HANDLE_BYTES = 1400;
 
 /**
- * Estimates a handle's memory. Its strings count four times, because a character may take two bytes and the last result
- * may repeat the path or the sequencer.
+ * Estimates a handle's memory in bytes. Each character of its strings counts as four bytes: it may take two, and the
+ * stored result of the last change may repeat the string.
  */
 function sizeOf(handle: Handle | undefined): number {
   if (handle === undefined) return 0;

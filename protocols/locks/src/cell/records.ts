@@ -53,7 +53,8 @@ export const nodeCodec: Codec<FileNode> = struct<FileNode>({
 });
 
 /**
- * Encodes `retries`, which must be the last field of a command or row, because it takes no bytes when it is undefined.
+ * Encodes an optional retry counter. It must be the last field of a command or snapshot row, because it takes no bytes
+ * when it is undefined.
  */
 export const retriesCodec: Codec<number | undefined> = {
   write: (writer, value) => {
@@ -67,7 +68,10 @@ export interface SessionRecord {
   readonly session: string;
   /** A public number by which other clients see the session. */
   readonly number: number;
-  /** The highest `retries` among the session's `open` commands. */
+  /**
+   * The highest retry counter in any of the session's `open` commands. An `open` with a lower counter is a delayed
+   * duplicate, and is refused.
+   */
   readonly retries?: number | undefined;
 }
 

@@ -30,7 +30,7 @@ export const REFUSALS = [
   "lockLost",
   /** A file is too large, or there are too many files, sessions or handles. */
   "quota",
-  /** This `open` is outdated: the client has retried an `open` since it sent this one. */
+  /** This `open` request is a delayed duplicate. The client has retried an `open` in this session since sending it. */
   "staleRequest",
 ] as const;
 export type RefusalCode = (typeof REFUSALS)[number];

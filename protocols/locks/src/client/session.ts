@@ -74,7 +74,8 @@ export class Session {
   ): readonly Extract<Notice, { readonly type: "event" }>[] {
     this.checkCache(now);
     this.leaseEnd = Math.max(this.leaseEnd, this.endOf(sentAt, leaseMs));
-    // Skip the notices that were already processed, since the master repeats them until they are acknowledged.
+    // Skip the invalidations and events that were already processed. The master repeats them until they are
+    // acknowledged.
     const fresh = notices.slice(Math.max(0, notices.length - (seen - this.seen)));
     this.seen = Math.max(this.seen, seen);
     for (const notice of fresh) if (notice.type === "stale") this.cache.drop(notice.path);

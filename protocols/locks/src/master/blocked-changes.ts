@@ -22,8 +22,8 @@ export class BlockedChanges<Change> {
   }
 
   /**
-   * Blocks a change until all sessions in `waiting` have acknowledged their notices.
-   * @param waiting - Sessions, with the number of the notice that they have to acknowledge.
+   * Blocks a change until all sessions in `waiting` have acknowledged their cache invalidations.
+   * @param waiting - For each session, the sequence number of the invalidation that it has to acknowledge.
    */
   add(change: Change, waiting: Map<string, number>): void {
     this.blocked.set(++this.last, { change, waiting });
@@ -31,8 +31,8 @@ export class BlockedChanges<Change> {
   }
 
   /**
-   * Records that a client has acknowledged its notices up to `seen`. Returns the changes that no longer wait for
-   * anyone.
+   * Records that a client has acknowledged its cache invalidations up to number `seen`. Returns the changes that no
+   * longer wait for any client.
    */
   release(session: string, seen: number): readonly Change[] {
     const released: Change[] = [];

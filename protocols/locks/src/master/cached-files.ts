@@ -29,7 +29,10 @@ export class CachedFiles {
     return true;
   }
 
-  /** If a session has reached its limit, yields its oldest files, which it has to drop before it may cache others. */
+  /**
+   * If a session has cached the maximum number of files, yields the oldest ones. The client must drop them before it
+   * may cache others.
+   */
   *excessOf(session: string): IterableIterator<string> {
     const known = this.paths.get(session);
     let left = known.size < MOST_PATHS ? 0 : MOST_PATHS / 100;

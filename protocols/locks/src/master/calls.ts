@@ -15,7 +15,8 @@ export interface KeepAlive {
   /** The epoch of the master that the client has talked to so far. */
   readonly epoch: number;
   /**
-   * Number of the last notice from this master that the client has processed. It acknowledges all notices up to there.
+   * Sequence number of the last invalidation or event from this master that the client has processed. It acknowledges
+   * all earlier ones, too.
    */
   readonly seen: number;
   /** How much of its lease the client has left, in milliseconds. If that is little, the master answers at once. */
@@ -66,8 +67,8 @@ export type Answer =
       readonly leaseMs: number;
     }
   /**
-   * The answer to a KeepAlive. The lease lasts for `leaseMs` from when the request arrived. `seen` is the number of the
-   * last notice in `notices`.
+   * The answer to a KeepAlive. The lease lasts for `leaseMs` from when the request arrived. `notices` holds cache
+   * invalidations and events, and `seen` is the sequence number of the last one.
    */
   | {
       readonly type: "renewed";

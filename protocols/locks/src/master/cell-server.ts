@@ -29,17 +29,26 @@ interface EarlyCall {
   readonly until: number;
 }
 
-/** How long an early call waits for this node to become the master. */
+/**
+ * A node that has just become the log's leader is not the master yet. Calls that arrive in between wait this long for
+ * it to become the master.
+ */
 const EARLY_MS = 1000;
 
 export class CellServer {
   master: Master | undefined;
   protected readonly settings: SessionSettings;
   private isLeader = false;
-  /** The effect id of the pending `lead` command, by which this node becomes the master. */
+  /**
+   * The id under which this node has submitted its pending `lead` command. Once that command is executed, this node is
+   * the master.
+   */
   private leading: number | undefined;
   private early: EarlyCall[] = [];
-  /** The last effect id used. It continues across successive masters on this node, so that their ids never collide. */
+  /**
+   * The last id given to a request to the log. The count continues when this node becomes the master again, so that ids
+   * are never reused.
+   */
   protected lastId = 0;
 
   constructor(settings: SessionSettings) {

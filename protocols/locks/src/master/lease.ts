@@ -18,19 +18,21 @@ export class Lease {
   isEnding = false;
   keepAlive: PendingKeepAlive | undefined;
   /**
-   * Whether the log is being asked to confirm that this node is still the master, so that the KeepAlive can be
-   * answered.
+   * Whether the master is waiting for the log to confirm that it still leads. It may answer the session's KeepAlive
+   * only after that.
    */
   isConfirming = false;
   /**
-   * Since when the client has left notices unacknowledged: the time of the oldest notice, or of its last
-   * acknowledgement if that is later.
+   * The time since which the client has owed an acknowledgement: when the oldest unacknowledged notice was queued, or
+   * when the client last acknowledged one, whichever is later.
    */
   private since = 0;
-  /** Number of the last acknowledged notice. */
+  /** Sequence number of the last invalidation or event that the client has acknowledged. */
   private acknowledged = 0;
   private notices: Notice[] = [];
-  /** Files that the client must drop from its cache, with the number of the notice. */
+  /**
+   * The files that the client must drop from its cache, each with the sequence number of the invalidation that says so.
+   */
   private readonly dropped: Map<string, number> = new Map();
 
   constructor(end: number) {
@@ -41,14 +43,14 @@ export class Lease {
     return this.notices;
   }
 
-  /** Number of the last notice. */
+  /** Sequence number of the last invalidation or event that was queued for the client. */
   get last(): number {
     return this.acknowledged + this.notices.length;
   }
 
   /**
-   * Extends the lease. While notices are unacknowledged, the lease counts from when the client last made progress, so a
-   * client that never acknowledges cannot block changes for ever.
+   * Extends the lease. If the client has unacknowledged invalidations or events, the new lease counts only from its
+   * last progress. So a client that never acknowledges loses its lease, and cannot block changes for ever.
    */
   renew(at: number, leaseMs: number): void {
     const from = this.notices.length === 0 ? at : Math.min(at, this.since);

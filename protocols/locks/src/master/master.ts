@@ -32,7 +32,7 @@ import { view } from "./views.ts";
 
 const EXPIRED = refused("expired", "the session has ended");
 const NOT_MASTER: Answer = { type: "notMaster" };
-/** Maximum number of sessions that one command ends. */
+/** Maximum number of expired sessions to end with a single log command. */
 const ENDED = 500;
 
 /**
@@ -71,14 +71,20 @@ export class Master {
   /** Changes that have to wait until no {@link inherited} session is left, in the order of their requests. */
   private postponed: Pick<ChangeCall, "call" | "op">[] = [];
   private readonly blocked: BlockedChanges<ChangeCall> = new BlockedChanges();
-  /** The `open` commands in flight. Each is listed under its session, and under its session and handle. */
+  /**
+   * The `open` commands that are not executed yet. Each is stored under two keys: its session, and its session plus
+   * handle number.
+   */
   private readonly opening: MultiMap<string, OpenOp> = new MultiMap();
   /** Calls that wait for a lock, by session and handle. */
   private readonly waiting: Map<string, { readonly call: number; readonly until: number }> =
     new Map();
   /** The session of each KeepAlive call that is being held, in order of arrival. */
   private readonly keepAlives: Map<number, string> = new Map();
-  /** Running lock-delays by path. `since` is when this master detected the loss of the holder. */
+  /**
+   * The running lock-delays by path. A lock-delay keeps a lock unavailable for a while after its holder's session has
+   * expired. `since` is when this master noticed the expiry.
+   */
   private readonly delays: Map<
     string,
     { readonly generation: number; readonly holders: number; readonly since: number }
@@ -136,9 +142,9 @@ export class Master {
   }
 
   /**
-   * Continues a read or a lease renewal once the log has answered. The cell now contains every command executed before
-   * the request. If its epoch is still this master's, no other master had taken over by then.
-   * @param isReadable - False if the log did not answer.
+   * Continues a read or a lease renewal after its read barrier. The local state now includes every command executed
+   * before the request. So if the state still has this master's epoch, no other master had taken over by then.
+   * @param isReadable - False if the read barrier failed.
    */
   onConfirmed(step: Step, id: number, isReadable: boolean): void {
     const asked = this.running.get(id);
@@ -365,8 +371,9 @@ export class Master {
   // Changes, and the caches of clients.
 
   /**
-   * Records that an inherited session has no stale cache left: its client has emptied it, or can no longer use it. The
-   * last such session releases the postponed changes. Returns whether the session was inherited.
+   * Called when a session from before the failover can no longer have stale files cached, because its client has
+   * emptied its cache or lost its lease. Once that holds for all such sessions, the postponed changes proceed. Returns
+   * false for any other session.
    */
   private followed(step: Step, session: string): boolean {
     if (!this.inherited.delete(session)) return false;
@@ -411,8 +418,8 @@ export class Master {
   }
 
   /**
-   * Returns the files that a command may create, change or delete, and that must therefore be invalidated first. For
-   * `open`, a file with another change under way counts as missing, because it may be gone by then.
+   * Returns the files that a command may create, change or delete. Clients must drop these from their caches first. An
+   * `open` is assumed to create any file that another pending change affects, because that change may delete the file.
    */
   protected changedBy({ files, handles }: Cell, op: CellOp): readonly string[] {
     switch (op.type) {
@@ -450,8 +457,8 @@ export class Master {
   }
 
   /**
-   * Returns the files that may change through handles that are still being opened. `key` names one handle, or a session
-   * for all of its handles.
+   * Returns the files that a command could change through handles whose `open` is still pending. `key` identifies one
+   * handle, or a session to cover all of its handles.
    */
   private openedBy(files: Files, key: string): readonly string[] {
     return [...this.opening.get(key)].flatMap(({ path }) => removedWith(files, path));
@@ -476,7 +483,7 @@ export class Master {
     const lease = this.leases.get(session);
     if (lease === undefined || lease.end <= now || this.inherited.has(session)) return false;
     for (const old of this.cached.excessOf(session)) {
-      // An earlier read has already sent notices to drop these files.
+      // Stop if an earlier read has already told the client to drop these files from its cache.
       if (lease.isDropping(old)) break;
       lease.drop(now, old);
     }
@@ -498,8 +505,8 @@ export class Master {
       const held = step.cell.handles.holdersOf(path);
       const holders = held.length;
       const isEnding = held.some(({ session }) => this.leases.get(session)?.isEnding === true);
-      // Restart the delay if the number of holders has changed, because another holder of a shared lock may have been
-      // lost since.
+      // Restart the lock-delay if the number of holders has changed, because the session of another holder of this
+      // shared lock may have expired since.
       if (known?.generation !== generation || known.holders !== holders) {
         this.delays.set(path, { generation, holders, since: step.now });
       } else if (!isEnding && step.now - known.since >= lockDelayMs) {

@@ -3,8 +3,8 @@ export interface SessionSettings {
   /** A session expires if no KeepAlive arrives for this time. */
   readonly leaseMs: number;
   /**
-   * How long the master holds a call before it answers without news. This applies to a KeepAlive without notices, and
-   * to a call that waits for a lock.
+   * The longest time that the master delays its answer to a long-polling call. This applies to a KeepAlive with nothing
+   * to deliver, and to a call that waits for a lock.
    */
   readonly holdMs: number;
   /** The maximum difference between the speeds of two clocks, in parts per thousand. */
@@ -30,8 +30,8 @@ export function longestHoldMs({ holdMs, clockDriftPermille }: SessionSettings): 
 }
 
 /**
- * The master holds a KeepAlive only if the client has more than this left of its lease. The value lies halfway between
- * the longest hold and a freshly renewed lease, which leaves a margin for slow answers on both sides.
+ * The master delays its answer to a KeepAlive only if the client's lease has more than this much time left. The value
+ * lies halfway between the longest delay and a full lease, which leaves a margin on both sides.
  */
 export function leastLeftMs(settings: SessionSettings): number {
   const { leaseMs, clockDriftPermille } = settings;

@@ -26,7 +26,10 @@ export class Acceptor {
   readonly slots: Slots;
   /** Caches the last result of {@link acceptedThrough}. Reset to 0 when a higher ballot is promised. */
   private acceptedIndex: Index = 0;
-  /** The first slot of the last large report for the promised ballot; 0 if there was none. */
+  /**
+   * The first slot of the last large phase 1b answer sent for the promised ballot, or 0 if there was none. Used to
+   * avoid sending the same answer twice.
+   */
   private reportedFrom: Index = 0;
 
   constructor(initial: Configuration) {
@@ -59,7 +62,8 @@ export class Acceptor {
       case "snapshot": {
         const { index, term } = record.meta;
         slots.restore(record.meta, chosen);
-        // The snapshot's term may come from another protocol's log. Later ballots must have higher rounds (paxos-M24).
+        // Raise the promised ballot to the snapshot's term, so that later ballots have higher rounds. That term may
+        // come from another consensus protocol (paxos-M24).
         if (term > this.promised.round) this.promise(makeBallot(term, ""));
         return Math.max(chosen, index);
       }

@@ -17,8 +17,8 @@ export interface MultiPaxosConfig extends LeaderSettings {
   /**
    * The quorum sizes for phase 1 (`prepare`) and phase 2 (`accept`). The default is a majority for both.
    *
-   * A smaller accept quorum makes writes faster, but each voter less in `accept` requires one more in `prepare`, for
-   * elections. When voters are added, `prepare` grows so that the quorums still overlap.
+   * A smaller `accept` quorum makes writes faster, but elections then need a correspondingly larger `prepare` quorum.
+   * When voters are added, `prepare` grows so that the quorums still overlap.
    *
    * The sizes must be the same on every node, permanently. Nodes with different sizes do not elect each other.
    */

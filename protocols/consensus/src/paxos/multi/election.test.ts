@@ -31,7 +31,7 @@ test("paxos-M25: a candidate far behind defers to others a few times, and then l
   assert.equal(attempts(), 0);
   poll(1);
   assert.equal(attempts(), 1);
-  // After it has followed a leader, it defers again.
+  // Once the node has followed a leader, it again lets more up-to-date candidates go first.
   harness.heartbeat(b1);
   harness.heartbeat(c2);
   harness.now = 1000;

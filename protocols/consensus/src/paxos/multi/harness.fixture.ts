@@ -40,7 +40,8 @@ export class Harness extends LogHarness<MultiPaxosVocabulary, MultiPaxos> {
   }
 
   /**
-   * Makes the node poll, lets `peers` answer that they have no leader either, and so makes the node prepare a ballot.
+   * Makes the node start phase 1: fires its election timer, and lets `peers` answer its pre-vote (`poll`) by saying
+   * that they have no leader either.
    */
   prepare(...peers: readonly NodeId[]): void {
     this.fire("election");
@@ -94,7 +95,7 @@ export class Harness extends LogHarness<MultiPaxosVocabulary, MultiPaxos> {
     this.receive(ballot.node, { type: "heartbeat", ballot, round, commit, sent });
   }
 
-  /** The values held, `.` for an empty slot. */
+  /** The value that the node has accepted in each slot, as text. An empty slot is shown as `.`. */
   get held(): readonly string[] {
     const { log } = this.paxos;
     const indices = Array.from({ length: log.lastIndex }, (_, i) => i + 1);

@@ -52,7 +52,7 @@ class OneLeader implements Invariant<MultiPaxos> {
 abstract class OfAcceptances implements Invariant<MultiPaxos> {
   abstract readonly name: string;
   abstract readonly sentence: string;
-  /** For each node, the ballots of the slots that were checked and are not known to be chosen. */
+  /** For each node and each slot that is not chosen yet, the ballot whose acceptance has already been checked. */
   private readonly checked: Map<NodeId, Map<Index, Ballot>> = new Map();
 
   check(node: NodeId, { log, commitIndex }: MultiPaxos, restarted: boolean): string | undefined {
@@ -101,7 +101,7 @@ interface Value {
 class ChosenIsProposed extends OfAcceptances {
   readonly name = "paxos-J9";
   readonly sentence = "once a value is chosen for a slot, every higher ballot proposes it there";
-  /** Each chosen value, with its ballot on the first node that learned it. */
+  /** For each chosen slot, its value and the ballot in which the first node to learn it had accepted it. */
   private readonly chosen: BoundedMap<Index, Value> = new BoundedMap(SLOTS);
   private lastChosen: Index = 0;
   /** For each slot, the value accepted in the highest ballot. */

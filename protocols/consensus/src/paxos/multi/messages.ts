@@ -28,8 +28,8 @@ export interface Polled {
   /** The highest ballot that the sender has promised. */
   readonly ballot: Ballot;
   /**
-   * The sender's chosen values after this slot fit in one message. A candidate whose commit index is lower counts as
-   * far behind.
+   * The lowest commit index that a candidate needs in order not to count as far behind the sender. From this slot on,
+   * one message is enough to catch up.
    */
   readonly near: Index;
 }
@@ -64,18 +64,24 @@ export interface Promised {
   readonly commit: Index;
 }
 
-/** Answers a repeated `prepare` whose large phase 1b answer was already sent and may still be in transit. */
+/**
+ * Tells a proposer that has repeated its `prepare` to keep waiting. The acceptor has already sent a large phase 1b
+ * answer, which may still be in transit.
+ */
 interface Reporting {
   readonly type: "reporting";
   readonly ballot: Ballot;
   /**
-   * First slot of the answer that was sent, so that the receiver can tell whether it was lost. 0 if the receiver should
-   * not check.
+   * The first slot of the large phase 1b answer that was sent earlier. The proposer uses it to detect that the answer
+   * was lost. 0 disables that check.
    */
   readonly sent: Index;
 }
 
-/** The sender has promised, but compacted the slots up to `base`: a snapshot follows. */
+/**
+ * Answers a `prepare` that asks for compacted slots. The acceptor has promised the ballot, but it has compacted the
+ * slots up to `base`, so it sends a snapshot instead of their values.
+ */
 interface Behind {
   readonly type: "behind";
   readonly ballot: Ballot;
@@ -124,9 +130,15 @@ interface Heartbeat {
   readonly type: "heartbeat";
   readonly ballot: Ballot;
   readonly commit: Index;
-  /** Counts the leader's rounds of heartbeats: an answer confirms the time at which its round was sent. */
+  /**
+   * Sequence number of this round of heartbeats. The answer repeats it, so the leader knows when the answered heartbeat
+   * was sent.
+   */
   readonly round: number;
-  /** The receiver should have all slots up to here, and reports missing ones. 0 if it should not report. */
+  /**
+   * The last slot that the leader has sent to the receiver. If the receiver lacks any slot up to here, it answers with
+   * `missing`. 0 disables that check.
+   */
   readonly sent: Index;
 }
 
@@ -196,7 +208,10 @@ export function urgentForm(message: Message): Message | undefined {
 export type Record =
   /** The acceptor will accept nothing in a lower ballot. */
   | { readonly type: "promised"; readonly ballot: Ballot }
-  /** Promises `ballot` and accepts values for neighbouring slots in it. Slots up to `commit` are chosen. */
+  /**
+   * The acceptor has promised `ballot`, and has accepted values for consecutive slots in that ballot. Slots up to
+   * `commit` are chosen.
+   */
   | {
       readonly type: "accepted";
       readonly ballot: Ballot;

@@ -67,8 +67,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   /** The highest round of any ballot seen, promised or not. */
   private highestRound = 0;
   /**
-   * The first slot that the promised ballot's candidate last asked this node to report. A later request for a higher
-   * slot shows that the candidate is making progress.
+   * The first slot that the current candidate asked about in its latest `prepare`. If its next `prepare` asks about a
+   * higher slot, the candidate is making progress.
    */
   private askedFrom: Index = 0;
 
@@ -283,8 +283,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     const hadLeader = this.leader !== undefined;
     this.leader = undefined;
     if (!this.config.leaseReads) this.leaderContactAt = NEVER;
-    // A candidate promises its own ballot. With leases, it must therefore wait for the old leader's lease like any
-    // acceptor (paxos-M17).
+    // A candidate also acts as an acceptor for its own ballot. So, like any acceptor, it must wait until the old
+    // leader's lease has expired (paxos-M17).
     if (this.hasRecentLeader(ctx)) return this.shortenElectionTimer(ctx);
     if (this.mayLead(ctx.self)) return this.poll(ctx);
     if (hadLeader) this.reportRole(ctx);
@@ -302,7 +302,7 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (before !== "candidate") this.reportRole(ctx);
     if (this.hasKnownLeader || mustWait) this.resetElectionTimer(ctx);
     else this.shortenElectionTimer(ctx);
-    // Send without waiting for the disk, because a poll promises nothing.
+    // Send without waiting for the disk, because a poll is only a pre-vote and promises nothing.
     for (const peer of this.others(ctx)) ctx.sendEagerly(peer, { type: "poll", round, quorums });
     this.addSupporter(ctx, ctx.self, false);
   }
@@ -365,8 +365,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   }
 
   /**
-   * Whether this node is collecting promises for `ballot`, either as a candidate or as a leader whose configuration has
-   * changed (paxos-M15).
+   * Whether this node is collecting promises for `ballot`. A candidate does that, and so does a leader after a change
+   * of the configuration (paxos-M15).
    */
   private isAsking(ballot: Ballot): boolean {
     if (!isSame(ballot, this.promises.ballot)) return false;
@@ -388,8 +388,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   }
 
   /**
-   * Handles an acceptor's notice that it has already sent a large part of its promise. Keeps waiting if that part may
-   * be in transit, and gives up the ballot if it was lost (paxos-M26).
+   * Handles an acceptor's notice that it has already sent a large phase 1b answer. This node keeps waiting if the
+   * answer may still be in transit, and abandons its ballot if the answer was lost (paxos-M26).
    */
   private onReporting(ctx: Ctx, from: NodeId, m: Received<"reporting">): void {
     if (!this.isAsking(m.ballot) || this.promises.isComplete(from)) return;
@@ -446,7 +446,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
       return ctx.send(from, { type: "nack", ballot: this.promised });
     }
     if (isHigher(m.ballot, this.promised)) {
-      // Only a transfer from the currently promised leader ends its lease. A transfer from an earlier leader does not.
+      // A leadership transfer lets the candidate skip the wait for the lease, but only if the transfer comes from the
+      // leader that this node currently follows, not from an earlier one.
       const isTransfer = m.transferredFrom && isSame(m.transferredFrom, this.promised);
       // No answer, not even a nack: a partitioned node must not depose a leader (paxos-M11).
       if (this.hasRecentLeader(ctx) && isTransfer !== true) return;
@@ -455,7 +456,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
       this.resetElectionTimer(ctx);
       this.askedFrom = m.from;
     } else if (m.from > this.askedFrom) {
-      // The candidate makes progress and needs more time (paxos-M26).
+      // The candidate is still fetching this node's accepted values, so give it more time before campaigning
+      // (paxos-M26).
       if (this.role !== "leader") this.resetElectionTimer(ctx);
       this.askedFrom = m.from;
     }
@@ -548,8 +550,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   }
 
   /**
-   * Commits up to the leader's `commit`, but only slots that this node has accepted in the leader's ballot without a
-   * gap. Any other slot may hold a value that differs from the chosen one (paxos-M9).
+   * Advances the commit index towards the leader's `commit`. It stops at the first slot that this node has not accepted
+   * in the leader's ballot, because that slot may hold a value other than the chosen one (paxos-M9).
    */
   protected commitAccepted(ctx: Ctx, commit: Index): void {
     this.commitTo(ctx, Math.min(commit, this.acceptor.acceptedThrough(this.commitIndex)));
@@ -644,7 +646,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     if (leadership === undefined || this.transfer?.to !== peer) return;
     const hasAll = progress.match === leadership.next - 1;
     if (!hasAll || !leadership.hasProposedAll(this.promises)) return;
-    // Give up the lease for good, because the target may win before a renewed lease would expire.
+    // Give up the lease for the rest of this leadership, because the successor could be elected while a renewed lease
+    // is still valid.
     leadership.reads.forfeitLease();
     // Do not wait for the disk, which may be hanging. The ballot is already durable.
     ctx.sendEagerly(peer, { type: "takeOver", ballot: leadership.ballot });
@@ -661,8 +664,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   protected override onSnapshotSent(ctx: Ctx, to: NodeId, index: Index): void {
     const progress = this.progress.get(to);
     if (progress === undefined) return;
-    // The snapshot may hold a later leader's values. Only the slots that this leader knows to be chosen count as
-    // matching.
+    // Count the member as matching only up to this leader's commit index. Beyond that, its snapshot may hold values
+    // from a later leader.
     const match = Math.min(index, this.commitIndex);
     if (progress.matched(match, match)) this.advanceCommitIndex(ctx);
   }

@@ -98,7 +98,10 @@ export class PaxosLeadership extends Leadership {
     return queued && { index, entry: queued.entry, id: queued.id, source: "queue" };
   }
 
-  /** Drops the values without a slot. Returns their requests, which definitely have no effect (paxos-M8). */
+  /**
+   * Drops the queued values that have not been assigned a slot, and returns the ids of their requests. These requests
+   * are certain to have no effect (paxos-M8).
+   */
   clear(): readonly RequestId[] {
     const ids = this.queued.flatMap(({ id }) => id ?? []);
     for (const { entry } of this.queued) this.uncommittedBytes -= entryBytes(entry);
@@ -106,12 +109,12 @@ export class PaxosLeadership extends Leadership {
     return ids;
   }
 
-  /** Whether every value that this leader must propose has a slot. */
+  /** Whether the leader has assigned a slot to every value: those reported in phase 1, and those queued by clients. */
   hasProposedAll({ lastReported }: Promises): boolean {
     return this.queued.length === 0 && this.next > lastReported;
   }
 
-  /** Persists what was proposed since the last call, as one record. Returns it. */
+  /** Persists the values proposed since the last call as one record, and returns those values. */
   persist(ctx: Ctx, slots: Slots, chosen: Index): EntryRange | undefined {
     const { ballot } = this;
     const index = this.persistedIndex + 1;
@@ -128,7 +131,8 @@ export class PaxosLeadership extends Leadership {
   override committed(ctx: Ctx, first: Index, entries: readonly Entry[]): void {
     let last = first - 1;
     for (const entry of entries) {
-      // This leader never proposed the slot, so its size was not counted. Add it, because the base class subtracts it.
+      // This leader never proposed the slot, so `uncommittedBytes` does not include the entry. Add its size now,
+      // because the base class is about to subtract it.
       if (++last >= this.next) this.uncommittedBytes += entryBytes(entry);
       if (entry.kind === "configuration") this.isChanging = false;
     }
@@ -156,7 +160,10 @@ export class PaxosLeadership extends Leadership {
     }
   }
 
-  /** Stops replicating to removed members. The last message informs them that the configuration is chosen. */
+  /**
+   * Stops replicating to removed members. Each gets a final message which says that the configuration without it is
+   * chosen.
+   */
   dropRemoved(ctx: Ctx, remaining: readonly NodeId[], commit: Index): void {
     for (const [peer, progress] of this.progress) {
       if (remaining.includes(peer)) continue;
@@ -241,7 +248,7 @@ export class PaxosLeadership extends Leadership {
     return progress;
   }
 
-  /** The last slot of this ballot on the disk of `node`. */
+  /** Returns the slot up to which `node` has durably accepted this ballot's values. */
   heldBy(node: NodeId, self: NodeId): Index {
     return node === self ? this.durableIndex : (this.progress.get(node)?.match ?? 0);
   }

@@ -10,7 +10,10 @@ import { QUICK_ROUNDS } from "../../leader/settings.ts";
 import type { Configuration } from "../../log/entry.ts";
 import { isQuorumFor, type QuorumSizes } from "./quorums.ts";
 
-/** A candidate that is far behind lets others win at most this many polls in a row. */
+/**
+ * A candidate that is far behind holds back after a successful pre-vote (poll), so that a more up-to-date node can
+ * lead. It does so at most this many times in a row.
+ */
 const MAX_DEFERRALS = 4;
 
 export class Polls {
@@ -18,9 +21,12 @@ export class Polls {
   round = 0;
   /** Nodes that have no leader, according to their answers to the latest poll. */
   private supporters: Set<NodeId> = new Set();
-  /** Whether a supporter that could lead is ahead of this node by more chosen values than fit in one message. */
+  /**
+   * Whether the latest poll found a better candidate: a node that may lead, and is more than one message of chosen
+   * values ahead of this node.
+   */
   private isFarBehind = false;
-  /** Number of consecutive polls with `isFarBehind` since this node last followed a leader. */
+  /** How many polls in a row have found this node far behind. Reset when it follows a leader. */
   private deferrals = 0;
 
   /** Begins a poll. */
@@ -32,8 +38,8 @@ export class Polls {
   }
 
   /**
-   * Whether the next poll must wait for a full election timeout, because this node has deferred to a more advanced one
-   * or has used up its quick polls.
+   * Whether the next poll must wait for a full election timeout. That is so if this node is giving a more up-to-date
+   * node time to win, or has used up the quick polls that are allowed after a start.
    */
   get mustWait(): boolean {
     return this.deferrals > 0 || this.round > QUICK_ROUNDS;
@@ -49,8 +55,9 @@ export class Polls {
   }
 
   /**
-   * Whether to prepare a ballot now, because quorums of both phases have no leader (paxos-M12). A node that lacks
-   * many values would delay all others, so it defers to them a few times (paxos-M25).
+   * Whether to start phase 1 now. The nodes without a leader must form a quorum for both phases (paxos-M12). Even then,
+   * a node that is far behind lets others go first a few times, because its catching up would delay everyone
+   * (paxos-M25).
    */
   isWon(configuration: Configuration, quorums: QuorumSizes): boolean {
     if (this.isFarBehind && this.deferrals < MAX_DEFERRALS) return false;
@@ -60,7 +67,7 @@ export class Polls {
     );
   }
 
-  /** Resets the count of deferrals, because this node has found a leader. */
+  /** Called when this node has found a leader. Resets the count of polls in which it let others go first. */
   end(): void {
     this.deferrals = 0;
   }

@@ -15,7 +15,7 @@ import type { MultiPaxosVocabulary, Promised } from "./messages.ts";
 import { isQuorumFor, type QuorumSizes } from "./quorums.ts";
 import type { LostRun, Run } from "./slots.ts";
 
-/** The report of one acceptor, which arrives in parts. */
+/** The state of one acceptor's phase 1b answer, which may arrive in several messages. */
 interface Report {
   /** The acceptor has reported its accepted values up to this slot. */
   through: Index;
@@ -31,8 +31,8 @@ interface AcceptedValue {
 }
 
 /**
- * Maximum number of lost values that one part of a promise may report. A correct acceptor stays below it, because it
- * limits each part's size.
+ * Maximum number of damaged slots that one phase 1b message may report. A correct acceptor stays below this limit,
+ * because it bounds the size of each message.
  */
 const LOST_SLOTS = 1 << 20;
 
@@ -45,14 +45,22 @@ export class Promises {
   private transferredFrom: Ballot | undefined;
   /** The disk position of this node's own promise. The promise counts once that position is durable. */
   private position: Position = 0;
-  /** Whether phase 1 is complete: a prepare quorum has promised, and no slot is left open by a lost value. */
+  /**
+   * Whether phase 1 is complete. A prepare quorum must have promised, and no slot may be in doubt because an acceptor's
+   * disk has lost its value.
+   */
   isPrepared = false;
   /** The highest slot for which any acceptor has reported a value. */
   lastReported: Index = 0;
   readonly reports: Map<NodeId, Report> = new Map();
-  /** The reported value with the highest ballot for each slot that is not proposed yet (paxos-M4). */
+  /**
+   * For each slot that this node has not proposed yet, the value that acceptors reported with the highest ballot
+   * (paxos-M4).
+   */
   protected readonly values: Map<Index, AcceptedValue> = new Map();
-  /** The acceptors that have lost the value of a slot, each with the ballot of that value. */
+  /**
+   * For each slot, the acceptors whose disks have lost its value, and the ballot in which each had accepted that value.
+   */
   private readonly lost: Map<Index, Map<NodeId, Ballot>> = new Map();
 
   /** Begins phase one. Slots up to `commitIndex` are chosen. */
@@ -85,7 +93,7 @@ export class Promises {
     ctx.send(peer, { type: "prepare", ballot, from, transferredFrom, quorums });
   }
 
-  /** The first slot of the acceptor's next report. */
+  /** Returns the first slot that the acceptor has not reported yet and that is not known to be chosen. */
   nextFrom(acceptor: NodeId, commitIndex: Index): Index {
     return Math.max(this.reports.get(acceptor)?.through ?? 0, commitIndex) + 1;
   }
@@ -94,7 +102,7 @@ export class Promises {
     return this.reports.get(acceptor)?.isComplete === true;
   }
 
-  /** Counts the proposer's own promise once that is durable (paxos-M1). Returns whether this is new. */
+  /** Counts the proposer's own promise once it is durable (paxos-M1). Returns true only on the call that counts it. */
   addOwn(self: NodeId, durable: Position, through: Index, commit: Index): boolean {
     if (durable < this.position || this.isComplete(self)) return false;
     this.reports.set(self, { through, isComplete: true, commit });
@@ -157,7 +165,10 @@ export class Promises {
     return isHigher(ballot, other);
   }
 
-  /** Counts the promises, after one was completed or another configuration came into force (paxos-M15). */
+  /**
+   * Decides again whether phase 1 is complete. Called after an acceptor's promise has fully arrived, and after a change
+   * of the configuration (paxos-M15).
+   */
   count(configuration: Configuration, quorums: QuorumSizes): void {
     const isOpen = [...this.lost.keys()].some((slot) => this.isOpen(slot, configuration, quorums));
     const promised = (node: NodeId) => this.isComplete(node);
@@ -165,8 +176,8 @@ export class Promises {
   }
 
   /**
-   * Whether a slot must stay open because its chosen value may be unknown (paxos-M28). That is so if an acceptor has
-   * lost a value with a higher ballot than any reported one, and an accept quorum may have accepted that value.
+   * Whether disk damage makes it unsafe to propose a value for this slot (paxos-M28). That is so if an acceptor has
+   * lost a value whose ballot is higher than all reported ones, and that value may have been chosen.
    */
   protected isOpen(slot: Index, configuration: Configuration, quorums: QuorumSizes): boolean {
     const reported = this.values.get(slot)?.ballot ?? NO_BALLOT;
@@ -194,8 +205,8 @@ export class Promises {
 }
 
 /**
- * Yields the parts of `runs` that lie after slot `chosen` and up to slot `last`. The reporting acceptor knows those
- * slots to be chosen.
+ * Yields the reported values that this node can learn at once: those after its own commit index, `chosen`, and up to
+ * the reporting acceptor's commit index, `last`.
  */
 export function* chosenRuns(runs: readonly Run[], chosen: Index, last: Index): Generator<Run> {
   let next = chosen + 1;

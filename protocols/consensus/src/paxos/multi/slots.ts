@@ -34,7 +34,7 @@ export interface LostRun {
   readonly count: number;
 }
 
-/** Accepted values from a slot up to `through`. */
+/** The values that an acceptor has accepted in a range of slots that ends at `through`. */
 interface Accepted {
   readonly runs: readonly Run[];
   readonly lost: readonly LostRun[];
@@ -50,7 +50,7 @@ type Growing<R extends Run | LostRun> = {
  * A message beyond the limit is treated as lost, and the leader sends it again.
  */
 const OPEN_SLOTS = 1 << 20;
-/** Bytes that a lost slot counts for towards the size limit of a phase 1b report. */
+/** A slot whose value was lost to disk damage counts as this many bytes in the size limit of a phase 1b answer. */
 const LOST_BYTES = 16;
 
 export class Slots {
@@ -61,7 +61,10 @@ export class Slots {
   /** `entries[i]` and `ballots[i]` belong to slot `baseIndex + 1 + i`. Either both are defined or neither is. */
   private entries: (Entry | undefined)[] = [];
   private ballots: (Ballot | undefined)[] = [];
-  /** The ballots of lost slots, which are empty in the arrays above. */
+  /**
+   * For each slot whose value was lost to disk damage, the ballot in which it was accepted. Such a slot is empty in
+   * `entries` and `ballots`.
+   */
   private readonly lostBallots: Map<Index, Ballot> = new Map();
 
   /** @param initial - The configuration in force before the first slot. */
@@ -108,7 +111,10 @@ export class Slots {
     return index === this.baseIndex ? this.baseTerm : this.entryAt(index)?.term;
   }
 
-  /** The last of the slots after `index` that were accepted in `ballot` without a gap; `index` if there is none. */
+  /**
+   * Walks forward from `index` over the slots that were accepted in `ballot`, and returns the last one. Returns `index`
+   * if the next slot was not accepted in that ballot.
+   */
   lastAccepted(index: Index, ballot: Ballot): Index {
     let last = index;
     while (this.isAccepted(last + 1, ballot)) last++;
@@ -156,7 +162,10 @@ export class Slots {
     }
   }
 
-  /** Returns the first and the last lost slot of those from `first` to `last`; `undefined` if none is lost. */
+  /**
+   * Looks for slots from `first` to `last` whose values were lost to disk damage. Returns the lowest and the highest of
+   * them, or `undefined` if there are none.
+   */
   lostBetween(first: Index, last: Index): { readonly from: Index; readonly to: Index } | undefined {
     if (this.lostBallots.size === 0) return undefined;
     const lost = [...this.lostBallots.keys()].filter((index) => index >= first && index <= last);
@@ -234,7 +243,10 @@ export class Slots {
     return isFresh ? fresh.entries : this.range(from, end);
   }
 
-  /** The values accepted from `from` on, up to `maxBytes` but at least one slot if there is one. */
+  /**
+   * Returns the values accepted from slot `from` on, up to `maxBytes` in total. The first value is included even if it
+   * is larger.
+   */
   runs(from: Index, maxBytes: number): Accepted {
     const runs: Growing<Run>[] = [];
     const lost: Growing<LostRun>[] = [];
@@ -272,7 +284,10 @@ export class Slots {
     this.control.compact(index);
   }
 
-  /** Continues from a snapshot, if it ends after the slots up to `chosen`. */
+  /**
+   * Continues from a snapshot. Slots are dropped only if the snapshot reaches beyond `chosen`, the last slot known to
+   * be chosen.
+   */
   restore(meta: SnapshotMeta, chosen: Index): void {
     const isNew = meta.index > chosen;
     if (isNew) this.reset(meta.index, meta.term);

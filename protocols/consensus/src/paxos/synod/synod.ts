@@ -25,8 +25,9 @@ export interface SynodConfig {
   /** The acceptors' names. Any majority of them is a quorum. */
   readonly acceptors: readonly NodeId[];
   /**
-   * Minimum time before the first retry with a higher ballot; the maximum is twice as long. It doubles with each
-   * retry, so that one of several proposers succeeds. A good value is two round trips and two writes.
+   * The proposer retries with a higher ballot after a random delay between this time and twice this time. The delay
+   * doubles with each retry, so that one of several competing proposers succeeds. A good value is the duration of two
+   * round trips and two disk writes.
    */
   readonly retryMs: number;
 }

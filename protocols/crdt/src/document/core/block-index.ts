@@ -20,7 +20,7 @@ const BLOCK_ITEMS = 128;
 export const INDEXED_FROM = 96;
 
 export class BlockIndex {
-  /** The block numbers in document order. An index into this array is called a place. */
+  /** The numbers of the blocks, in document order. This file calls an index into this array a "place". */
   private readonly order: number[] = [];
   /**
    * By block number: the block's first item, its number of items (`count`) and its number of visible units (`visible`).
@@ -31,8 +31,8 @@ export class BlockIndex {
   /** By block number: the number of the last transaction that changed the block. */
   private readonly stamp: number[] = [];
   /**
-   * By block number: how the block changes the attributes, which is its last format mark for each key. Null if this
-   * must be computed again.
+   * For each block, its net effect on text attributes: the last value that its format marks set for each attribute.
+   * Null if this must be computed again.
    */
   private readonly effects: (AttributeMap | null)[] = [];
   /** By block number: the cached attributes at the start of the block. See `settled` for which entries are valid. */
@@ -40,22 +40,23 @@ export class BlockIndex {
   /** The cached attributes in `before` are known to be correct for this many blocks at the start of `order`. */
   private settled = 1;
   /**
-   * The last place whose format marks have changed, or {@link NONE}. The blocks after it, up to the place `reach`, were
-   * correct before the change. So if the first of them is still correct, all of them are.
+   * The position in `order` of the last block whose format marks have changed, or {@link NONE}. Later blocks, up to
+   * position `reach`, had valid cached attributes before that change. If the first of them is still valid, they all
+   * are.
    */
   private disturbed: number = NONE;
   private reach = 0;
   private readonly unused: number[] = [];
   /**
-   * A cache of the last search: the place of the block that it found, and the number of visible units before that block
-   * (`start`).
+   * Caches the last search. `place` is the found block's position in `order`, and `start` is the number of visible
+   * characters or elements before that block.
    */
   private place = 0;
   private start = 0;
 
   /**
-   * Builds the index of an existing list. All blocks count as changed in the transaction `stamp`, because the list may
-   * have changed in it.
+   * Builds the index of an existing list. `stamp` is the current transaction's number. All blocks are marked as changed
+   * by that transaction, because it may already have edited the list.
    */
   constructor(store: Items, sequence: { readonly first: number }, stamp: number) {
     let block = NONE;
@@ -146,8 +147,8 @@ export class BlockIndex {
   }
 
   /**
-   * Updates the index before `item` is unlinked because it is joined to its left neighbour, which takes over its
-   * `units`.
+   * Updates the index when `item` is merged into its left neighbour. Call it before `item` is unlinked. The neighbour
+   * gains `units` visible characters or elements.
    */
   absorb(store: Items, item: number, units: number): void {
     const block = store.block[item]!;
@@ -190,8 +191,8 @@ export class BlockIndex {
   }
 
   /**
-   * Returns the item that holds the unit before `position`, which must be at least 1. Sets `store.offset` to the number
-   * of that item's units before the position.
+   * Returns the item that holds the character or element just before `position`, which must be at least 1. Sets
+   * `store.offset` to the position's offset within that item.
    */
   seek(store: Items, position: number): number {
     let { place, start } = this;
@@ -231,7 +232,7 @@ export class BlockIndex {
     return position;
   }
 
-  /** The number of blocks. Their places run from 0 to this number minus 1, in document order. */
+  /** The number of blocks in the index. */
   get blocks(): number {
     return this.order.length;
   }

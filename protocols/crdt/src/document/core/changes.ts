@@ -15,7 +15,10 @@ import type { AttributeMap } from "./attributes.ts";
 /** Ranges of clocks for each client, as a flat array of pairs: clock, length, clock, length … */
 export type Ranges = Map<ClientLog, number[]>;
 
-/** A run of units with consecutive clocks from one client. `client` is the client's index in the store, not its id. */
+/**
+ * A run of characters or elements with consecutive clocks from one client. `client` is the client's index in the store,
+ * not its id.
+ */
 export interface Span {
   readonly client: number;
   readonly clock: number;
@@ -47,13 +50,16 @@ export class Changes {
   hasApplied: boolean = false;
   isApplying: boolean = false;
   /**
-   * What remote updates inserted and deleted, if they were applied inside a larger transaction. This separates them
-   * from the local changes.
+   * The id ranges that remote updates inserted and deleted. Recorded only if the transaction may also contain local
+   * changes, so that the two can be told apart.
    */
   private applied: { readonly inserted: Ranges; readonly deleted: Ranges } | null = null;
-  /** The client logs to which the transaction has added units. */
+  /** The logs of the clients that have inserted content in this transaction. */
   readonly written: ClientLog[] = [];
-  /** The client logs in which the transaction has deleted units. The ranges are in each log's `deletes`. */
+  /**
+   * The logs of the clients whose content was deleted in this transaction. Each log has the deleted ranges in
+   * `deletes`.
+   */
   readonly deleted: ClientLog[] = [];
   /** The lists that the transaction has changed. */
   readonly sequences: Sequence[] = [];
@@ -67,7 +73,8 @@ export class Changes {
   /** The item numbers of the shared types that remote updates have deleted. */
   readonly erasedTypes: number[] = [];
   /**
-   * Deleted content that is still kept for undo, and that a received delete set has listed again. See `retention.ts`.
+   * Content that was deleted earlier and is kept for undo, and that a remote update has now deleted again. See
+   * `retention.ts`.
    */
   readonly erasedAgain: Span[] = [];
   /**
@@ -104,8 +111,8 @@ export class Changes {
   }
 
   /**
-   * Marks the following changes as those of a remote update. Pass `isPart` if the transaction may have other changes
-   * that must be told apart from them, and they are then recorded separately.
+   * Marks the following changes as coming from a remote update. Pass `isPart` if the transaction may also contain local
+   * changes, so that the remote ones are recorded separately.
    */
   beginApplying(isPart: boolean): void {
     this.isApplying = true;
@@ -179,7 +186,7 @@ export class Changes {
     this.sequences.push(sequence);
   }
 
-  /** Returns the clock at which `log` stood when this transaction began. Units from that clock on are new. */
+  /** Returns the first clock of a client's content that is new in this transaction. */
   firstNew(log: ClientLog): number {
     return log.stamp === this.stamp ? log.before : log.next;
   }
@@ -243,8 +250,8 @@ export function contains(ranges: readonly number[], clock: number, length: numbe
 }
 
 /**
- * The most ranges that `reorder` can sort. It packs a 31-bit clock and a 22-bit range index into the 53 bits of one
- * number.
+ * Maximum number of ranges that `reorder` can sort. It packs a 31-bit clock and a 22-bit range index into the 53 bits
+ * of one number.
  */
 const MAX_RANGES = 2 ** 22;
 

@@ -66,9 +66,9 @@ export function cleanUp(store: Store, { whole, around }: UntidyTexts): void {
 }
 
 /**
- * Cleans one gap, which is a run of items without visible units that begins at `start`. Deletes each format mark that a
- * later mark overrides or that has no effect. `before` holds the attributes before the gap. `now` holds those at the
- * item `current`, and is updated.
+ * Deletes the redundant format marks in one stretch of invisible items, beginning at `start`. A mark is redundant if a
+ * later mark overrides it, or if it changes nothing. `before` holds the attributes before the stretch. `now` holds
+ * those at the item `current`, and is updated.
  */
 export function cleanGap(
   store: Store,
@@ -100,9 +100,8 @@ export function cleanGap(
 }
 
 /**
- * Deletes redundant format marks at the start of a text. Yjs 13 walks the whole text, but in effect finds marks only
- * before the first visible unit, because it starts each further gap at a visible unit. Deleting more would cost a pass
- * over the text.
+ * Deletes redundant format marks before the first visible character of a text. This matches Yjs 13, which walks the
+ * whole text but in effect deletes marks only there. Deleting more would cost a pass over the whole text.
  */
 function cleanText(store: Store, sequence: Sequence): void {
   let item = sequence.first;
@@ -112,7 +111,7 @@ function cleanText(store: Store, sequence: Sequence): void {
   cleanGap(store, sequence.first, item, NO_ATTRIBUTES, now);
 }
 
-/** Deletes redundant marks among the items without visible units on either side of `item`. */
+/** Deletes redundant format marks in the stretch of invisible items around `item`. */
 export function cleanBeside(store: Store, sequence: Sequence, item: number): void {
   let start = item;
   while (start !== NONE && store.visible(start) === 0) start = store.prev[start]!;

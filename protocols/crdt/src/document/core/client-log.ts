@@ -12,7 +12,8 @@ export class ClientLog {
   items: Int32Array = new Int32Array(2);
   count: number = 0;
   /**
-   * The clock of the client's next unit. All lower clocks are known, so this is the client's entry in the state vector.
+   * The clock that the client's next character or element will have. All lower clocks are known, so this is the
+   * client's entry in the state vector.
    */
   next: number = 0;
   /** The index in `items` that the last search found. The next search tries it first. */

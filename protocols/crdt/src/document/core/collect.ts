@@ -67,7 +67,10 @@ export function freeAll(store: Store): void {
 
 const NONE_WHOLE: ReadonlySet<ClientLog> = new Set();
 
-/** Returns the logs with so many changes that one pass over the whole log is cheaper than many small passes. */
+/**
+ * Returns the client logs that the transaction has changed in many places. For those, one pass over the whole log is
+ * cheaper than a small pass for each change.
+ */
 function wholeLogs(store: Store): ReadonlySet<ClientLog> {
   const { written, deleted, splits, released } = store.changes;
   let changes = (splits.length >> 1) + released.length / 3;

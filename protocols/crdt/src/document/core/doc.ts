@@ -59,7 +59,7 @@ export interface ViewClass<V extends object> {
 export interface Tracker {
   onTransaction(origin: unknown, isLocal: boolean): void;
   /**
-   * Called when an update changed nothing, but its delete set listed content that is still kept for undo. See
+   * Called when an update changed nothing, but deleted content again that is already deleted and kept for undo. See
    * `retention.ts`.
    */
   onErasedAgain?(spans: readonly Span[]): void;
@@ -101,7 +101,9 @@ export class Doc {
   private damage: Error | null = null;
   private readonly pending: Pending;
   private own: ClientLog;
-  /** Whether this replica has used or claimed its client id since the document was opened. */
+  /**
+   * Whether this replica has inserted content under its current client id, or has called {@link claim}.
+   */
   private hasWritten = false;
   readonly collects: boolean;
   private readonly cleansUp: boolean;
@@ -145,7 +147,10 @@ export class Doc {
     this.stored = null;
   }
 
-  /** The text of a root in a stored document that was not decoded yet. */
+  /**
+   * Returns the text of a top-level type without decoding the saved document. Undefined if that is not possible, or if
+   * the document is already decoded.
+   */
   peek(name: string): string | undefined {
     return this.stored?.text(name);
   }
@@ -279,8 +284,8 @@ export class Doc {
   }
 
   /**
-   * Whether deleted content is freed and no tracker needs to see it first. A deletion can then be joined to a tombstone
-   * at once.
+   * Whether deleted content can be freed at once, because garbage collection is on and no observer or undo manager
+   * needs to see it. A deletion can then extend an adjacent tombstone directly.
    */
   get isPlain(): boolean {
     return this.collects && this.trackers.size === 0;
@@ -424,8 +429,8 @@ export class Doc {
   }
 
   /**
-   * Returns the lowest clock of `client` that pending structs are waiting for, or Infinity if none waits for that
-   * client.
+   * Parts of updates are buffered while their dependencies are missing. Returns the lowest clock of `client` that such
+   * a part is waiting for, or Infinity if there is none.
    */
   awaited(client: number): number {
     const log = this.store.knownLog(client);
@@ -433,8 +438,8 @@ export class Doc {
   }
 
   /**
-   * Frees the content of pending structs that are already deleted, which {@link apply} would keep. Earlier versions can
-   * no longer show that content.
+   * Frees the content of buffered items that are already known to be deleted, which {@link apply} would keep. Earlier
+   * versions of the document can then no longer show that content.
    */
   freeWaiting(): void {
     this.begin(null);

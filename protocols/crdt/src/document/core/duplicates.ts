@@ -5,9 +5,9 @@ import type { Store } from "./store.ts";
 import type { ClientLog } from "./client-log.ts";
 
 /**
- * Whether the received items `first` up to `end`, which are not integrated yet, differ from the known items with the
- * same ids. It compares kinds and text, unless a replica has freed them. No replica ever changes these, so any
- * difference proves that there were two writers.
+ * Whether the received items from `first` up to `end` differ from the stored items with the same ids. It compares their
+ * kinds and their text, unless the content was freed. An item never changes, so a difference proves that two replicas
+ * wrote with the same client id.
  */
 export function contradicts(store: Store, log: ClientLog, first: number, end: number): boolean {
   for (let item = first; item < end; item++) {
@@ -34,8 +34,8 @@ function differ(store: Store, a: number, fromA: number, b: number, fromB: number
   for (let i = 0; i < count; i++) {
     const unit = left.charCodeAt(fromA + i);
     const known = right.charCodeAt(fromB + i);
-    // Ignore surrogate halves: if a remote operation split a pair, replicas that know the operation have U+FFFD
-    // instead.
+    // Ignore differences in surrogate halves. If a remote operation has split a pair, the replicas that applied it have
+    // U+FFFD there.
     if (unit !== known && !isHalf(unit) && !isHalf(known)) return true;
   }
   return false;

@@ -245,8 +245,8 @@ class DeltaMaker {
         continue;
       }
       if (hasSkipped && list.marks > 0) {
-        // Reload the attributes after skipped blocks. Blocks are skipped only while the old and new attributes are
-        // equal, so both get the same values.
+        // After skipping unchanged blocks, reload the attributes from the index. The old and the new attributes are
+        // equal here, since blocks are skipped only in that case.
         this.now = new Map(index.attributesAt(store, place));
         this.former = new Map(this.now);
       }

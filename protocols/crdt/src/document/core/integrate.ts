@@ -37,9 +37,10 @@ class Search {
   /** The items that the current scan has passed, each with its position in the scan. */
   readonly ordinals: Map<number, number> = new Map();
   /**
-   * The item for which the last scan was made, provided that nothing has been inserted before it in its list since. A
-   * new item with the same client and origin, and with this item as its right origin, belongs directly before it. That
-   * saves a scan, which would pass the same items again.
+   * The item whose position the last conflict scan determined. It is reset when something is inserted before it.
+   *
+   * This is a shortcut: if a new item has the same client and origin, and has this item as its right origin, it goes
+   * directly before this item without another scan.
    */
   last: number = NONE;
 }
@@ -65,8 +66,8 @@ export class Placement {
   }
 
   /**
-   * Integrates a decoded item whose dependencies are all present. Its first `known` units were integrated earlier and
-   * are cut off. If the item merely extends its client's last item, its item number is released.
+   * Integrates a decoded item whose dependencies are all present. Its first `known` characters or elements are already
+   * in the document, and are cut off. If the rest just extends the client's last item, no new item is kept.
    */
   place(item: number, known: number): void {
     const { store } = this;
@@ -268,8 +269,8 @@ function scan(
     const sameOrigin =
       originClient[other] === fromClient &&
       (fromClient === NONE || originClock[other] === fromClock);
-    // With the same origin, the lower client id goes first. An item with another origin stays with that origin: it goes
-    // first if its origin does, and ends the scan if its origin lies before ours.
+    // If both items have the same origin, the lower client id goes first. Otherwise `other` stays with its own origin:
+    // it precedes the new item if that origin does. If that origin lies before the new item's origin, the scan ends.
     if (sameOrigin) {
       if (logs[client[other]!]!.id < id) {
         left = other;
@@ -316,8 +317,8 @@ export function erase(store: Store, item: number): void {
       for (let child = list.first; child !== NONE; child = store.next[child]!) {
         if (!store.isDeleted(child)) stack.push(child);
         else {
-          // The child was deleted earlier. Record its last unit as a split, so that the end of the transaction tries to
-          // join it with both neighbours.
+          // The child was already deleted. Record it in `splits`, which makes the end of the transaction try to merge
+          // it with its neighbours.
           const last = store.clock[child]! + store.length[child]! - 1;
           store.changes.splits.push(store.client[child]!, last);
         }

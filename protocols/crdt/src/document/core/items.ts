@@ -22,8 +22,8 @@ export const UNCOUNTED = 0x20;
 export const KEPT = 0x40;
 
 /**
- * Flag of items whose parent was deleted by a replica that had not received them. Their content is kept because that
- * replica may undo the deletion. See `retention.ts`.
+ * Flag of items inside a shared type that another replica deleted before it had received them. Their content is kept,
+ * because that replica needs it if it undoes the deletion. See `retention.ts`.
  */
 export const UNSEEN = 0x80;
 

@@ -22,11 +22,16 @@ import { writeUint } from "../wire/wire.ts";
 
 interface Waiting {
   readonly bytes: Uint8Array;
-  /** The clock of the missing unit. The update is retried once the awaited client's log contains it. */
+  /**
+   * The clock of the missing content that this update depends on. The update is retried once that content has arrived.
+   */
   readonly clock: number;
 }
 
-/** The buffered updates are merged once they exceed twice their size after the last merge, plus this many bytes. */
+/**
+ * The buffered updates are merged to remove duplicates once they have doubled in size since the last merge, and have
+ * grown by this many bytes on top.
+ */
 const UNMERGED_BYTES = 256;
 
 export class Pending {
@@ -41,7 +46,10 @@ export class Pending {
   /** The size of the buffered updates after the last {@link merge}. */
   private mergedBytes = 0;
   private readonly limit: number;
-  /** Whether to keep the content of a deleted type that the deleting replica had not received. See `retention.ts`. */
+  /**
+   * When another replica deletes a shared type, it may not have received all content in it. If true, that content is
+   * kept in case the replica undoes the deletion. See `retention.ts`.
+   */
   private readonly keepsUnseen: boolean;
   /** Deletions of structs that have not arrived yet, as pairs of clock and length for each client index. */
   private readonly deletes = new Map<number, number[]>();
@@ -238,8 +246,9 @@ interface Rest {
 }
 
 /**
- * Integrates the items of an update in an order that respects their dependencies. Clients with high ids go first, so
- * that scans among concurrent items end early. Returns the sections that are stuck, each with the id that it waits for.
+ * Integrates the items of an update in dependency order. Clients with high ids go first, which keeps the scans among
+ * concurrent items short. Returns the sections (runs of one client's items) that are blocked, each with the id that it
+ * waits for.
  */
 function place(store: Store, placement: Placement, sections: Section[]): readonly Rest[] {
   if (sections.length === 0) return NOTHING;
@@ -256,12 +265,14 @@ function placeMany(store: Store, placement: Placement, sections: Section[]): rea
   const byClient = new Map<number, Section>();
   const rests: Rest[] = [];
   for (const section of sections) {
-    // If a client has several sections, dependencies resolve to the first. The loop below still processes the others.
+    // An update may have several sections, or runs of items, for one client. Only the first is used to resolve
+    // dependencies, but the loop below processes all of them.
     if (!byClient.has(section.log.index)) byClient.set(section.log.index, section);
   }
   const stack: Section[] = [];
   /**
-   * For each section on the stack above the first, the client index and clock that the section below it is waiting for.
+   * Each section on the stack waits for the section above it. This holds the awaited ids, as pairs of client index and
+   * clock.
    */
   const needs: number[] = [];
   const busy = new Set<Section>();

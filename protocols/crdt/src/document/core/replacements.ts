@@ -18,7 +18,10 @@ export class Replacements {
     else entries.splice(firstAfter(entries, clock), 0, clock, length, newClient, newClock);
   }
 
-  /** Follows all replacements, and returns the spans that now stand for the units of `span`, in the same order. */
+  /**
+   * Undo re-inserts deleted content under new ids, possibly several times. Returns the id ranges that now stand for the
+   * content of `span`, in the same order.
+   */
   current(span: Span): Span[] {
     const found: Span[] = [];
     const stack = [span];
@@ -40,7 +43,7 @@ export class Replacements {
     const parts = this.step(span);
     if (parts === null) return [span];
     const { client, clock, length } = span;
-    // A part that was not replaced still has its old id, and a replacement's id never lies within the old span.
+    // Keep the parts whose ids still lie within `span`. Content that undo has re-inserted always has ids outside of it.
     return parts.filter(
       (part) => part.client === client && part.clock >= clock && part.clock < clock + length,
     );

@@ -37,16 +37,17 @@ export function release(
     if (store.kind(type) === GC || isNeeded(type)) continue;
     const below = flagsBelow(store, type);
     if ((below & flag) !== 0) continue;
-    // Nested items may still have the other flag, `KEPT` or `UNSEEN`. The type inherits it, so that it is not freed.
+    // Items nested in the type may still be kept for another reason (`KEPT` or `UNSEEN`). Copy their flags to the type,
+    // so that it is not freed.
     store.flags[type]! |= below;
     drop(store, type, flag, types);
   }
 }
 
 /**
- * Flags content as `UNSEEN` after a remote update has deleted the shared `types`. Items in them that the update's
- * delete set does not list were unknown to the deleting replica, which will need them if it undoes the deletion. So
- * their content is kept, and encoded with the document, until a received delete set lists them.
+ * Called after a remote update has deleted the shared `types`. Flags the items in them as `UNSEEN` unless the update's
+ * delete set lists them. The deleting replica did not know those items, and will need them if it undoes the deletion.
+ * So their content is kept and encoded until a later delete set lists them.
  */
 export function keepUnseen(store: Store, types: readonly number[], listed: Ranges): void {
   for (const type of types) {
@@ -88,8 +89,8 @@ function drop(store: Store, item: number, flag: number, types: Set<number>): voi
 }
 
 /**
- * Records every item nested in a type as a split. Items that were deleted earlier are garbage-collected with the type,
- * and this lets the end of the transaction join them.
+ * Adds every item nested in a type to `changes.splits`, so that the end of the transaction tries to merge it with its
+ * neighbours. This matters for items that were deleted earlier and are now garbage-collected with the type.
  */
 function touchBelow(store: Store, type: number): void {
   const stack = [type];

@@ -29,7 +29,7 @@ export class Store {
   client: Int32Array = new Int32Array(START_CAPACITY);
   /** The clock of the item's first unit. Together with the client, it is the item's id. */
   clock: Int32Array = new Int32Array(START_CAPACITY);
-  /** The number of units in the item, which is also the number of clocks that it takes. */
+  /** The number of characters or elements in the item. Each of them takes one clock. */
   length: Int32Array = new Int32Array(START_CAPACITY);
   /** The item's kind of content and its state, such as `DELETED`. The bits are defined in `items.ts`. */
   flags: Uint8Array = new Uint8Array(START_CAPACITY);
@@ -78,13 +78,13 @@ export class Store {
   typing: number = NONE;
   typingAt: number = 0;
   /**
-   * How many more concurrent items YATA's scans may pass before they throw `too-large`. Set a limit only on a document
-   * that can be discarded, because the error leaves it unusable.
+   * A work limit: how many more concurrent items the YATA conflict resolution may step over before it throws
+   * `too-large`. Set a limit only on a document that can be discarded, because the error leaves it unusable.
    */
   passes: number = Infinity;
   /**
-   * A second return value of searches. After `seek`, it is the number of units of the found item that lie before the
-   * position. Other functions that set it say what it means.
+   * A second return value of some methods, which avoids allocating a result object. After `seek`, it is the position's
+   * offset within the found item. Other methods that set it document its meaning.
    */
   offset: number = 0;
 
@@ -324,8 +324,8 @@ export class Store {
   }
 
   /**
-   * Returns the item that contains the unit before `position`, which must be between 1 and the list's length. Sets
-   * `offset` to the number of that item's units before the position.
+   * Returns the item that contains the character or element just before `position`, which must be between 1 and the
+   * list's length. Sets `offset` to the position's offset within that item.
    */
   seek(sequence: Sequence, position: number): number {
     if (sequence.index !== null) return sequence.index.seek(this, position);

@@ -193,8 +193,8 @@ export function deleteRange(doc: Doc, sequence: Sequence, position: number, coun
 }
 
 /**
- * Splits an item at an insertion or at an end of a deletion. The parts cannot be joined again, so the split is not
- * recorded for the end of the transaction.
+ * Splits an item where text is inserted, or at one end of a deleted range. The two parts can never be merged again, so
+ * this removes the split from those that the transaction retries at its end.
  */
 function cutForGood(store: Store, item: number, offset: number): number {
   const tail = store.split(item, offset);

@@ -4,8 +4,8 @@
 export type Match = readonly [first: number, second: number];
 
 /**
- * The n-th occurrence of a value in one list is matched only with occurrences this close to the n-th in the other list.
- * This bounds the running time.
+ * Bounds the running time for repeated values. The n-th occurrence of a value in one list can only match occurrences n
+ * − REACH to n + REACH in the other list.
  */
 const REACH = 16;
 
@@ -44,7 +44,7 @@ export function commonSubsequence(first: readonly number[], second: readonly num
   return matches.toReversed();
 }
 
-/** Number of chains that end before `place`. */
+/** Returns how many of the candidate subsequences in `chains` end before index `place` of the second list. */
 function countBefore(chains: readonly Chain[], place: number): number {
   let [low, high] = [0, chains.length];
   while (low < high) {

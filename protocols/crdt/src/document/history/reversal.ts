@@ -26,13 +26,13 @@ export class Reversal {
   private readonly step: Step;
   private readonly covers: (branch: Branch) => boolean;
   /**
-   * The new ids of other replicas' content that undo has inserted again. These items carry our client id, but still
-   * count as the others' work.
+   * The ids of other replicas' content that undo has re-inserted. The copies carry this replica's client id, but still
+   * count as written by the others.
    */
   private readonly borrowed: Ranges;
   /**
-   * Whether the step restores late text, which arrived in a shared type after undo had replaced that type by a copy.
-   * The attributes of such text are unknown.
+   * Whether this step restores text that arrived late: another replica wrote it into a shared type that undo had
+   * already replaced by a copy. The attributes of such text are unknown.
    */
   private readonly isLate: boolean;
   /** The items to be inserted again. */
@@ -40,8 +40,8 @@ export class Reversal {
   /** Attributes of deleted text, by item. */
   private readonly attributes = new Map<number, AttributeMap>();
   /**
-   * The current ids of what the step inserted. They differ from the original ids where undo has replaced content by
-   * copies.
+   * The current ids of the content that the undone step inserted. They differ from the original ids where an earlier
+   * undo has replaced the content by copies.
    */
   private readonly inserted: Ranges = new Map();
   /** Items in formatted text next to which marks may have become redundant. */
@@ -84,8 +84,8 @@ export class Reversal {
       if (list.key !== null && !keys.has(list)) keys.set(list, NONE);
     }
     for (const [list, former] of keys) this.revertKey(list, former);
-    // Remove children before their parents. A type into which others have written then stays, but loses the undone
-    // content.
+    // Remove children before their parents. If other replicas have written into a shared type, the type itself stays,
+    // and only this step's content is removed from it.
     for (const item of inserted.toReversed()) this.remove(item);
     for (const formatting of this.step.formattings.toReversed()) this.revertFormatting(formatting);
     this.tidyMarks();
@@ -166,8 +166,8 @@ export class Reversal {
   }
 
   /**
-   * Finds where a deleted item belongs in `target`, the copy of its old list. Returns the copy of the nearest preceding
-   * item that has one in `target`.
+   * Finds where to restore a deleted item whose parent was replaced by a copy. `target` is that copy's list. Returns
+   * the counterpart in `target` of the nearest preceding item that has one.
    */
   private anchor(item: number, target: Sequence): number {
     const { store } = this;
@@ -177,7 +177,8 @@ export class Reversal {
       const { client, clock, length } = store.spanOf(at);
       const last = { client, clock: clock + length - 1, length: 1 };
       const next = replacements.next(last);
-      // Skip an item that was replaced within the old list, because later edits may have moved its replacement.
+      // Skip an item whose copy is in the old list instead of in `target`, because later edits may have moved that
+      // copy.
       if (next === null || this.listOf(next) === list) continue;
       const now = replacements.current(last)[0]!;
       if (this.listOf(now) === target) return store.endingAt(now.client, now.clock);
@@ -191,8 +192,8 @@ export class Reversal {
   }
 
   /**
-   * Inserts a copy of deleted text with exactly the attributes that it had when it was deleted. Late text (see
-   * `isLate`) takes the attributes of the text before it.
+   * Re-inserts deleted text with the attributes that it had when it was deleted. If those are unknown (see `isLate`),
+   * it takes the attributes of the preceding text.
    */
   private insertText(list: Sequence, item: number, left: number, right: number): void {
     const { store } = this;
@@ -340,7 +341,7 @@ export class Reversal {
       const { client, clock } = store.spanOf(item);
       const log = store.logs[client]!;
       if (!log.isOwn) return false;
-      // The step set this value, but did not delete it, so another replica did.
+      // The undone step set this value but did not delete it. So another replica must have deleted it.
       if (holds(step.inserted, log, clock) && !holds(step.deleted, log, clock)) return false;
     }
     if (source === list) return true;
@@ -380,8 +381,8 @@ export class Reversal {
   }
 
   /**
-   * Joins adjacent ranges. Text that others have since inserted between two ranges took on the attributes of the text
-   * before it, so it is added to the first range.
+   * Merges adjacent formatted ranges. Text that other replicas have since inserted between two ranges has inherited the
+   * first range's attributes, so it is included in that range.
    */
   private joined(places: readonly FormattedRange[]): readonly FormattedRange[] {
     const all: FormattedRange[] = [];

@@ -25,7 +25,10 @@ interface Delta {
   readonly update: Uint8Array;
 }
 
-/** The first byte of a reverse delta. It tells a delta from the output of `save`, which starts with another byte. */
+/**
+ * The first byte of an encoded reverse delta, the difference that leads back to an earlier state. A whole document from
+ * `save` starts with another byte, so the two can be told apart.
+ */
 const TAG = 0;
 
 /**
@@ -47,8 +50,8 @@ export function reverseDelta(past: Doc, present: Doc): Uint8Array {
 }
 
 /**
- * Joins two successive deltas: the result leads from where `newer` starts to where `older` ends.
- *
+ * Combines two successive reverse deltas into one. If `newer` leads from state C back to B, and `older` from B back to
+ * A, the result leads from C back to A.
  * @example
  * const doc = new Doc({ client: 1 });
  * const delta = joinDeltas(reverseDelta(doc, doc), reverseDelta(doc, doc));
@@ -59,8 +62,8 @@ export function joinDeltas(older: Uint8Array, newer: Uint8Array): Uint8Array {
 }
 
 /**
- * Rebuilds the earlier state from `present` and a reverse delta, as a new document. The output of `save` is also
- * accepted as a delta, and leads back from any later state.
+ * Rebuilds an earlier state of `present` as a new document. `delta` is the result of {@link reverseDelta}. It may also
+ * be the earlier document as encoded by `save`, which works with any later state.
  * @example
  * const doc = new Doc({ client: 1 });
  * const copy = docBefore(doc, reverseDelta(doc, doc), { client: 2 });
@@ -72,8 +75,8 @@ export function docBefore(present: Doc, delta: Uint8Array, options: DocOptions):
 }
 
 /**
- * Returns an update with the delta's own structs, plus the structs of `later` for all other ids in the delta's state
- * vector.
+ * Builds the update that holds the earlier state. It takes the items that the reverse delta contains, and fills in all
+ * other ids of the earlier state vector from the update `later`.
  */
 function overlay({ clocks, update }: Delta, later: Uint8Array): Uint8Array {
   const { structs } = idsIn([update]);
@@ -107,8 +110,8 @@ function changedRanges(past: Store, log: ClientLog, present: Store): number[] {
 }
 
 /**
- * Whether the shared type that contains an item is deleted. The item may then be garbage-collected and lose its
- * position, which its neighbours refer to.
+ * Whether the shared type that contains an item is deleted. Garbage collection may then erase the item's position in
+ * its list, although neighbouring items refer to it.
  */
 function isOrphan(store: Store, item: number): boolean {
   if (store.kind(item) === GC) return true;

@@ -74,7 +74,9 @@ class ListEditor {
   private readonly store: Store;
   private readonly past: Store;
   private readonly list: Sequence;
-  /** The work queue of `revert`. The editor appends each shared type that the list contains after the edit. */
+  /**
+   * The shared types that `revert` has yet to process. This editor appends the nested types that remain in its list.
+   */
   private readonly types: Pair[];
   /** The item after which content is inserted. */
   private left = NONE;
@@ -108,7 +110,8 @@ class ListEditor {
       for (const survivor of survivors) {
         const start = store.clock[survivor]! - past.clock[item]!;
         const end = start + store.length[survivor]!;
-        // Treat the item as lost if its text differs, which happens when a peer has split a surrogate pair.
+        // Treat the earlier item as missing from the present list if its text differs. That happens when a peer has
+        // split a surrogate pair.
         if (past.kind(item) === STRING && store.content[survivor] !== slice(start, end)) continue;
         if (start > done) addToRuns(missing, past, item, slice(done, start));
         const at = present.indexOf(survivor, next);
@@ -132,8 +135,8 @@ class ListEditor {
   }
 
   /**
-   * Edits the `present` runs of one gap into the `wanted` runs. It matches them by this pass's hash, and leaves the
-   * remaining gaps to the next pass.
+   * Edits a stretch of the list so that its `present` content becomes the `wanted` content. Runs with equal hashes are
+   * kept, using the hash function `PASSES[pass]`. The stretches between them are handled by the next pass.
    */
   private align(present: readonly Run[], wanted: readonly Run[], pass: number): void {
     const hash = PASSES[pass];

@@ -27,7 +27,7 @@ export interface Run {
   readonly items: number[];
 }
 
-/** Levels of nested types that a hash covers. */
+/** A content hash looks at most this many levels deep into nested shared types. */
 const HASHED_LEVELS = 16;
 
 /** The items of a list that are not deleted, format marks included. */

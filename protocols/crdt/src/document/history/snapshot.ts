@@ -71,10 +71,9 @@ export function decodeSnapshot(bytes: Bytes): Snapshot {
 }
 
 /**
- * The document at `version`, as a new document with the client id `client`.
- *
- * @throws DocumentError `collected` if `doc` collects garbage or has received content of the version only after another
- * replica had freed it; `out-of-range` if `doc` has not merged all changes of the version.
+ * Rebuilds the document as it was at `version`, as a new document with the client id `client`.
+ * @throws DocumentError `collected` if `doc` collects garbage, or if another replica had freed content of that version
+ *   before `doc` received it. `out-of-range` if `doc` has not merged all changes of that version.
  * @example
  * const doc = new Doc({ client: 1, collects: false });
  * const version = snapshotOf(doc);
@@ -95,7 +94,7 @@ export function docAt(doc: Doc, version: Snapshot, client: number): Doc {
   logs.sort(byIdDescending);
   for (const log of logs) checkContent(store, log, version);
   const past = new Doc({ client, collects: false });
-  // Splits items at the clocks of the version. They are joined again when the transaction ends.
+  // Split the items that extend beyond the version's state vector. They are merged again when the transaction ends.
   doc.transact(() => {
     for (const log of logs) store.endingAt(log.index, version.clocks.get(log.id)! - 1);
     past.apply(

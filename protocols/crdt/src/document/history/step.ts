@@ -52,8 +52,8 @@ function merge(into: Ranges, from: Ranges): void {
 }
 
 /**
- * Returns the units that undoing the step inserts again: those that it deleted, except for those that it had inserted
- * itself.
+ * Returns the content that undoing this step restores. That is everything the step deleted, except content that the
+ * same step had inserted.
  */
 export function restorable({ inserted, deleted }: Step): Span[] {
   return [...deleted].flatMap(([log, ranges]) =>

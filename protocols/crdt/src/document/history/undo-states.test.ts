@@ -50,7 +50,10 @@ function session(seed: number, kinds: readonly Edit["type"][]): void {
   let present = shown(peer);
   /** Whether any of these states differs from the present one, so that an undo or redo would be visible. */
   const leads = (states: readonly string[]): boolean => states.some((state) => state !== present);
-  /** Undoes or redoes one step. A step without a visible effect may be passed together with the next one. */
+  /**
+   * Undoes or redoes one step, and checks the result. If that step has no visible effect, the undo manager may also
+   * perform the next one.
+   */
   const walk = (what: "undo" | "redo"): void => {
     const [from, to] = what === "undo" ? [past, future] : [future, past];
     const before = present;

@@ -37,8 +37,8 @@ export interface UndoOptions {
 }
 
 /**
- * The transaction origin used when other replicas' late changes are copied from a deleted type into the type that
- * replaced it.
+ * Undo restores a deleted shared type as a copy, but other replicas may still write into the original. Their changes
+ * are forwarded to the copy, in transactions with this origin.
  */
 const FORWARDED = "undo";
 
@@ -67,7 +67,7 @@ export class UndoManager implements Tracker {
   private redos: Step[] = [];
   private mode: "capture" | "undo" | "redo" = "capture";
   private lastAt = -Infinity;
-  /** The ids of the copies that undo has inserted of other replicas' content. */
+  /** The ids of the copies that undo has made of content written by other replicas. */
   private readonly borrowed: Ranges = new Map();
   /**
    * The ids of deleted shared types that undo has replaced by copies. Other replicas may still write into the old
@@ -170,9 +170,9 @@ export class UndoManager implements Tracker {
   }
 
   /**
-   * Handles remote insertions into a shared type that this replica has deleted. If a step may restore the type, they
-   * are added to that step, except for what their authors delete again. If undo has already replaced the type, they are
-   * forwarded to the copy.
+   * Handles remote insertions into a shared type that this replica has deleted. If an undo step can restore the type,
+   * the insertions are added to that step, unless their authors delete them again. If undo has already restored the
+   * type as a copy, they are forwarded to the copy.
    */
   private adopt(): void {
     const { store } = this.doc;
@@ -204,7 +204,9 @@ export class UndoManager implements Tracker {
     return holds(this.replaced, this.doc.store.logs[client]!, clock);
   }
 
-  /** Copies content that arrived late in a replaced type into the type that replaced it. */
+  /**
+   * Copies content that other replicas wrote into a deleted shared type to the copy that undo has made of that type.
+   */
   private forward(late: readonly Span[]): void {
     const { doc } = this;
     const deleted: Ranges = new Map();
@@ -216,7 +218,7 @@ export class UndoManager implements Tracker {
     doc.transact(() => this.run(step, true), FORWARDED);
   }
 
-  /** Returns the step that deleted, and may restore, the shared type that contains this item. */
+  /** Returns the undo or redo step that can restore the deleted shared type which contains this item. */
   private restoringParentOf(item: number): Step | undefined {
     const { store } = this.doc;
     const parent = store.sequenceOf(item).branch.item;
@@ -228,9 +230,9 @@ export class UndoManager implements Tracker {
   }
 
   /**
-   * Called when a received delete set lists kept units. If it also lists their shared type, they were just deleted
-   * along with it. Otherwise a replica deleted them on purpose, unaware that the type was gone, so undo must no longer
-   * restore them.
+   * Called when a remote update deletes content that is already deleted and kept for undo. If the update also deletes
+   * the containing shared type, nothing changes. Otherwise another user deleted the content on purpose, so undo must no
+   * longer restore it.
    */
   onErasedAgain(spans: readonly Span[]): void {
     const { store } = this.doc;

@@ -30,10 +30,11 @@ export interface AwarenessChange {
   /**
    * The clients whose received state was ignored, because its clock is not newer than the known one.
    *
-   * Usually a third client has just repeated an old state. But if the client sent the state itself, then others have
-   * declared it offline or know it from before a page reload, and it stays invisible until it renews its state. A
-   * server can fix this by calling `remove([client], now)` and sending it `encode([client])`, which makes the client
-   * send its state with a higher clock.
+   * Usually another peer has just relayed an old state. If the client sent the state itself, its clock is behind,
+   * because it was declared offline or has reloaded its page. It then stays invisible until its next renewal.
+   *
+   * A server can fix that at once: call `remove([client], now)`, and send the client `encode([client])`. The client
+   * answers with a higher clock.
    */
   readonly ignored: readonly number[];
 }
@@ -154,8 +155,8 @@ export class Awareness {
   }
 
   /**
-   * Marks other clients as offline, as a server does when their connection closes. Their clocks are not increased,
-   * because the next state that such a client sends would then be ignored.
+   * Marks other clients as offline, as a server does when their connection closes. This leaves their clocks unchanged.
+   * With a higher clock, a client's next state would be ignored as outdated.
    */
   remove(clients: readonly number[], now: number): AwarenessChange {
     const removed = clients.filter((client) => this.known.has(client));

@@ -14,8 +14,9 @@ import { idsIn } from "../wire/updates.ts";
 const STRUCT_BYTES = 4;
 
 /**
- * Checks that merging an update, and the pending updates that it unblocks, scans at most `passes` concurrent
- * insertions. The document is not changed. If the sizes alone do not prove the bound, the update is tried on a copy.
+ * Checks that merging an update is not too expensive, without changing the document. The merge may step over at most
+ * `passes` concurrent insertions, including the work for buffered updates that it unblocks. If the sizes alone do not
+ * prove that, the update is tried on a copy.
  * @throws DocumentError `too-large` if the merge takes more steps, or any error of {@link Doc.apply}.
  */
 export function checkCost(doc: Doc, update: Bytes, passes: number): void {
@@ -33,7 +34,10 @@ export function checkCost(doc: Doc, update: Bytes, passes: number): void {
   copy.apply(update);
 }
 
-/** Whether the update contains a struct that pending updates are waiting for, so that they would be merged with it. */
+/**
+ * Whether the update contains an item that buffered updates are waiting for. Merging it would then merge those updates,
+ * too.
+ */
 function releases(doc: Doc, update: Bytes): boolean {
   if (!doc.isWaiting) return false;
   for (const [client, ranges] of idsIn([update]).structs) {

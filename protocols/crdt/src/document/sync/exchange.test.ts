@@ -61,8 +61,8 @@ test("merged updates equal those of Yjs, gaps included", () => {
     assert.deepEqual(diffUpdate(whole, known), Y.diffUpdate(whole, known), `seed ${seed}`);
     const [ours, yjs] = [new OurPeer(1), new YjsPeer(1)];
     for (const peer of [ours, yjs]) {
-      // Both replicas delete the marks that are redundant after the first part, so the result may differ from applying
-      // the whole update at once.
+      // After the first part of the update, both replicas delete format marks that have become redundant. So the result
+      // may differ from applying the whole update at once.
       peer.apply(partly);
       peer.apply(diffUpdate(whole, known));
     }

@@ -12,14 +12,17 @@ import { idsIn } from "../wire/updates.ts";
 const ITEM_BYTES = 144;
 /** Memory for one list. This matters for maps, where every key has its own list. */
 const LIST_BYTES = 320;
-/** Memory for one byte of content: decoded JSON takes the most. */
+/**
+ * Estimated bytes of memory for each byte of stored content. The factor is that of decoded JSON, the most expensive
+ * kind of content.
+ */
 const CONTENT_RATIO = 10;
 /** Minimum size of an encoded struct. */
 const STRUCT_BYTES = 2;
 
 /**
  * Returns the estimated memory of an open document in bytes.
- * @param storedBytes - Length of the document's stored form, and of the updates since.
+ * @param storedBytes - Size of the document as last encoded by `save`, plus the size of all updates since.
  */
 export function memoryOf({ store }: Doc, storedBytes: number): number {
   return (

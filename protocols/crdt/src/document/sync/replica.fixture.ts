@@ -116,8 +116,8 @@ export class DocumentReplica<R extends Roots> implements Crdt<RootValues<R>, Roo
   }
 
   /**
-   * Does nothing: content is freed when it is deleted. Ids are kept, since edits that have not arrived yet may refer
-   * to them. Redundant marks are kept, too: a later edit may depend on one.
+   * Does nothing, because a document has no garbage left to collect. Content is freed as soon as it is deleted. Ids and
+   * redundant format marks must stay, because edits that have not arrived yet may depend on them.
    */
   stable(_frontier: VersionVector): number {
     return 0;

@@ -110,7 +110,7 @@ export function draftOf(store: Store, branch: Branch, depth = 0): Draft {
   const keys: (readonly [string, Part])[] = [];
   for (const [key, { last }] of branch.keys ?? []) {
     if (last === NONE || store.isDeleted(last)) continue;
-    // A key's value is the last unit of its last item.
+    // A map key's current value is the last element of the last item in the key's list.
     keys.push([key, partOf(store, last, store.length[last]! - 1, depth)]);
   }
   const isNamed = branch.kind === XML_ELEMENT || branch.kind === XML_HOOK;

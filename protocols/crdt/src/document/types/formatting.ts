@@ -32,8 +32,8 @@ export class TextCursor {
   /** Number of visible units before the cursor. */
   position: number = 0;
   /**
-   * Whether the requested position was inside a surrogate pair, so that the cursor stands one unit later, after the
-   * pair.
+   * Whether the requested position was inside a surrogate pair. The cursor then stands after the pair, one code unit
+   * later than requested.
    */
   private isInPair = false;
   attributes: Map<string, Value> = new Map();
@@ -219,8 +219,9 @@ export class TextCursor {
   }
 
   /**
-   * Handles a format mark that `format` meets. A mark for one of the attributes being set is deleted, and its value is
-   * remembered in `former`. Returns false if the range has ended and the mark must stay.
+   * Handles an existing format mark that `format` walks over. If the mark is for one of the attributes being set, it is
+   * deleted, and its value is saved in `former`. Returns false if the mark lies beyond the formatted range and must
+   * stay.
    */
   private absorbMark(former: Map<string, Value>, attributes: Attributes, left: number): boolean {
     const { key, value } = this.markOf(this.right);
@@ -257,8 +258,8 @@ export class TextCursor {
 }
 
 /**
- * Sets the attribute `key` to `value` on `count` units from `position`, but only where its current value is `present`.
- * Returns whether there was such a place.
+ * Within `count` characters from `position`, finds the text whose attribute `key` equals `present`, and sets that
+ * attribute to `value`. Returns whether there was any such text.
  */
 export function replaceAttribute(
   doc: Doc,

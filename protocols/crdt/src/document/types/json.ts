@@ -141,8 +141,8 @@ function valueText(store: Store, item: number): Value {
 }
 
 /**
- * Wraps text in one XML element for each formatting attribute. The attribute's value supplies that element's
- * attributes.
+ * Wraps text in one XML element for each of its formats. The format's name becomes the tag, and the properties of its
+ * value become XML attributes.
  */
 function wrapped(text: string, attributes: ReadonlyMap<string, Value>): string {
   const tags = [...attributes].toSorted(([a], [b]) => (a < b ? -1 : 1));

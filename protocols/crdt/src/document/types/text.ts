@@ -46,7 +46,7 @@ export class SharedText extends SharedType {
   get length(): number {
     const { peeked } = this;
     if (peeked !== undefined) return peeked.length;
-    // The saved text was not available on its own, so decode a lazily loaded document by reading `store`.
+    // The length is not available without decoding the saved document. Reading `store` triggers that decoding.
     void this.doc.store;
     return this.branch.children?.length ?? 0;
   }
@@ -98,8 +98,8 @@ export class SharedText extends SharedType {
   }
 
   /**
-   * Begins a transaction, which the caller must end with `doc.end()`. This avoids `change`, because creating a closure
-   * for each key press is too slow.
+   * Begins a transaction, which the caller must end with `doc.end()`. The usual helper, `change`, takes a closure, and
+   * creating one for each key press is too slow.
    */
   private open(): Sequence {
     attached(this);

@@ -26,8 +26,8 @@ import type { ClientLog } from "../core/client-log.ts";
 import { MAX_CLOCK, takeCount, takeSmall, takeText, takeUint } from "./wire.ts";
 
 /**
- * The staged structs of one client, which have the item numbers from `at` up to `end`. They are in clock order,
- * possibly with gaps. `at` advances as they are integrated.
+ * One client's items from an update, decoded but not integrated yet. They have the item numbers from `at` up to `end`,
+ * and are in clock order, possibly with gaps. `at` advances as they are integrated.
  */
 export interface Section {
   readonly log: ClientLog;
@@ -136,7 +136,7 @@ function takeStruct(
   }
   store.flags[item] = flagsOf(kind);
   store.length[item] = length;
-  // A struct without units has no id, so nothing can depend on it.
+  // Discard a struct of length 0. It has no id, so nothing can depend on it.
   if (length === 0) store.release(item);
   return length;
 }

@@ -123,8 +123,8 @@ class Structure implements StoredDoc {
 }
 
 /**
- * A placeholder in the `originClient` and `rightClient` columns until all clocks are known. It means that the value
- * follows from an earlier item.
+ * A temporary value in the `originClient` and `rightClient` columns while a document is loaded. It means that the
+ * origin is derived from an earlier item once all clocks are known, as for the second half of a split item.
  */
 const CONTINUES = -2;
 
@@ -143,15 +143,16 @@ class ColumnReader {
   private readonly hidden: number[] = [];
   private readonly indexed: Sequence[] = [];
   /**
-   * For each item whose origin lies inside another item, the number of that item's units after the origin.
-   * `beforeRight` likewise counts the units before a right origin.
+   * An item's origin may lie in the middle of another item. For each such item, `behindOrigin` has the distance from
+   * the origin to the end of that other item. `beforeRight` has the distance from the other item's start to a right
+   * origin.
    */
   private readonly behindOrigin = new Map<number, number>();
   private readonly beforeRight = new Map<number, number>();
   private readonly bytes: number;
   /**
-   * The most items that this input can hold, since each takes at least a fraction of a bit. It stops damaged input from
-   * allocating too much.
+   * Upper bound on the number of items that an input of this size can encode. It stops damaged input from allocating
+   * too much memory.
    */
   private readonly limit: number;
 
@@ -352,8 +353,8 @@ class ColumnReader {
   }
 
   /**
-   * Computes each item's clock from the ranks and lengths, and then turns the distances that `readOrigins` left into
-   * real ids.
+   * Computes each item's clock from the lengths of the same client's earlier items. Then converts the origins, which
+   * `readOrigins` stored as distances, into real ids.
    */
   private setClocks(): void {
     const { store } = this;

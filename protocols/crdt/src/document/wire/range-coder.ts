@@ -78,8 +78,8 @@ export class BitWriter {
 }
 
 /**
- * Chooses the probability for one bit of a number. The second bit after the leading 1 is predicted from the first, and
- * every other bit only by its position.
+ * Selects which adaptive probability predicts one bit of a number. The choice depends on the bit's position. For the
+ * second bit after the leading 1, it also depends on the preceding bit.
  */
 function contextOf(size: number, place: number, value: number): number {
   if (place === size - 3) return 1 + ((value >> (size - 2)) & 1);

@@ -1,4 +1,7 @@
-/** Encodes a document in its stored form: visible text first, then the structure. See `stored-form.ts`. */
+/**
+ * Encodes a document in a compact format for storage: the visible text first, then the structure. `stored-form.ts`
+ * describes the format.
+ */
 
 import { crc32c, Writer } from "@quorate/kernel";
 
@@ -27,9 +30,8 @@ import {
 import { writeBytes, writeText, writeUint } from "./wire.ts";
 
 /**
- * The stored form of the document, for {@link load}: smaller than an update, and its text can be read without
- * decoding the rest. It is complete, including parts that wait for missing updates.
- *
+ * Encodes the document for storage, to be read by {@link load}. The result is smaller than an update, and its text can
+ * be read without decoding the rest. It includes buffered updates whose dependencies are still missing.
  * @example
  * const bytes = save(new Doc({ client: 1 }));
  */
@@ -153,8 +155,8 @@ class ColumnWriter {
   }
 
   /**
-   * Writes one item. Returns the state that selects the probabilities for the next item, or a negative number if the
-   * format cannot represent this item.
+   * Writes one item. Returns a context number, which the caller passes as `state` for the next item to improve
+   * compression. Returns a negative number if the format cannot represent this item.
    */
   private writeItem(list: Sequence, item: number, open: Continuations, state: number): number {
     const { store, bits, models, rank } = this;

@@ -84,14 +84,18 @@ export function freshModels(): Models {
 }
 
 /**
- * A stack of the items in one list whose split-off tail may still follow, innermost last. Each entry has the client
- * index and the rank that the tail would have.
+ * While a list is encoded or decoded, tracks the items that may be the first half of a split. It is a stack with the
+ * innermost item last. Each entry identifies the expected second half by its client index and its position (rank) among
+ * that client's items.
  */
 export class Continuations {
   private readonly clients: number[] = [];
   private readonly ranks: number[] = [];
 
-  /** The depth of the item that (client, rank) continues; {@link NONE} if there is none. */
+  /**
+   * Looks up the entry that expects the item with this client and rank. Returns its distance from the top of the stack,
+   * or {@link NONE} if there is none.
+   */
   depthOf(client: number, rank: number): number {
     for (let at = this.ranks.length - 1; at >= 0; at--) {
       if (this.ranks[at] === rank && this.clients[at] === client) return this.ranks.length - 1 - at;

@@ -20,8 +20,8 @@ function edited(seed: number, collects: boolean): OurPeer {
       if (other !== peer) other.apply(peer.encode(other.stateVector()));
     }
   }
-  // Apply the document's own delete set to confirm all deletions. This frees content that was kept for a remote undo,
-  // which `save` leaves out.
+  // Apply the document to itself, so that its delete set lists all deleted content. This frees the content that was
+  // kept for another replica's undo, which `save` would leave out.
   peers[0]!.apply(peers[0]!.encode());
   return peers[0]!;
 }
