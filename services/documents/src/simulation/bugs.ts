@@ -4,6 +4,7 @@
  */
 
 import { Doc, erasureOf, mergeUpdates } from "@quorate/crdt/document";
+import { invariant } from "@quorate/kernel";
 import type { Bug } from "@quorate/simulation";
 
 import type { Connection } from "../gateway/connection.ts";
@@ -92,7 +93,10 @@ export const BUGS: readonly PlantedBug[] = [
     breaks: ["order"],
     ...SEARCH,
     inGateway: inSessions((session) => {
-      Object.defineProperty(session, "awaitsAnswer", { get: () => false, set() {} });
+      const field = "awaitsSyncStep2";
+      // The compiler does not check this name, and after a rename the bug would silently not be planted.
+      invariant(Object.hasOwn(session, field), `a session has the field ${field}`);
+      Object.defineProperty(session, field, { get: () => false, set() {} });
     }),
   },
   {
