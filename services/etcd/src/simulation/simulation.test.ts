@@ -2,5 +2,5 @@ import { testDamagedValues, testService } from "@quorate/simulation/testing";
 
 import { subject } from "./subject.ts";
 
-testService(subject, 12, { "compaction-overtakes-watchers": 24, "leases-age-without-leader": 239 });
+testService(subject, 12, { "compaction-overtakes-watchers": 24, "leases-age-without-leader": 19 });
 testDamagedValues(subject, 12);
