@@ -12,13 +12,14 @@ const subject: Subject = raft;
 const examSeeds = {
   "torn-vote": 207,
   "forgets-vote-at-stepdown": 207,
-  "votes-before-durable": 1,
-  "campaigns-before-durable": 30,
-  "longest-log-wins": 9,
+  "votes-twice": 31,
+  "votes-before-durable": 17,
+  "campaigns-before-durable": 91,
+  "longest-log-wins": 13,
   "commits-earlier-terms": 9,
   "persistent-leader": 18,
   "lease-too-long": 67,
-  "restart-forgets-the-leader": 46,
+  "restart-forgets-the-leader": 138,
 };
 
 const longSeeds = { "campaigns-before-durable": 85, "votes-before-durable": 1 };

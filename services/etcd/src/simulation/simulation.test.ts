@@ -2,5 +2,9 @@ import { testDamagedValues, testService } from "@quorate/simulation/testing";
 
 import { subject } from "./subject.ts";
 
-testService(subject, 12, { "compaction-overtakes-watchers": 24, "leases-age-without-leader": 19 });
+testService(subject, 12, {
+  "compaction-overtakes-watchers": 24,
+  "leases-age-without-leader": 19,
+  "serves-before-catching-up": 9,
+});
 testDamagedValues(subject, 12);
