@@ -82,7 +82,7 @@ function asAppendix(text, entryPoint) {
 
 /**
  * Shortens a generated page by removing sections that only repeat a signature. Only declarations keep their headings,
- * so that the search finds nothing else.
+ * because the site's search lists every heading as a result.
  */
 function compact(text) {
   let signature = "";

@@ -87,7 +87,7 @@ function pageOf(file) {
 }
 
 /**
- * Returns a file's Markdown with its links rewritten to point at the site's pages. Adds the files that it links to to
+ * Returns a file's Markdown with its links rewritten to point at the site's pages. The target of each link is added to
  * `linked`.
  */
 function withLinks(file, linked) {

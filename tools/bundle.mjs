@@ -128,7 +128,10 @@ function withStaticImports(text, isStatic) {
   return imports.join("") + body;
 }
 
-/** Modules locate workers, pages and manifests relative to their own URLs, so the bundle keeps those URLs. */
+/**
+ * Makes a module keep its original URL inside the bundle, because modules locate workers, pages and manifests relative
+ * to that URL.
+ */
 function withOwnUrl(text, file) {
   const relative = JSON.stringify(path.relative(DIRECTORY, file));
   const url = `require("node:url").pathToFileURL(require("node:path").join(__dirname, ${relative})).href`;

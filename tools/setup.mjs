@@ -31,8 +31,8 @@ const wanted = isProduct ? partial : complete;
 const current = existsSync(stamp) ? readFileSync(stamp, "utf8") : "";
 if (current !== wanted && current !== complete) {
   console.error("Installing dependencies and building (once) ...");
-  // When completing a `--product` installation, use `npm install`, because `npm ci` would delete files that a running
-  // cluster uses.
+  // If only the `--product` dependencies are installed, add the rest with `npm install`. `npm ci` would first delete
+  // files that a running cluster uses.
   const command = current === partial ? ["install", "--no-save"] : ["ci"];
   const scope = isProduct
     ? ["--omit=dev", "--workspace=apps", "--workspace=package", "--include-workspace-root"]

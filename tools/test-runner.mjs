@@ -8,9 +8,9 @@ import { pathToFileURL } from "node:url";
 import { walk, workspaces } from "./workspaces.mjs";
 
 /**
- * To load and optimise modules only once, several test files share a process. Each entry says how many `files` do so
- * for the matching packages. Packages whose tests start clusters get fewer, because the hooks of all files in a process
- * run before any test.
+ * Several test files share a process, so that modules are loaded and optimised only once. Each entry says how many
+ * `files` of the matching packages share one. The number is lower for packages whose tests start clusters, because a
+ * process runs the hooks of all its files before any test.
  */
 const GROUPS = [
   { packages: /^(apps\/(cli\/dist\/(?!lab)|server)|client|package|tests|bench)/, files: 4 },
@@ -22,9 +22,9 @@ const GROUPS = [
   { packages: /^(runtime|services)\//, files: 16, isCold: true },
 ];
 /**
- * Code that makes V8 inline less, for the groups of test files that have `isCold`. Their code runs only briefly, yet V8
- * would spend a fifth of the time optimising it. The other groups start nodes in threads, and V8 would reject those
- * nodes' code cache if this flag were changed.
+ * Code that makes V8 inline less. It is used for the groups of test files marked `isCold`, whose code runs so briefly
+ * that optimising it would waste a fifth of the time. The other groups must keep the default, because they start nodes
+ * in threads, and V8 rejects a node's code cache if its flags have changed.
  */
 const LESS_INLINING = `import { setFlagsFromString } from "node:v8";
 setFlagsFromString("--max-inlined-bytecode-size-cumulative=200");

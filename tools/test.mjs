@@ -74,8 +74,8 @@ const SUITES = {
     },
   },
   agents: { kind: "long", only: ["many-agents"], env: { QUORATE_AGENTS: "200" }, sample: {} },
-  // The `--sample` run omits some of these files. It still covers every third-party application except Flink and Spark,
-  // because other files use them too.
+  // `--sample` omits some of these test files. The remaining files still use every third-party application except Flink
+  // and Spark.
   clients: {
     kind: "clients",
     sample: {

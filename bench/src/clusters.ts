@@ -1,4 +1,4 @@
-/** Clusters of Quorate and of etcd behind one interface, and what their processes consume. */
+/** A common interface for Quorate and etcd clusters, and helpers that measure their processes' CPU time and memory. */
 
 import { readFileSync } from "node:fs";
 

@@ -14,8 +14,9 @@ export interface EveryOptions extends Omit<LockOptions, "shared" | "signal"> {
   /** Aborting this signal takes this client out of the schedule, and aborts the signal of its current run. */
   readonly signal?: AbortSignal;
   /**
-   * Whether the next leader repeats an interrupted run, meaning one whose process died or whose signal aborted before
-   * the work finished. The work must then tolerate running twice with the same `due`. Default false.
+   * Whether the next leader repeats a run of the job that was interrupted. A run is interrupted if its process dies, or
+   * its signal aborts, before the work has finished. With this option the work must tolerate running twice with the
+   * same `due`. Default false.
    */
   readonly repeatInterrupted?: boolean;
 }
@@ -107,8 +108,8 @@ async function nextRun(
 }
 
 /**
- * Records a run. Reading the key first makes the write conditional, so a delayed attempt cannot overwrite a later
- * record.
+ * Records a run of the job in `key`. The transaction reads the key first, which makes the write conditional. A delayed
+ * attempt therefore cannot overwrite a later record.
  */
 function save(leader: Lock, key: string, run: LastRun): Promise<void> {
   return persist(leader, () =>

@@ -30,8 +30,9 @@ export async function awaitMarkers(
       const { entries } = await service.read({ prefix: prefixOf(name) });
       if (!entries.some(isEarlier)) return;
     } catch (error) {
-      // An etcd role that was set up for `etcdctl lock` can access only the lock's queue, and not the marker keys that
-      // implement the lock-delay. If such a user asked for no delay, we go on and ignore earlier holders' delays.
+      // An etcd role that was set up for `etcdctl lock` may access the lock's queue, but not the marker keys that
+      // implement the lock-delay. If such a user asked for no delay, we take the lock without waiting for earlier
+      // holders' delays.
       if (delay === 0 && hasCode(error, "refused")) return;
       throw error;
     }

@@ -112,8 +112,8 @@ export class Holder {
   private readonly locking: Locking;
   private readonly request: LockRequest;
   /**
-   * The session that holds the lock. With a lock-delay, a second session follows, which keeps later holders waiting
-   * after the first has ended.
+   * The first session holds the lock. With a lock-delay there is a second one, which expires later and keeps the next
+   * holder waiting after the first has ended.
    */
   private readonly sessions: Session[] = [];
   /** The fencing token and the proof of ownership. It is undefined until the lock is held. */

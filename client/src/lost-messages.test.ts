@@ -30,8 +30,8 @@ for (const [server, start] of [
     const { address, client } = await start(t);
     const [proxy, other] = [await startProxy(t, address), client()];
     const lease = await proxy.client.lease(30);
-    // Chubby's requests are masked by WebSocket, so the proxy cannot match their text. There the write is simply the
-    // first request.
+    // The proxy cannot match text in Chubby's requests, because WebSocket masks them. For Chubby it matches any request
+    // instead, which works because the write comes first.
     proxy.loseReplies(start === startLockNode ? "" : "10.0.0.1");
     const failed = assert.rejects(lease.put("nodes/a", "10.0.0.1"), { outcome: "unknown" });
     while ((await other.get("nodes/a")) === undefined) await pause(5);

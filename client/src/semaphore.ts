@@ -12,7 +12,8 @@ import { orAborted } from "./signals.ts";
 export type SemaphoreOptions = Omit<LockOptions, "shared">;
 
 /**
- * Upper limit on the number of permits. While all are held, the first client in the queue needs a lease for each one.
+ * Upper limit on the number of permits. While all permits are taken, the first waiting client queues for every one of
+ * them, and needs a separate lease for each.
  */
 const MOST_PERMITS = 1000;
 

@@ -179,9 +179,8 @@ export interface Service {
   /** Reports each change once and in order. The first batch confirms that the watch has begun. */
   watch(keys: Keys, options: FollowOptions): AsyncGenerator<Batch, void, undefined>;
   /**
-   * Yields the current keys under a prefix, followed by their changes or by complete new states, until the signal
-   * aborts. Once the first state is yielded, it throws no QuorateError. From then on it also lets the process exit,
-   * except on Chubby.
+   * Yields the current keys under a prefix, and then either changes or complete new states, until the signal aborts.
+   * After the first result it throws no QuorateError, and (except on Chubby) no longer keeps the process alive.
    */
   follow(prefix: string, signal: AbortSignal): AsyncGenerator<State | Batch, void, undefined>;
   members(): Promise<readonly ClusterMember[]>;

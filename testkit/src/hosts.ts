@@ -1,7 +1,7 @@
 /**
- * Separate hosts on one Linux machine. Each host is a network namespace with two links. One leads to the test's clients and
- * to a name server, and never fails. The other leads to the other hosts, which find it by its DNS name; this is the link
- * that a test can cut, slow down or give another address.
+ * Simulates separate hosts on one Linux machine. Each host is a network namespace with two links. One leads to the
+ * test's clients and to a name server, and never fails. The other leads to the other hosts, which find each other by
+ * DNS name. A test can cut that second link, slow it down or change its address.
  *
  * The test itself must run in namespaces of its own (see {@link inOwnNamespaces}). So no packet can leave the test, the
  * machine's network and its `resolv.conf` stay as they are, and the kernel removes everything when the test ends.

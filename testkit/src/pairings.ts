@@ -1,6 +1,6 @@
 /**
- * Gives the EVM long work that cannot be split into steps, by calling the precompiled contract that checks pairings on
- * BN254 (EIP-197).
+ * Helpers that keep the EVM busy with one long, uninterruptible operation. They call the precompiled contract that
+ * checks pairings on the BN254 curve (EIP-197).
  */
 
 export const PAIRING_CONTRACT: `0x${string}` = `0x${"8".padStart(40, "0")}`;

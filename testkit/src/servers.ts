@@ -12,7 +12,7 @@ import { ownAddress } from "./addresses.ts";
 import { Program, type Variables } from "./programs.ts";
 import type { Attempt } from "./wait.ts";
 
-/** Enough for the start of a Java server on a busy machine. */
+/** Timeout for a server's start. It is long enough for a Java server on a busy machine. */
 const START_MS = 60_000;
 
 export class Servers<Name extends string | number, Process extends Program = Program> {

@@ -12,7 +12,10 @@ export interface Speed {
 
 /** A connection may send this many bytes at a time. Then the other connections on the link get their turn. */
 const SEGMENT_BYTES = 8 << 10;
-/** How far in advance a connection may reserve the link. Timers fire late, so the link would otherwise sit idle. */
+/**
+ * A connection may queue its next segments this long before the link is free. Timers fire late, so the link would
+ * otherwise sit idle between segments.
+ */
 const AHEAD_MS = 50;
 
 export class Wire {

@@ -51,14 +51,15 @@ export function toCommonJs(file, text, isProgram, shared) {
   if (declaredIn(statements).has("module")) throw new Error(`${file} declares the name module`);
   const locals = new Map(exported.map((each) => [each.exported.name, each.local.name]));
   const list = shared.get(path.basename(file))?.map((name) => locals.get(name));
-  // Node only detects a CommonJS module's named exports for `import` if they are written as such an object literal.
+  // List the exports in one object literal, as in `{a:x,b:y}`. Node scans a CommonJS module's source for its named
+  // exports, and needs this form to offer them to `import`.
   const object = `{${Array.from(locals, (pair) => pair.join(":")).join()}}`;
   return `${start}${code};module.exports=${list === undefined ? object : `[${list.join()}]`};`;
 }
 
 /**
- * Returns code that imports the names from host-globals.cjs that a chunk uses, so that they shadow the globals of the
- * same name.
+ * Returns code that imports values from host-globals.cjs, so that they shadow the globals with the same names. It
+ * imports only the names that the chunk uses.
  */
 function hostImport(code, statements) {
   const own = declaredIn(statements);

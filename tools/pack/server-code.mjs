@@ -67,7 +67,7 @@ export async function writeServerCode(directory, entries, external, version) {
   return Object.keys(metafile.inputs);
 }
 
-/** The files `*-worker.ts` of the product, by name. */
+/** Returns the entry points of the worker threads (the files `*-worker.ts`), by name. */
 function threads() {
   const product = workspaces().filter((directory) => /^(apps|runtime|services)/.test(directory));
   const sources = product.flatMap((directory) => walk(path.join(directory, "src")));

@@ -1,6 +1,6 @@
 /**
- * Copies the declarations that the entry points refer to, directly or not, into files with the paths that they have in the
- * workspaces. Imports become relative.
+ * Copies into the package all type declarations that its entry points refer to, directly or indirectly. Each file keeps
+ * the path that it has in its workspace, and imports become relative.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
@@ -23,8 +23,8 @@ export function writeTypeFiles(directory, entries, peers) {
       text.replaceAll(/^(?: {4})+/gm, (all) => "\t".repeat(all.length / 4)),
     );
   }
-  // The browser entry points are ES modules, so their types must be `.d.mts` files. The files that these re-export may
-  // be of either kind.
+  // The browser entry points are ES modules, so their types must be in `.d.mts` files. Those may re-export from both
+  // `.d.mts` and `.d.ts` files.
   for (const { name } of entries.filter(({ isPortable }) => isPortable)) {
     writeFileSync(path.join(directory, `${name}.d.mts`), `export * from "./${name}.js";\n`);
   }

@@ -30,7 +30,7 @@ export type CliFault =
   | { readonly code: "refused"; readonly endpoint: string; readonly reason: string }
   /** A temporary failure, such as a full disk or a busy lock. */
   | { readonly code: "passing"; readonly reason: string }
-  /** The command has printed the reason already. */
+  /** The command has already printed why it failed. */
   | { readonly code: "reported" };
 
 const ABSENT = ': is the cluster running? See "quorate up"';

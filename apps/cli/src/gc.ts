@@ -15,8 +15,8 @@ export function collectSooner(): void {
 }
 
 /**
- * Lower and upper limits on how much a small heap and its buffers may grow between two full garbage collections. Within
- * these limits, we allow growth by half of the buffers' size.
+ * Between two full garbage collections, we let a small heap and its buffers grow by half of the buffers' size. These
+ * constants are the lower and upper limits of that growth.
  */
 const MIN_ROOM_BYTES = 32 << 20;
 const MAX_ROOM_BYTES = 96 << 20;

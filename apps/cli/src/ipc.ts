@@ -1,6 +1,6 @@
 /**
- * Messages between a node (`quorate serve`) and the process that started it with a channel, such as
- * `quorate up`. A node stops when the channel closes, since its parent has exited.
+ * Messages between a node (`quorate serve`) and its parent process, such as `quorate up`, over an IPC channel. The node
+ * stops when the channel closes, because that means the parent has exited.
  */
 
 import process from "node:process";
@@ -28,9 +28,9 @@ export type ParentMessage =
    */
   | { readonly type: "located"; readonly member: string; readonly addresses: Addresses };
 
-/** The node's end of the channel. */
+/** The node's end of the IPC channel to its parent process. */
 export class ParentChannel {
-  /** Whether a parent process has started this one with a channel. */
+  /** Whether this process has an IPC channel to its parent. */
   readonly isOpen: boolean = process.send !== undefined;
 
   /** Resolves once the message was sent or the parent has exited. */

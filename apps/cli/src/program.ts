@@ -22,8 +22,8 @@ import { addZooKeeper } from "./zookeeper/program.ts";
 type OnEnd = (status: ExitStatus) => void;
 
 /**
- * Frequently used commands. To run one of them we define only that command, because defining all commands takes ten
- * milliseconds.
+ * Frequently used commands. When one of them runs, the other commands are not registered with the parser, because
+ * registering all of them takes ten milliseconds.
  */
 const ALONE: ReadonlyMap<string | undefined, typeof addUp> = new Map([
   ["up", addUp],

@@ -48,7 +48,7 @@ export function serve(
 }
 
 /**
- * Like {@link serve}, but the caller supplies a function that reads the settings, and lifecycle callbacks. See {@link
+ * Like {@link serve}, but the caller supplies lifecycle callbacks and the function that reads the settings. See {@link
  * runNode}.
  */
 export async function serveWith(
@@ -147,8 +147,8 @@ export async function runNode(
     if (onReady !== undefined) void node.ready().then((isReady) => isReady && onReady());
     const reason = await ended;
     if ("graceMs" in reason) return await node.stop(reason.graceMs);
-    // Stop gracefully if the cluster has removed this node, so that the other members see it leave the gossip instead
-    // of failing.
+    // Stop gracefully if the cluster has removed this node. The other members' gossip then lists the node as left, not
+    // as failed.
     await node.stop(isRemoval(reason.error) ? GRACE_MS : 0);
     if (isRemoval(reason.error)) throw reason.error;
     const text = `stopped itself: ${reasonOf(reason.error)}`;

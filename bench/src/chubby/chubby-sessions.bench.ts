@@ -1,10 +1,10 @@
 /**
- * What idle sessions cost: the processor time of the master and of all nodes, in cores, while ten thousand clients keep their
- * sessions alive, first directly, then through a proxy (`quorate lock proxy`).
+ * Measures what idle Chubby sessions cost, in CPU cores used by the master and by all nodes. Ten thousand clients keep
+ * their sessions alive, first directly and then through a proxy (`quorate lock proxy`).
  *
  *     npm run bench -w bench -- chubby-sessions
  *
- * `QUORATE_BENCH_SESSIONS` is their number (10,000). The limit of open files must be higher.
+ * `QUORATE_BENCH_SESSIONS` is the number of sessions (10,000). The limit on open files must be higher than that.
  */
 
 import { setMaxListeners } from "node:events";

@@ -82,7 +82,8 @@ export function secondsSince(started: NodeJS.CpuUsage): number {
 }
 
 /**
- * The best of several runs of each engine. Engines alternate, so that a busy machine affects all alike.
+ * Measures each consensus engine several times, and returns its best result. The engines take turns, so that a busy
+ * machine affects all alike.
  */
 export function bestOfAll(all: typeof engines, perMs: number): ReadonlyMap<EngineName, Measured> {
   const best = new Map<EngineName, Measured>();

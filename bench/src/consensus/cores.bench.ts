@@ -1,13 +1,13 @@
 /**
- * Cost of the consensus cores in memory: three nodes in the simulator without invariants, under the
- * same load. Reports CPU time per command as a ratio to a baseline (the same number of empty
- * events) and to Raft, and messages, bytes and syncs per command.
+ * Measures the cost of the consensus protocols without real I/O. Each runs on three simulated nodes under the same
+ * load, with invariant checks off. We report messages, bytes, syncs and CPU time per command. CPU time is given
+ * relative to Raft, and to a baseline that simulates the same number of empty events.
  *
  *     npm run bench -w bench -- cores [--beside DIR]
  *
- * With `--beside`, the engines of another built checkout run in turns with these, each in a process of its own. The
- * best turn of each counts, since other programs on the machine only slow it down.
- * `QUORATE_BENCH_ROUNDS` is the number of turns (default 5).
+ * With `--beside`, the protocols of another built checkout take turns with ours, each in its own process. Each one's
+ * best round counts, because other programs on the machine can only slow it down. `QUORATE_BENCH_ROUNDS` is the number
+ * of rounds (default 5).
  */
 
 import { spawnSync } from "node:child_process";

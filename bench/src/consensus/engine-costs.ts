@@ -2,8 +2,8 @@
  * Uses the simulator to count what one batch of commands costs in a consensus protocol: messages, encoded bytes, disk
  * writes, and the sequential round trips and writes between proposal and commit.
  *
- * No real time is measured. A message takes 1,000 virtual ms and a disk write takes 1, so both counts can be read from
- * the total duration. Heartbeats are set so far apart that none is counted.
+ * No real time is measured. A message takes 1,000 virtual ms and a disk write takes 1, so a total of 2,001 ms means two
+ * messages and one write in sequence. Heartbeats are set so far apart that none is counted.
  */
 
 import type { LogVocabulary, OrderedLog } from "@quorate/consensus";

@@ -1,7 +1,8 @@
 /**
- * The consensus engines under the etcd service, three real processes each with every write synced:
- * puts at the leader by 1, 64 and 512 clients, as ratios to Raft and to a real etcd in the same
- * run. Rounds alternate, so that a busy machine affects all; the median round of each counts.
+ * Measures the etcd service on each consensus protocol, with three real processes that sync every write. 1, 64 and 512
+ * clients send puts to the leader. Results are given relative to Raft and to a real etcd.
+ *
+ * The systems take turns, so that a busy machine affects all alike, and each one's median round counts.
  *
  *     npm run bench -w bench -- engine-load
  */

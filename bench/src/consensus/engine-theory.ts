@@ -24,7 +24,10 @@ const MESSAGES: Readonly<Record<EngineName, Readonly<Record<Pace, number>>>> = {
 const ENTRY_BYTES = 4;
 const MESSAGE_BYTES = 16;
 
-/** The maximum cost of a load; `bytes` includes a margin for the encoding. */
+/**
+ * Returns the cost per batch that theory predicts, which a protocol must not exceed. `bytes` includes a margin for the
+ * encoding.
+ */
 export function theoryOf({ engine, nodes, outstanding, pace }: Load): Cost {
   const messages = MESSAGES[engine][pace] * (nodes - 1);
   const commands = outstanding * (COMMAND_BYTES + ENTRY_BYTES) * (nodes - 1);

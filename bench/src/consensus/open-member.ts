@@ -1,8 +1,9 @@
 /**
- * One member for open.bench.ts: `open-member.js NAME DIRECTORY MEMBERS_AS_JSON [SECRET]`. Its machine is a map of strings.
+ * One cluster member for open.bench.ts: `open-member.js NAME DIRECTORY MEMBERS_AS_JSON [SECRET]`. Its state machine is
+ * a map of strings.
  *
- * It prints `ready` once it knows a leader, and then answers each line of its input with its status as JSON. For the line
- * `load CALLERS COMMANDS`, it first executes that many commands. bench/hashicorp-raft/main.go does the same.
+ * It prints `ready` once it knows a leader, and then answers each line of its input with its status as JSON. For the
+ * line `load CALLERS COMMANDS`, it first executes that many commands. bench/hashicorp-raft/main.go does the same.
  */
 
 import { createInterface } from "node:readline";

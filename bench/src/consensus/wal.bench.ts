@@ -1,6 +1,6 @@
 /**
- * Group commit of the write-ahead log, compared with a loop of write and fdatasync for one record
- * each, on the same disk in the same run.
+ * Measures the write-ahead log's group commit. The baseline is a loop that writes one record and calls fdatasync, on
+ * the same disk.
  *
  *     npm run bench -w bench -- wal
  *

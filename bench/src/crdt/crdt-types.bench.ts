@@ -1,11 +1,11 @@
 /**
- * Counters, sets and maps, compared with a baseline and with Yjs in the same run. The baseline is a
- * plain `Map`, `Set` or number with JSON as the encoding, which does not converge; Yjs has a map
- * with the last of concurrent writes. A ratio of 10 means ten times the CPU time or bytes.
+ * Compares our CRDT counters, sets and maps with a baseline and with Yjs. The baseline is a plain `Map`, `Set` or
+ * number that is encoded as JSON, and does not converge. From Yjs we use its last-writer-wins map. A ratio of 10 means
+ * ten times the CPU time or bytes.
  *
  *     npm run bench -w bench -- crdt-types
  *
- * QUORATE_BENCH_ROUNDS is the number of measurements of each (default 5); the best counts.
+ * `QUORATE_BENCH_ROUNDS` is how often each measurement is repeated (default 5). The best result counts.
  */
 
 import * as Y from "yjs";

@@ -9,7 +9,7 @@ import { formattedText, type Library, LIBRARIES, type Replica, transaction } fro
 import { type Job, type Result } from "./crdt-job.ts";
 import { readTrace, type Trace, type Txn } from "./crdt-traces.ts";
 
-/** CPU time for which a measurement is repeated, in milliseconds. */
+/** A measurement is repeated until it has used this many milliseconds of CPU time. */
 const WARM_MS = 2500;
 
 function cpuMs(): number {

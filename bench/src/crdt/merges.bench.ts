@@ -1,11 +1,12 @@
 /**
- * Merges and comparisons of vector clocks, and merges of add-wins sets, beside the npm packages that get these inputs right.
- * A ratio is the CPU time of the fastest peer divided by ours; the target is 5.
+ * Measures merging and comparing vector clocks, and merging add-wins sets. We compare with those npm packages that give
+ * correct results for the benchmark's inputs. A ratio is the CPU time of the fastest such package divided by ours, and
+ * the target is 5.
  *
  *     npm run peers -- libraries && npm run bench -w bench -- merges
  *
- * Clocks come from JSON, as those of other nodes do. A set merges the bytes of another replica's whole state.
- * QUORATE_BENCH_ROUNDS is the number of measurements of each (default 7); the best counts.
+ * Clocks are parsed from JSON, as if received from another node. A set merges another replica's whole encoded state.
+ * `QUORATE_BENCH_ROUNDS` is how often each measurement is repeated (default 7). The best result counts.
  */
 
 import assert from "node:assert/strict";

@@ -238,7 +238,10 @@ export class DocumentLoad {
     this.pending.set(key, { sentMs, left: peoplePerDocument });
   }
 
-  /** Counts one delivery of an update. Every server that we measure also echoes an update to its author. */
+  /**
+   * Counts one delivery of an update to an editor. The author counts too, because every server that we measure echoes
+   * an update back to its author.
+   */
   private onUpdate(key: number): void {
     const pending = this.pending.get(key);
     if (pending === undefined || --pending.left > 0) return;

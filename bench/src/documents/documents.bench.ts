@@ -1,13 +1,14 @@
 /**
- * A thousand people typing into a hundred documents: on one node and on three, with each edit synced to disk, beside
- * y-websocket's own server, which writes to LevelDB without syncing. DIR must have that server:
+ * Simulates a thousand people typing into a hundred documents. Quorate runs on one node and on three, and syncs each
+ * edit to disk. We compare it with y-websocket's own server, which writes to LevelDB without syncing. Install that
+ * server in DIR:
  *
  *     npm install --prefix DIR @y/websocket-server@0.1.1 yjs@13.6.33
  *     npm run bench -w bench -- documents --peer DIR
  *
- * Later versions of that server lose all edits of clients with Yjs 13. Each document begins with a text of 20,000 edits.
- * `QUORATE_BENCH_ROUNDS` is the number of rounds (3), which alternate between the servers, and `QUORATE_BENCH_MS` the
- * length of one (8,000).
+ * Later versions of that server lose all edits from clients with Yjs 13. Each document begins with a text of 20,000
+ * edits. The servers take turns. `QUORATE_BENCH_ROUNDS` is the number of rounds (3), and `QUORATE_BENCH_MS` is the
+ * length of a round (8,000).
  */
 
 import { mkdtempSync, rmSync } from "node:fs";

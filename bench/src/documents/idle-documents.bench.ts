@@ -1,6 +1,7 @@
 /**
- * Memory and restart of one node with 20,000 documents of 20 kB that no client has open. Memory is anonymous memory; the
- * restart follows a kill -9, and ends when the node serves a document.
+ * Measures the memory and the restart time of a node that stores 20,000 documents of 20 kB, none of which a client has
+ * open. Only anonymous memory counts, not mapped files. The restart follows a kill -9, and ends when the node serves a
+ * document.
  *
  *     npm run bench -w bench -- idle-documents --beside ../earlier
  *
@@ -23,9 +24,12 @@ import { WebSocketClient } from "./websocket.ts";
 const COUNT = Number(process.env["QUORATE_BENCH_DOCUMENTS"] ?? 20_000);
 const PARAGRAPHS = 20;
 const AT_ONCE = 50;
-/** Time for a checkpoint and for the garbage collector, after the node has closed all documents. */
+/** After the node has closed all documents, we wait this long for a checkpoint and a garbage collection. */
 const SETTLE_MS = 30_000;
-/** Size threshold in bytes that identifies closed documents: an open document is always larger. */
+/**
+ * A closed document takes less memory than this many bytes, and an open one takes more. The node's total therefore
+ * tells when it has closed its documents.
+ */
 const CLOSED_BYTES = 1000;
 /** Two y-protocols messages: a SyncStep1 that requests the whole document, and the header of an update. */
 const ASK = Buffer.of(0, 0, 1, 0);

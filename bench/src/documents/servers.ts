@@ -1,4 +1,7 @@
-/** Servers of documents, and what they consume while people type. */
+/**
+ * A common interface for collaborative-editing servers, and a measurement of their CPU time and memory while people
+ * type.
+ */
 
 import { setTimeout as pause } from "node:timers/promises";
 

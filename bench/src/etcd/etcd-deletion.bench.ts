@@ -1,5 +1,6 @@
 /**
- * Renewals of a lease while one request deletes 600,000 keys that a client watches, beside a real etcd.
+ * Measures how a huge deletion affects lease renewals, compared with a real etcd. One request deletes 600,000 keys that
+ * a client is watching.
  *
  *     npm run bench -w bench -- etcd-deletion
  *

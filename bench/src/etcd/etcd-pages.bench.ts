@@ -1,6 +1,6 @@
 /**
- * Processor time of the leader for a list of 100,000 keys, beside a real etcd: in pages of 500 at an earlier revision, as
- * Kubernetes reads them, and in one response.
+ * Measures the leader's CPU time for listing 100,000 keys, compared with a real etcd. The keys are listed in two ways:
+ * in one response, and as Kubernetes does, in pages of 500 at an earlier revision.
  *
  *     npm run bench -w bench -- etcd-pages
  *

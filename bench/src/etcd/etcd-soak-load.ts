@@ -1,6 +1,6 @@
 /**
- * The mixed work of a service, spread over all members. 16 clients read, rewrite and delete 32,000 keys, 4 take leases, 4
- * compete for a lock, and 20 watchers follow the keys.
+ * A mixed etcd workload like that of a real application, spread over all members. 16 clients read, rewrite and delete
+ * 32,000 keys, 4 take leases, 4 compete for a lock, and 20 watch the keys.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -26,7 +26,7 @@ const KEPT_REVISIONS = 1000;
 const CALL_MS = 30_000;
 
 export class SoakLoad {
-  /** Completed requests for keys, without those for leases and locks. */
+  /** Number of completed key requests. Requests for leases and locks are not counted. */
   requests = 0;
   events = 0;
   errors = 0;

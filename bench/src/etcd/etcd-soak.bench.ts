@@ -1,12 +1,13 @@
 /**
- * Memory of each member under steady work, beside a real etcd. 24 clients rewrite 32,000 keys of 500 bytes and take locks
- * and leases; the history is compacted every minute. Each member should be flat after ten minutes, and below the peak of
- * etcd.
+ * Measures each member's memory under a steady load, compared with a real etcd. 24 clients rewrite 32,000 keys of 500
+ * bytes and take locks and leases. The history is compacted every minute. A member's memory should stop growing after
+ * ten minutes, and stay below etcd's peak.
  *
  *     npm run bench -w bench -- etcd-soak
  *
- * `QUORATE_BENCH_MINUTES` is the duration for each server (default 20). `QUORATE_BENCH_RATE` is the number of requests for
- * keys per second (default 1,500). It is the same for both, since the history between two compactions grows with it.
+ * `QUORATE_BENCH_MINUTES` is the duration for each system (default 20). `QUORATE_BENCH_RATE` is the number of key
+ * requests per second (default 1,500). Both systems get the same rate, because a higher rate builds up more history
+ * between compactions.
  */
 
 import { setTimeout as pause } from "node:timers/promises";

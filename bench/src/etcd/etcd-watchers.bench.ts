@@ -1,9 +1,11 @@
 /**
- * What 10,000 watchers cost the leader, beside a real etcd: for puts of other keys, and for a put of the key that all watch.
+ * Measures what 10,000 watchers cost the leader, compared with a real etcd. In one case the puts go to keys that nobody
+ * watches. In the other, a put goes to a key that all of them watch.
  *
  *     npm run bench -w bench -- etcd-watchers
  *
- * `QUORATE_BENCH_CONNECTIONS` is the number of connections of the watchers of one key. By default each has its own.
+ * `QUORATE_BENCH_CONNECTIONS` is the number of connections that the watchers share in the second case. By default each
+ * watcher has its own.
  */
 
 import { METHODS, type WatchCreateRequest, watchCreateRequest } from "@quorate/etcd/wire";
@@ -24,7 +26,7 @@ const EVENT_ROUNDS = 15;
 const CALL_MS = 30_000;
 const KEY = Buffer.from("watched");
 
-/** Watchers at the leader, which count their events together. */
+/** A set of watchers on the leader, with one shared count of received events. */
 class Watchers {
   private readonly connections: GrpcConnection[] = [];
   private left = 0;

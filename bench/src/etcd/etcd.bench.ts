@@ -1,12 +1,12 @@
 /**
- * Puts and linearizable gets through gRPC on three processes with synced writes, for 1, 64 and 512
- * clients, compared with a real etcd on the same machine in the same run. Rounds alternate, so that
- * a busy machine affects both; the median of each counts. Both are warmed up first.
+ * Measures puts and linearizable gets over gRPC with 1, 64 and 512 clients, compared with a real etcd. Each system runs
+ * as three processes with synced writes, and is warmed up first. The two take turns, so that a busy machine affects
+ * both, and each one's median round counts.
  *
  *     npm run bench -w bench -- etcd [--beside DIR]
  *
- * With `--beside`, the peer is Quorate in another built checkout of this repository instead of etcd.
- * `QUORATE_BENCH_ROUNDS` is the number of rounds (default 5), `QUORATE_BENCH_MS` the length of one (2,000).
+ * With `--beside`, we compare with Quorate in another built checkout of this repository instead of etcd.
+ * `QUORATE_BENCH_ROUNDS` is the number of rounds (default 5), and `QUORATE_BENCH_MS` is the length of a round (2,000).
  */
 
 import { OTHER_CHECKOUT } from "../beside.ts";

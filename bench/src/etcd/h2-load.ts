@@ -245,7 +245,10 @@ function framesOf({ path, request }: Call): Buffer {
   return Buffer.concat([frame(HEADERS, END_HEADERS, headers), frame(DATA, END_STREAM, data)]);
 }
 
-/** The frames of the first call of a connection, which adds the indexed fields to the dynamic table. */
+/**
+ * Returns the frames for a connection's first call. That call spells out the common headers, which adds them to HPACK's
+ * dynamic table for later calls.
+ */
 function withFirstHeaders(frames: Buffer, authority: string): Buffer {
   const end = HEADER_BYTES + lengthAt(frames, 0);
   const field = (name: string, value: string): Buffer =>

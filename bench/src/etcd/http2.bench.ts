@@ -1,6 +1,7 @@
 /**
- * Processor time of a gRPC server for a unary call with a response of 12 bytes: our HTTP/2, a handler on `node:http2`, and
- * `@grpc/grpc-js` (decision 0005). Each server is a process of its own, with 256 calls in flight on 8 connections.
+ * Measures a gRPC server's CPU time for a unary call with a 12-byte response. It compares three servers: our own HTTP/2
+ * implementation, a handler on `node:http2`, and `@grpc/grpc-js` (decision 0005). Each runs in its own process, with
+ * 256 calls in flight on 8 connections.
  */
 
 import assert from "node:assert/strict";

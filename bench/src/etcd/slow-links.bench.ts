@@ -55,8 +55,8 @@ async function measure(endpoints: Endpoints) {
 }
 
 /**
- * An etcd cluster with throttled links. All etcd members dial the same address for a given peer, so a router there
- * picks the link by the connection's sender.
+ * An etcd cluster with a throttled link between each pair of members. etcd has only one address per peer, so a router
+ * listens there and forwards each connection through the link for its sender.
  */
 class RoutedEtcd extends EtcdCluster {
   readonly network = new Network(this.names);

@@ -1,6 +1,7 @@
 /**
- * LevelDB, which keeps the Ethereum chain, beside lmdb, which keeps the values of the other services. Both get the work of a
- * chain: each block reads 300 nodes of tries, and writes 1,000 new ones with one sync. The key of a node is its hash.
+ * Compares LevelDB, which stores our Ethereum chain, with lmdb, which stores the other services' values. Both get a
+ * blockchain's workload: each block reads 300 trie nodes, and writes 1,000 new ones with one sync. A trie node's key is
+ * its hash.
  *
  *     npm run bench -w bench -- chain-stores
  *

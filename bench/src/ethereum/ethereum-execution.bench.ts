@@ -16,8 +16,8 @@ import { type EthereumNode, startNodes } from "./ethereum-nodes.ts";
 import { signTransfers, tokenDeployment } from "./ethereum-transactions.ts";
 
 /**
- * Size of one multicall batch: 100 calls of 36 bytes. Without a deployed Multicall3, the results are returned as
- * contract code, which is limited to 24 KiB.
+ * Size of one multicall batch: 100 calls of 36 bytes. Batches must be small because this chain has no Multicall3
+ * contract. viem then gets the results back as the code of a new contract, which is limited to 24 KiB.
  */
 const BATCH_BYTES = 3600;
 /** EVM bytecode of a loop that counts down from 190,000 and costs 26 gas per iteration. */

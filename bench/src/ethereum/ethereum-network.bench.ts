@@ -1,6 +1,7 @@
 /**
- * A chain of four validators by proof of stake, with a block each second: 150 transfers a second, sent to all validators in turn.
- * Measured are the times from sending a transfer until it is final, the memory of the processes, and the restart of a killed validator.
+ * Runs a proof-of-stake chain with four validators and one block per second. It sends 150 transfers per second, to each
+ * validator in turn. We measure how long a transfer takes to become final, the processes' memory, and the restart of a
+ * killed validator.
  *
  *     npm run bench -w bench -- ethereum-network
  *

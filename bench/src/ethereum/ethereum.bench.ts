@@ -21,7 +21,10 @@ const ROUNDS = 2;
 const BATCH = 100;
 const POLL_MS = 100;
 
-/** Sends transactions, and waits until all are in blocks. Resolves to their number per second of processor time. */
+/**
+ * Sends transactions, and waits until all are in blocks. Resolves to the number of transactions per second of the
+ * node's CPU time.
+ */
 async function measure(node: EthereumNode, transactions: readonly Signed[]): Promise<number> {
   const before = cpuSeconds([node.pid]);
   for (let at = 0; at < transactions.length; at += BATCH) {

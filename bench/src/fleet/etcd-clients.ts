@@ -1,4 +1,7 @@
-/** Clients of etcd: a lease with a stream of renewals, and two watchers that resume at their next revision. */
+/**
+ * The benchmark's etcd clients. Each keeps a lease alive and has two watchers, which resume where they left off after a
+ * reconnect.
+ */
 
 import { type EtcdMethod, METHODS, watchCreateRequest } from "@quorate/etcd/wire";
 import { GrpcConnection } from "@quorate/grpc/client";

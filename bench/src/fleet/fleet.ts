@@ -101,7 +101,10 @@ export class Fleet {
     });
   }
 
-  /** Changes the shared key and that of each client, and waits until all clients have the new versions. */
+  /**
+   * Changes the key that all clients watch, and each client's own key. Then waits until all clients have seen the new
+   * versions.
+   */
   private async change(): Promise<void> {
     const { operator, checker } = this;
     const change = async (key: string) => checker.onWritten(key, await operator.change(key));

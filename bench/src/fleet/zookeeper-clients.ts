@@ -1,4 +1,7 @@
-/** Clients of ZooKeeper: a session with pings, and two one-shot watches that a new connection registers again. */
+/**
+ * The benchmark's ZooKeeper clients. Each keeps a session alive with pings and has two one-shot watches, which it
+ * registers again after a reconnect.
+ */
 
 import * as zk from "@quorate/zookeeper/client";
 

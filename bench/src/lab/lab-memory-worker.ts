@@ -101,7 +101,10 @@ type TestVocabulary = SyncVocabulary<number, ValueOf<typeof board>>;
 const REPLICAS: readonly NodeId[] = ["a", "b", "c", "d"];
 const CONFIG = { ...SYNC_DEFAULTS, gossipMs: 100, recentBytes: 1_500 };
 
-/** The editor is frozen, like all editors, so that copies of a process share it instead of cloning it. */
+/**
+ * Applies a command to a replica's data. The object is frozen, so that copies of a simulated process share it instead
+ * of cloning it.
+ */
 const editor = Object.freeze({
   apply({ votes, names }: Board, command: number): void {
     votes.increment(command);

@@ -6,8 +6,8 @@ import { memoryOf, type Workload } from "./lab-memory.ts";
 const EVENTS = 100_000;
 const TIMES = 8;
 /**
- * The most by which a run's memory may grow. Before the simulator bounded its memory, these runs grew by 20 MiB or
- * more.
+ * Maximum growth of memory during one simulation. Before the simulator bounded its memory, these simulations grew by 20
+ * MiB or more.
  */
 const MOST_BYTES = 6 << 20;
 

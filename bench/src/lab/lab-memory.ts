@@ -27,12 +27,18 @@ export interface MemoryJob {
   readonly events: readonly number[];
 }
 
-/** Lower limits for protocols whose state may grow large by default, for example to ten thousand sessions. */
+/**
+ * Reduced size limits for some protocols. With the defaults, their state may grow large, for example to ten thousand
+ * sessions.
+ */
 const SETTINGS: { readonly [subject: string]: { readonly [name: string]: number } } = {
   replica: { nodes: 5, sessions: 100 },
 };
 
-/** The seed for the runs with faults. It was chosen because every engine keeps serving under its faults. */
+/**
+ * The seed for the simulations with faults. It was chosen because every consensus engine keeps serving under the faults
+ * that this seed generates.
+ */
 const SWARM_SEED = 4;
 
 /**

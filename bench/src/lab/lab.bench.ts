@@ -1,11 +1,12 @@
 /**
- * The simulator's speed with invariants: events per CPU second, compared with a baseline that only
- * pushes and pops as many events in a binary heap. Also its memory by the length of a run.
+ * Measures the simulator's speed in events per CPU second, with invariant checks on. The baseline only pushes and pops
+ * the same number of events in a binary heap. Also measures how the simulator's memory grows with the length of a
+ * simulation.
  *
  *     npm run bench -w bench -- lab
  *
- * `QUORATE_BENCH_EVENTS` is the length of the longest run in the memory measurement, in millions of
- * events (default 16).
+ * `QUORATE_BENCH_EVENTS` is the length of the longest simulation in the memory measurement, in millions of events
+ * (default 16).
  */
 
 import { Random } from "@quorate/kernel";

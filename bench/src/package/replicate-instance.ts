@@ -1,4 +1,7 @@
-/** One instance for the benchmark `replicate`: `node replicate-instance.js CHECKOUT NAME DATA_DIR CLUSTER`. It executes the orders of its parent. */
+/**
+ * One application instance for the `replicate` benchmark: `node replicate-instance.js CHECKOUT NAME DATA_DIR CLUSTER`.
+ * Its parent process controls it with messages.
+ */
 
 import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";

@@ -1,11 +1,12 @@
 /**
- * `replicate` on three processes with synced writes. Needs Linux.
+ * Measures `replicate` on three processes with synced writes. Needs Linux.
  *
- * - `callers`: the rate of three callers on three instances, as a multiple of their rate on one. Target: 0.8.
- * - `queue`: the time for `push` and `shift` on 10,000 items, as a multiple of the time on 10. Target: 2.
- * - `pause`: the longest turn of any instance's event loop with a state of 100 MB in a million records, while two instances write
- *   checkpoints, and the third restarts and gets a snapshot. Target: a fiftieth of that of commit cd641fb8.
- *   `QUORATE_BENCH_MB` sets another size.
+ * - `callers`: the throughput of three callers on three instances, divided by their throughput on one instance. Target:
+ *   0.8.
+ * - `queue`: the time for `push` and `shift` on 10,000 items, divided by the time on 10 items. Target: 2.
+ * - `pause`: the longest time for which any instance's event loop is blocked. The state is 100 MB in a million records
+ *   (`QUORATE_BENCH_MB` sets another size). Two instances write checkpoints, while the third restarts and receives a
+ *   snapshot. Target: a fiftieth of the result at commit cd641fb8.
  *
  *     npm run bench -w bench -- replicate [--only callers|queue|pause] [--quick] [--beside CHECKOUT]
  */
@@ -132,8 +133,8 @@ async function measurePause(instances: Instances): Promise<Row> {
   const whileFilling = await longestMs("processor");
   await longestMs("clock");
   await instances.kill(last);
-  // Write enough to force a checkpoint. One is due when the log has grown by the size of the state, and it deletes the
-  // earlier log.
+  // Write enough to force a checkpoint, which deletes the earlier log. A checkpoint is due once the log has grown by
+  // the size of the state.
   for (let part = 0; part < STATE_MB * 10; part++) {
     await instances.ask(leader, { type: "execute", command: { type: "scribble", bytes: 250_000 } });
   }

@@ -1,10 +1,11 @@
 /**
- * Transactions under contention, without a cluster and with one. Each updates one row in PostgreSQL and one in MariaDB.
- * The callers belong to two clients, which share nothing. Rounds alternate; the better round of each load counts.
+ * Measures transactions under contention, with and without a Quorate cluster. Each transaction updates one row in
+ * PostgreSQL and one in MariaDB. The callers are split over two independent clients. Each item below compares two
+ * loads, which take turns, and each load's better round counts.
  *
- * - The same rows in opposite orders, beside one order. Target: 0.1.
- * - The same rows, with 24 callers behind PgBouncer's pool of 20, beside 12 callers. Target: 0.25.
- * - Separate rows with `isolation: "serializable"`, beside the default.
+ * - Updating the same rows in opposite orders, compared with one order. Target ratio: 0.1.
+ * - Updating the same rows with 24 callers behind PgBouncer's pool of 20, compared with 12 callers. Target ratio: 0.25.
+ * - Updating separate rows with `isolation: "serializable"`, compared with the default isolation.
  *
  *     npm run bench -w bench -- contention
  */

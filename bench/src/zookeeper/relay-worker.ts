@@ -1,6 +1,6 @@
 /**
- * One process of the relay, see relay.ts. Its arguments are the file of its log and, for the leader, the ports of the
- * followers. It sends its own port to its parent.
+ * One process of the relay, a baseline that does nothing but replicate writes (see relay.ts). Its arguments are its log
+ * file and, for the leader, the followers' ports. It sends its own port to its parent.
  */
 
 import fs from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * Resident memory of ZooKeeper servers with a million nodes of 100 bytes, ours beside Apache's. The JVM is
- * asked for a full collection first, since it keeps garbage for as long as it has room.
+ * Compares the resident memory of Quorate and Apache ZooKeeper with a million znodes of 100 bytes. The JVM is first
+ * asked for a full garbage collection, because it keeps garbage for as long as it has room.
  *
  *     npm run bench -w bench -- zookeeper-memory
  */

@@ -54,7 +54,7 @@ export function codeAt(data: Buffer, at: number): number {
 export class PacketReader {
   private left: Buffer = Buffer.alloc(0);
 
-  /** Calls back with the offset of each complete packet, its length included. */
+  /** Calls `onPacket` for each complete packet, with the offset of the packet's length prefix. */
   push(chunk: Buffer, onPacket: (data: Buffer, at: number) => void): void {
     const data = this.left.length === 0 ? chunk : Buffer.concat([this.left, chunk]);
     let at = 0;

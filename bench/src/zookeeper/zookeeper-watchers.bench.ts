@@ -1,6 +1,6 @@
 /**
- * Time from a change of a node to the event at the last of 10,000 sessions that watch it, on three
- * ZooKeeper servers, ours beside Apache's.
+ * Measures how long a znode's change takes to reach all of the 10,000 sessions that watch it. Compares three Quorate
+ * servers with three Apache ZooKeeper servers.
  *
  *     npm run bench -w bench -- zookeeper-watchers
  */

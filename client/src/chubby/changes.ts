@@ -71,7 +71,8 @@ async function filesOf(
   }
   if (typeof change.keys === "string") {
     const path = pathOf(change.keys);
-    // Delete the file even if it is empty, because a lease cannot create the key while the file exists.
+    // Delete the file even if it is empty and so counts as a missing key. Otherwise a lease could not create that key
+    // later, because the file would still exist.
     const isFile = (await cell.read(path))?.stat.isDirectory === false;
     return isFile ? [{ path, contents: undefined }] : [];
   }

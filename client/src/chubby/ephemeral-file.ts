@@ -29,8 +29,8 @@ export class EphemeralFile {
   }
 
   private async writeNow(contents: Uint8Array): Promise<number> {
-    // If an earlier attempt to create the file has an unknown outcome, retry it first. The retry changes nothing if
-    // that attempt succeeded, so we still write the new contents afterwards.
+    // If an earlier attempt to create the file has an unknown outcome, retry the creation first. Then write the new
+    // contents in any case, because the retry writes nothing if the file was already created.
     if (this.handle !== undefined) await this.create(contents);
     try {
       if (this.file !== undefined) return await this.file.write(contents);

@@ -1,6 +1,6 @@
 /**
- * Maps keys to Chubby files: the key `a/b` is the file `/a/b`. An empty file counts as a missing key, because a file
- * has to be created before a lock can guard the write to it.
+ * Maps keys to Chubby files: the key `a/b` is the file `/a/b`. An empty file counts as a missing key. That lets us
+ * create the file first, which no lock can guard, and then set the key with a write that a lock does guard.
  */
 
 import { QuorateError } from "@quorate/calls";

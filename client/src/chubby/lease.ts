@@ -67,8 +67,8 @@ export class ChubbyLease implements Session {
     } catch (error) {
       signal.throwIfAborted();
       if (!this.isCertain) throw lostLock(name);
-      // Rethrow the error without its `unknown` outcome. Even if the lock request was executed, ending the session
-      // withdraws it.
+      // Rethrow the error without its `unknown` outcome, because the caller will not hold the lock either way. If the
+      // cell did execute the lock request, ending the session withdraws it.
       throw error instanceof QuorateError ? new QuorateError(error.code, error.summary) : error;
     }
   }

@@ -52,8 +52,8 @@ async function readLock(cell: Chubby, name: string): Promise<readonly LockStatus
   const path = lockPath(name);
   const { mode, generation, holders: sessions, waiting, lockDelayMs } = await cell.lockStatus(path);
   if (sessions.length === 0 && lockDelayMs === 0) return [];
-  // Read without a session, so that nothing is cached. If a caching reader crashed, the holder's next write would have
-  // to wait for it.
+  // Read without a session, so that nothing is cached. Before a write, Chubby waits for all caching clients to drop the
+  // file, so a crashed reader would hold up the lock holder's next write.
   const file = await cell.call("get", { path });
   const value = file.type === "file" ? textOf(Buffer.from(file.contents, "base64")) : "";
   const holders = sessions.map((session) => ({

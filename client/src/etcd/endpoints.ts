@@ -58,8 +58,8 @@ export interface OpenStream<Request, Response> extends GrpcStream<Request, Respo
 
 const CONNECT_MS = 2000;
 /**
- * A connection is replaced after this many streams. Each lock has a watch whose stream ends with a reset, and servers
- * limit both the open streams and the resets per connection.
+ * A connection is replaced after this many streams, because servers limit the open streams and the stream resets per
+ * connection. Each lock uses a watch stream, which ends with a reset.
  */
 const STREAMS = 1000;
 /**

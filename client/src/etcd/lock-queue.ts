@@ -135,7 +135,8 @@ class LockQueue {
   }
 
   /**
-   * Whether a key is in this lock's queue. Keys of a nested lock such as `NAME/OTHER` share the prefix, but are not.
+   * Whether a key is in this lock's queue. The keys of a nested lock such as `NAME/OTHER` have the same prefix, but
+   * belong to another queue.
    */
   private isInQueue({ key, lease }: KeyValueMessage): boolean {
     return (

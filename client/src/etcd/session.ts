@@ -21,8 +21,8 @@ export async function openSession(
   graceSeconds: number,
 ): Promise<Session> {
   const askedAt = performance.now();
-  // Let the server choose the id. A lease from an earlier attempt is empty and simply expires. If all attempts shared
-  // one id, a delayed attempt could revive the lease after it had ended.
+  // Let the server choose the lease's id. A retry may then create a second lease, but the unused one is empty and
+  // simply expires. If all attempts shared one id, a delayed attempt could revive the lease after it had ended.
   const { id } = await endpoints.call(
     METHODS.leaseGrant,
     { ttl: ttlSeconds + graceSeconds },

@@ -31,7 +31,7 @@ export interface EventBatch {
 interface EtcdFollowOptions extends FollowOptions {
   /**
    * If true, the watch fails with `compacted` when its stream breaks, instead of resuming. This suits callers that can
-   * read the keys again, which is correct whatever has happened to the cluster. Default false.
+   * simply read the keys again, because a fresh read is correct even if the cluster was restored. Default false.
    */
   readonly isSingleStream?: boolean;
   /**
@@ -172,9 +172,9 @@ class Position {
     const { witness, options } = this;
     const revision = this.next - 1;
     if (options.isSingleStream === true) {
-      // Detect a restored cluster from the revision alone, without reading a key. The caller has just read the keys, so
-      // a lower revision is rare. If it only comes from a lagging member, the false alarm just costs another read.
-      // `start - 1` is accepted because Quorate's server confirms a watch with that revision.
+      // Assume that the cluster was restored if its revision is below the one that the caller has just read. A lagging
+      // member can cause a false alarm, but that is rare and only costs another read. `start - 1` is accepted because
+      // Quorate's server confirms a watch with that revision.
       if (header !== undefined && header.revision < this.start - 1) throw restored();
       return;
     }
@@ -185,8 +185,8 @@ class Position {
       revision,
       options,
     );
-    // The revision that we wanted to compare has been compacted, so we cannot check for a restore. If the compaction
-    // removed changes that we need, the stream itself will fail.
+    // The revision at which we remembered a key has been compacted, so we cannot read that key again to check for a
+    // restore. If the compaction also removed changes that we need, the stream itself will fail.
     if (found === "compacted") return;
     if (found === "future" && witness === undefined && options.allowsFuture === true) return;
     if (found === "future" || (witness !== undefined && !agree(witness, found))) throw restored();

@@ -140,7 +140,7 @@ const CASES: Readonly<Record<string, Case>> = {
         await queues.revoke(server.address, name);
       }
       await nextLeader();
-      // If the run were going to be repeated, that would happen during this pause.
+      // Wait long enough that the job would have run again by now, if its interrupted run were going to be repeated.
       await pause(400);
       stop.abort();
       await job;

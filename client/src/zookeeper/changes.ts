@@ -2,8 +2,9 @@
  * Commits changes as one ZooKeeper `multi`, with version checks for the conditions.
  *
  * A version check alone is not enough, because a node that was deleted and recreated can have the same version as
- * before. Creating a node does advance its parent's sequence counter, though. So the `multi` also checks that counter.
- * It creates a sequential child and deletes the child with the expected number, which fails if the counter has moved.
+ * before. However, recreating a node advances its parent's sequence counter, so the `multi` also checks that counter.
+ * To do so, it creates a sequential child, and then deletes the child with the number that we expect. That deletion
+ * fails if the counter has moved.
  */
 
 import { QuorateError } from "@quorate/calls";

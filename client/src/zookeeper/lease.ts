@@ -44,8 +44,8 @@ export class ZooKeeperLease implements Session {
   private ended: Promise<void> | undefined;
 
   /**
-   * @param shared - The session that holds this lease's nodes. The caller must already have called its `join`, which
-   *   counts the lease.
+   * @param shared - The session that holds this lease's nodes. The caller must already have called `shared.join()`,
+   *   which adds this lease to the session's count of users.
    */
   constructor(shared: SharedSession) {
     this.shared = shared;

@@ -267,8 +267,9 @@ export class EnsembleSession {
   }
 
   /**
-   * Renews the session once. The reply proves only that the previous renewal reached the leader. A server forwards
-   * renewals at intervals, so it may still be cut off before it forwards this one.
+   * Renews the session once. The reply proves only that the previous renewal reached the leader, not this one. A server
+   * tells the leader about renewed sessions only at intervals, so it may be cut off after it replies but before it
+   * reports this renewal.
    */
   private async renew(route: Route): Promise<void> {
     const { connection } = route;

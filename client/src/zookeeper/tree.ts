@@ -26,7 +26,7 @@ export interface TreeNode extends NodeData {
   readonly path: string;
 }
 
-/** ZooKeeper's own subtree, which reads by prefix skip. */
+/** ZooKeeper's internal subtree. It is skipped when keys are read by prefix. */
 const SYSTEM = "/zookeeper";
 const READ = { mayRepeat: true };
 

@@ -73,8 +73,8 @@ export class ZooKeeper implements Service {
       // Start listening before the keys are read, so that no later change is missed.
       const event = this.session.event(directory, signal, true);
       try {
-        // Set the watch again each time, because it is lost with the connection. Servers keep only one, however often
-        // we ask.
+        // Set the watch again before each read, because it is lost when the connection breaks. Repeating this is
+        // harmless, since a server keeps only one such watch.
         const options = { mayRepeat: true, isBackground: !isFirst };
         expectOk(await this.session.call(watchTree(directory), options));
         yield await readState(this.session, { prefix });

@@ -141,9 +141,9 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   // The interface for the running replica.
 
   /**
-   * Arranges for `caller` to get the result of the command that was just queued. This works because the replica answers
-   * each command before it hands over the next (replica-S13). Returns false if there will be no result, because the
-   * application receives that command only as part of a snapshot.
+   * Arranges for `caller` to get the result of the command that was queued last. That is the caller's own command,
+   * because the replica answers each command before it hands over the next (replica-S13). Returns false if there will
+   * be no result, because the application receives the command only as part of a snapshot.
    */
   claim(position: number, caller: Caller): boolean {
     if (position <= this.storedPosition) this.failAsForeign(position - 1);
@@ -351,8 +351,8 @@ export class Applier<M extends SomeMachine = SomeMachine> implements StateMachin
   // Failures.
 
   /**
-   * Fails because the machine's stored data belongs to another cluster. Otherwise the machine would silently skip the
-   * new cluster's first commands.
+   * Fails because the application's stored state belongs to another cluster. If we went on, this cluster's first
+   * commands would look already applied, and would be skipped silently.
    */
   private failAsForeign(committed: number): void {
     const reason = `it has stored position ${this.storedPosition}, but the cluster had only ${committed} commands, so its data belongs to another cluster: delete the machine's data, or bring back the data directories that go with it`;

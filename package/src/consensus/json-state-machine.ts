@@ -41,7 +41,10 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
     read: (reader) => JSON.parse(text.read(reader)),
   });
   private stored: Stored;
-  /** Holds the `apply` function. The object is frozen, so that the model checker can copy the machine (kernel K2). */
+  /**
+   * Holds the `apply` function. The model checker cannot copy functions, so we wrap it in a frozen object, which copies
+   * of the machine share (kernel K2).
+   */
   private readonly code: { readonly apply: (state: State, command: Command) => Result };
 
   /**

@@ -50,9 +50,9 @@ export interface Machine<Command, Result> {
   position?(): number | Promise<number>;
 
   /**
-   * Set this if later commands cannot change a stream once `snapshot` has returned it, as with an immutable state or a read
-   * transaction. Commands are then applied while the stream is copied. The body of a generator function runs too late for this,
-   * so capture the state in an ordinary function first.
+   * Set this if the stream that `snapshot` returns is not affected by later commands, as with an immutable state or a
+   * read transaction. Commands are then applied while the stream is copied. Capture the state in an ordinary function,
+   * because the body of a generator function starts only when the stream is first read.
    */
   readonly hasIsolatedSnapshots?: boolean;
 
@@ -107,7 +107,8 @@ export function checkMachine(machine: SomeMachine | undefined): void {
       "machine.position must be a function that returns the last applied position",
     );
   }
-  // A missing `decode` would show only after the first command is committed, and would then stop every member.
+  // Check the codec now. A missing `decode` would otherwise show only after the first command is committed, and would
+  // then stop every member.
   const codec = machine?.codec;
   if (codec && (typeof codec.encode !== "function" || typeof codec.decode !== "function")) {
     throw new TypeError("machine.codec must have the functions encode and decode");

@@ -146,7 +146,10 @@ function checkWholeNumber(name: string, value: number | undefined, least: number
   throw new RangeError(`${name} is ${shown}, but must be a whole number from ${least}`);
 }
 
-/** Keeps a member that nobody could connect to out of the cluster, because removing it again would use up its name. */
+/**
+ * Rejects a new member's address if nobody could connect to it. Such a member would have to be removed again, and a
+ * removed member's name can never be reused.
+ */
 function checkAddress(options: HostOptions, name: string, address: string | undefined): void {
   // Only a transport of the application knows what its addresses look like.
   if (options.transport !== undefined) return;
@@ -160,7 +163,10 @@ function checkAddress(options: HostOptions, name: string, address: string | unde
   );
 }
 
-/** Limits the log in memory too, so that a small `checkpointBytes` does not leave it longer than the log on disk. */
+/**
+ * Returns limits for the log in memory that match `checkpointBytes`. With a small `checkpointBytes`, the defaults would
+ * keep more of the log in memory than on disk.
+ */
 function logLimits(checkpointBytes: number): Partial<ReplicaConfig> {
   return { checkpointBytes, keepBytes: Math.min(REPLICA_DEFAULTS.keepBytes, checkpointBytes) };
 }

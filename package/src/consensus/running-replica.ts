@@ -10,8 +10,9 @@ import { type Call, Calls, checkedTimeout } from "./calls.ts";
 import type { CommandOf, ResultOf, SomeMachine } from "./machine.ts";
 
 /**
- * Overrides a replica's defaults when it runs an application's state machine. It queues fewer bytes than for a built-in
- * service, because a slow application may fill the queues, and they use the application's memory.
+ * Overrides a replica's defaults when it runs an application's state machine. The queue limit is lower than for a
+ * built-in service, because a slow application may fill the queues, and they take memory from the application's
+ * process.
  */
 export const APPLIER_SETTINGS: Pick<ReplicaConfig, "queuedBytes"> = { queuedBytes: 16 << 20 };
 

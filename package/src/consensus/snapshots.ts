@@ -12,9 +12,9 @@ export interface Header {
   /** Number of commands in the log up to the snapshot. */
   readonly committed: number;
   /**
-   * Position of the last command that the snapshot's data includes. It can exceed `committed` after a restart, if the
-   * application keeps its state on its own disk and the log replay has not caught up with it. A member that restores
-   * the snapshot then skips the commands in between.
+   * Position of the last command that the snapshot's data includes. It can exceed `committed` after a restart, when the
+   * application's own disk is ahead of the log that is being replayed. A member that restores the snapshot then skips
+   * the commands from `committed` up to this position.
    */
   readonly position: number;
 }

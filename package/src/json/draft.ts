@@ -44,8 +44,8 @@ class ObjectDraft implements Draft, ProxyHandler<object> {
   /** By key: the values that were assigned, and the proxies of nested objects and arrays that were read. */
   private readonly values = new Map<string, unknown>();
   /**
-   * The keys that were deleted. A key stays in this set even if it is assigned again, so that it moves to the end of
-   * the key order.
+   * The keys that were deleted. A key stays in this set even if it is assigned again, because it must then move to the
+   * end of the key order, as in a plain object.
    */
   private readonly deleted = new Set<string>();
 
@@ -168,7 +168,8 @@ class ArrayDraft implements Draft, ProxyHandler<object> {
         nextStored = firstId + count;
         while ((touched.at(-1) ?? Infinity) < nextStored) {
           const id = touched.pop()!;
-          // An id below the current run's first id belongs to an element that was removed, so skip it.
+          // Skip an id that is lower than the next stretch of surviving elements (`firstId`), because its element was
+          // removed.
           if (id < firstId) continue;
           const [at, value] = [index + id - firstId, values.get(id)];
           if (isKept(value, itemAt(items, id))) draftOf(value)?.edits([...path, at], all);

@@ -144,9 +144,9 @@ export class JsonSink implements SnapshotSink {
 }
 
 /**
- * Estimates a value's size as JSON, and stops counting above `limit`. A large container, which is stored as a B-tree,
- * counts as infinite. That keeps it from being inlined in a snapshot row, so rows can go through `JSON.stringify` and
- * `JSON.parse` without conversion.
+ * Estimates a value's size as JSON, and stops counting above `limit`. A large array or object is stored as a B-tree,
+ * which `JSON.stringify` cannot handle. It therefore counts as infinite, so that it is never inlined in a row of the
+ * snapshot.
  */
 function sizeOf(value: unknown, limit: number): number {
   if (!isContainer(value)) return VALUE_BYTES + (typeof value === "string" ? value.length : 0);

@@ -44,8 +44,9 @@ interface Current {
   readonly commands: readonly string[];
   readonly deadlineMs: number;
   /**
-   * The id of this instance's receipt (the record of its last executed request) when this request was last sent. It is
-   * undefined if the request was never sent, in which case its commands cannot have run.
+   * The id of this instance's receipt at the time when this request was last sent. A receipt is the replicated record
+   * of an instance's last executed request. The field is undefined if the request was never sent, in which case its
+   * commands cannot have run.
    */
   after: string | undefined;
   resendMs: number;
@@ -115,9 +116,9 @@ export class Caller {
     const { current, calls } = this;
     if (current !== undefined) {
       if (this.settle(current)) return this.wake();
-      // A request runs only while our receipt (the record of our last executed request) is the one that it names. The
-      // receipt has since changed, because an older request took effect or this instance caught up. So send the request
-      // again with the new receipt's id.
+      // Each request names our current receipt (the record of our last executed request), and runs only if that is
+      // still current. It no longer is, because an older request took effect or this instance caught up. So send the
+      // request again with the new receipt's id.
       if (current.after !== undefined && current.after !== (this.links.receipt()?.id ?? ""))
         this.resend();
       return;
@@ -154,8 +155,8 @@ export class Caller {
   }
 
   /**
-   * If the request's answers have been committed, resolves its calls and returns true. Only the first commands may have
-   * been executed, and the rest then go into the next request.
+   * If the request's answers have been committed, resolves its calls and returns true. If only some of its commands
+   * were executed, the rest go into the next request.
    */
   private settle(current: Current): boolean {
     const receipt = this.links.receipt();
@@ -170,8 +171,9 @@ export class Caller {
   }
 
   /**
-   * Fails the calls of the request in flight. If it was sent, it may still take effect. It cannot do so after a later
-   * request, though, because a request is only valid directly after the one that it names as its predecessor.
+   * Fails the calls of the request in flight. If the request was already sent, it may still take effect, but never
+   * after a later request. That is because each request names the last executed one, and is rejected if another has run
+   * since.
    */
   private giveUp({ commands, after }: Current, code: QuorateError["code"], reason: string): void {
     const outcome = after === undefined ? "never" : "unknown";

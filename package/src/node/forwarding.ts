@@ -24,9 +24,9 @@ export interface Request {
   /** The name of the instance that sent the request. */
   readonly from: string;
   /**
-   * Identifies the sender's last executed request by the id of its receipt in the replicated state, or is empty if
-   * there is none. The new request is executed only while that receipt is current. Executing it replaces the receipt,
-   * so it runs at most once, however often it is sent.
+   * The id of the sender's receipt, which is the replicated record of its last executed request. It is empty if there
+   * is none. This request is executed only if that receipt is still current, and executing it replaces the receipt. So
+   * it runs at most once, however often it is sent.
    */
   readonly after: string;
   /** A hash of the sender's code, so that the leader can tell whether it runs the same `apply`. */

@@ -117,8 +117,8 @@ export class JsonMachine implements Machine<string, boolean> {
 }
 
 /**
- * The replicated data in the shape that a snapshot stores. `receipts` is a JSON string, because it holds plain values,
- * whereas the snapshot writer expects large arrays and objects to be B-trees.
+ * The replicated data in the shape that a snapshot stores. The snapshot writer expects large arrays and objects to be
+ * B-trees. The receipts are plain values, so they are stored as one JSON string.
  */
 type Snapshot = { readonly id: string; readonly root: Root; readonly receipts: string };
 

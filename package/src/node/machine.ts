@@ -33,8 +33,8 @@ export interface Machine<State, Command, Result> {
   readonly version?: number;
   /**
    * Converts the state from the older version `from` to the current format. It receives the old state as a proxy, and
-   * returns the new one. By default the state stays the same. Like a command, it can write at most 15 MiB, so change a
-   * larger state in place.
+   * returns the new one. By default the state stays the same. Like a command, a migration can write at most 15 MiB. For
+   * a larger state, modify the proxy instead of building a new state.
    * @example
    * migrate: (state, from) => (from === 1 ? { total: state.sum } : state)
    */

@@ -35,8 +35,9 @@ export const COMMAND_BYTES: number = 15 << 20;
 /** Commands are batched into one log entry for at most this long, so that slow commands do not block the event loop. */
 const BATCH_MS = 10;
 /**
- * During an upgrade, an instance whose code differs from the leader's proposes its own changes. If its proposal loses a
- * race, the other instances hold back so that it can retry. They wait at most this long, because it may have crashed.
+ * During an upgrade, an instance whose code differs from the leader's proposes its own changes. If a competing proposal
+ * gets its proposal rejected, the other instances pause so that it can retry. They pause for at most this long, because
+ * it may have crashed.
  */
 const TURN_MS = 250;
 
@@ -57,9 +58,10 @@ export class Runner {
   /** The proposals that the log has not decided yet, oldest first. */
   private readonly pending = new Set<Proposal>();
   /**
-   * The instances that are owed a turn, in order. Each proposes its own changes because the leader runs different code,
-   * and its last proposal lost a race. All instances see the same rejections, and let the first of these go next.
-   * Otherwise a busy leader would win every race, because it learns of each commit first.
+   * The instances that get to propose next, in order. They run different code than the leader, so they propose their
+   * own changes, and their last proposal was rejected because another came first. All instances see these rejections,
+   * and pause until the first one in this set has retried. Otherwise a busy leader would always come first, because it
+   * learns of each commit before the others.
    */
   private readonly losers = new Set<string>();
   /** Limits how long we hold back our proposals for the first instance in `losers`. */

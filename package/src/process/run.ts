@@ -23,7 +23,8 @@ export interface Codecs<V extends Vocabulary> {
   readonly records?: Codec<V["Record"]> | undefined;
   /**
    * Declares that the process stays correct when it loses its records, as a cache does. A member may then run without a
-   * disk, or come back with an empty one. Otherwise the other members refuse it, because it has forgotten its promises.
+   * disk, or come back with an empty one. Without this option, the other members refuse a member that has lost its
+   * records, because it may have forgotten promises that it made.
    */
   readonly mayForget?: boolean | undefined;
 }

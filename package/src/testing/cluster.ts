@@ -194,8 +194,8 @@ export class Cluster {
    */
   async cut(...names: readonly string[]): Promise<void> {
     for (const { name } of names.map((each) => this.node(each))) this.sides.set(name, names);
-    // Both sides drop the messages, so the partition holds even for a node that restarts. Paused nodes are skipped,
-    // because they receive nothing anyway.
+    // Both sides drop messages across the partition, so it holds even when a node restarts and forgets it. Paused nodes
+    // are skipped, because they receive nothing anyway.
     const awake = this.nodes.filter((name) => this.isAwake(name));
     await Promise.all(awake.map((name) => this.separate(name)));
   }
@@ -280,8 +280,8 @@ export class Cluster {
     const { group, term, leader } = leadership;
     const known = this.leaderships.get(group);
     if (known !== undefined && known.term > term) return;
-    // Within a term, ignore a follower that knows no leader yet. In Paxos several nodes can claim the same round, and
-    // the highest name wins.
+    // Within a term, ignore the report of a follower that knows no leader yet. In Paxos several nodes can claim to lead
+    // the same round, and the one with the highest name wins.
     if (known?.term === term && (leader === null || leader < (known.leader ?? ""))) return;
     this.leaderships.set(group, leadership);
   }

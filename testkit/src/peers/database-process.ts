@@ -9,8 +9,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import { until } from "../wait.ts";
 
 /**
- * The user and group under which a server runs. Database servers refuse to run as root, so root starts them as their
- * package's user.
+ * The user and group under which a server runs. Database servers refuse to run as root, so tests that run as root start
+ * them as the user that the server's package created.
  */
 interface Identity {
   readonly uid?: number;

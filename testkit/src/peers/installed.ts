@@ -9,7 +9,10 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** Root uses /var/cache, because it starts MySQL as another user, who cannot read root's home directory. */
+/**
+ * The cache directory for third-party servers. Root uses /var/cache, because MySQL then runs as another user, who
+ * cannot read root's home directory.
+ */
 const CACHE = process.getuid?.() === 0 ? "/var/cache" : path.join(os.homedir(), ".cache");
 
 /** The directory with a folder for each installed peer. All clones of the repository share it. */

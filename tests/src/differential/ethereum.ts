@@ -25,7 +25,7 @@ const SENDERS = [
 const CONTRACTS = [
   // Stores the value, logs both as topics, and returns the previous value.
   "0x5f35545f526020355f35556020355f3560205fa260205ff3",
-  // Reverts with the slot.
+  // Reverts, and returns the slot as the revert data.
   "0x5f355f5260205ffd",
   // These two contracts invoke the first one, by CALL and by DELEGATECALL.
   "0x365f5f3760205f365f346110005af160205ff3",

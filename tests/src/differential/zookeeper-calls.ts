@@ -194,8 +194,8 @@ export class Calls {
     const usual: Single = [plain, ...fields, dice.pick(0, 0, 0, 0, 1, 2, 3)];
     if (this.theme !== "modes") return usual;
     const flags = dice.below(9) - 1;
-    // Try a negative TTL only in a multi or with the TTL modes (5 and 6). ZooKeeper rejects other modes only if the TTL
-    // is not negative.
+    // Try a negative TTL only in a multi or with the TTL modes (5 and 6). In the other modes, ZooKeeper rejects a TTL
+    // of zero or more, but does not reject a negative one.
     const invalid = isPart || flags === 5 || flags === 6 ? [0, -1, 2 ** 40] : [0];
     return dice.pick<Single[]>(
       usual,

@@ -24,8 +24,8 @@ export const zookeeper: Protocol<Request> = {
     const calls = new Calls(dice, theme);
     let session = 0;
     return [...calls.first(), ...dice.list(20, 60, () => calls.next())].map((call) => {
-      // In quota cases, switch sessions after every request so that nothing is pipelined. ZooKeeper checks quotas only
-      // against committed writes.
+      // In test cases about quotas, switch sessions after every request, so that nothing is pipelined. ZooKeeper counts
+      // only committed writes against a quota, so pipelining would make its answers depend on timing.
       if (theme === "quotas" || dice.below(5) === 0) session = 1 - session;
       return [session, call];
     });

@@ -1,4 +1,7 @@
-/** The hooks of documents with real processes: in a cluster, and in the program of the guide. */
+/**
+ * Tests the documents service's application hooks with real processes, both in a cluster and in the guide's example
+ * program.
+ */
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

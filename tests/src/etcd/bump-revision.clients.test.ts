@@ -122,8 +122,8 @@ test("after a recovery with --bump-revision, a resumed watch gets an error", (t)
     const survivor = new Etcdctl(cluster.etcd("n1"));
     await assertKept(survivor, 2 + AMOUNT);
 
-    // Even though no key has the bumped revision, a real etcd that is restored from this snapshot continues from that
-    // revision.
+    // A real etcd that is restored from this snapshot must continue from the bumped revision, although no key has been
+    // written at that revision.
     const file = path.join(cluster.directory, "to-etcd");
     await survivor.do(["snapshot", "save", file]);
     await withRealEtcd((endpoint) => assertKept(new Etcdctl(endpoint), 2 + AMOUNT), {

@@ -29,7 +29,10 @@ export async function fill(
   }
 }
 
-/** Writes more than the 16 MiB of log that a node keeps in memory, so that a node that misses these writes needs a snapshot. */
+/**
+ * Writes more than 16 MiB, which is how much of the log a node keeps in memory. A node that misses these writes then
+ * needs a snapshot to catch up.
+ */
 export function outgrowLog(cluster: Cluster, name: NodeName): Promise<void> {
   return fill(cluster, name, 800, 24_000);
 }

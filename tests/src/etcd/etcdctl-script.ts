@@ -175,7 +175,8 @@ export const SCRIPT: readonly Step[] = [
   step("get a --rev 5"),
   step("get a --rev 12"),
   step("compaction 20 --physical"),
-  // Avoid revision 12, which was compacted: etcd 3.5 caches the hashes of its latest compactions.
+  // Avoid revision 12, at which the history was compacted. etcd 3.5 caches the hashes of its latest compactions, and
+  // would answer from that cache.
   step("endpoint hashkv --rev 11"),
   step("endpoint hashkv --rev 99"),
   step("endpoint health"),

@@ -79,7 +79,7 @@ test("etcdctl works with the majority while the leader is partitioned", () =>
     );
     const alarms = await alone.try(["alarm", "list", "--command-timeout=500ms"]);
     assert.notEqual(alarms.status, 0, "it lists no alarms, since the majority may have raised one");
-    // etcdctl requests a watch that requires a leader, so the watch ends with an error.
+    // etcdctl asks the server to end its watch if there is no leader, so the command exits with an error.
     assert.notEqual(await watching.ended(), 0);
     assert.match(watching.stdout + watching.stderr, /no leader/);
     assert.doesNotMatch(watching.stdout, /without-leader/);

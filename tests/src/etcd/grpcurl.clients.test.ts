@@ -1,4 +1,7 @@
-/** grpcurl, which has no .proto files and checks the descriptions of the reflection service strictly. */
+/**
+ * Tests gRPC reflection with grpcurl. It is given no .proto files, so it relies on the server's descriptions, and it
+ * checks them strictly.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -26,7 +26,10 @@ import { Load } from "./load.ts";
 
 const STATE_MB = Number(process.env["QUORATE_STATE_MB"] ?? 40);
 const STATE_BYTES = STATE_MB * 1e6;
-/** The clients' pause between requests. It grows with the state's size, which keeps the history of a long run short. */
+/**
+ * The clients' pause between requests. A larger state makes the test take longer, so the pause grows too, which keeps
+ * the recorded history short.
+ */
 const THINK_MS = 20 + STATE_MB / 20;
 const MEMORY_MB = 1000;
 const WINDOW_BYTES = 16 << 20;

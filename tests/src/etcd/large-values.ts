@@ -74,8 +74,8 @@ export class LargeValues {
 
   private async work(thinkMs: number): Promise<void> {
     while (!this.isStopped) {
-      // Every overwrite of a key stores the same second value, because an attempt with an unknown outcome may take
-      // effect late.
+      // Every overwrite of a key stores the same value. That makes it harmless if an attempt with an unknown outcome
+      // takes effect late.
       const key = (this.overwrites * STRIDE) % this.keys;
       await this.call((client) => client.kv.put(pairOf(key, true)));
       this.overwritten.add(key);

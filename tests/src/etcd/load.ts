@@ -48,7 +48,7 @@ export class Load {
   /** A counter that makes each written value unique, so that every read identifies the write that it saw. */
   private written = 0;
   /**
-   * The keys whose writes were acknowledged to the write-once client, which puts each key a single time. All of them
+   * The keys that one special client has written successfully. That client writes each key only once, so all of them
    * must exist at the end.
    */
   private readonly acknowledged: string[] = [];

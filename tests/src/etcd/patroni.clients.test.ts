@@ -1,4 +1,7 @@
-/** Patroni, which keeps PostgreSQL servers replicated, with a cluster as its store. It uses the JSON gateway. */
+/**
+ * Tests Patroni, which manages PostgreSQL failover, with a Quorate cluster in place of etcd. Patroni uses the JSON
+ * gateway.
+ */
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -10,7 +13,10 @@ import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
 import { bothRun, type Member, members, primaryOf, Replica } from "@quorate/testkit/peers/patroni";
 import { until } from "@quorate/testkit/wait";
 
-/** The node to which Patroni sends its requests. It chooses one at random, and another after a failure. */
+/**
+ * Returns the Quorate node that Patroni is using. Patroni picks a node at random, and switches to another after a
+ * failure.
+ */
 function nodeOf(cluster: Cluster, { log }: Replica): NodeName {
   const last = [...log.matchAll(/Selected new etcd server http:\/\/(\S+)/g)].at(-1)?.[1];
   return cluster.names.find((name) => cluster.etcd(name) === last) ?? assert.fail(log);

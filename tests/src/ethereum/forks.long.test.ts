@@ -49,7 +49,7 @@ function finalized(client: Client) {
   return client.getBlock({ blockTag: "finalized" });
 }
 
-/** The latest timestamp that a block can have now. */
+/** Returns the highest timestamp, in seconds, that a block created up to now can have. */
 function latestTimestamp(): number {
   return Date.now() / 1000 + 2;
 }

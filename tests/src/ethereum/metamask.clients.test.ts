@@ -26,8 +26,8 @@ const PROJECT = fileURLToPath(new URL("../../metamask", import.meta.url));
 const EXTERNAL = ["http", "https", "url", "zlib"];
 
 /**
- * How the wallet lists a confirmed transfer. The gas shows that estimation worked, because the wallet would otherwise
- * use a much higher limit.
+ * How the wallet lists a confirmed transfer. A gas limit of 21,000 (0x5208) shows that gas estimation worked, because
+ * the wallet would otherwise use a much higher one.
  */
 const CONFIRMED = { status: "confirmed", type: "0x2", gas: "0x5208" };
 /** The deadline is long because the wallet polls for a new block only every 20 s. */

@@ -1,4 +1,7 @@
-/** Our contract at the address of Multicall3, compared with its source and with the Multicall3 that viem contains. */
+/**
+ * Tests the contract that our chains have at Multicall3's address. It is compared with its own Solidity source, and
+ * with the original Multicall3 that ships with viem.
+ */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

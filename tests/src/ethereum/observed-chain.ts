@@ -16,8 +16,8 @@ import { RECIPIENT } from "./client-sessions.ts";
  */
 const DEADLINE_MS = 120_000;
 /**
- * We require that a block is never replaced once this many blocks follow it. Proof of work itself calls a block final
- * only much later.
+ * The test treats a block as settled, meaning that it must never be replaced, once this many blocks follow it. Proof of
+ * work itself calls a block final only much later.
  */
 const SETTLED = 20n;
 /** Number of blocks that the other nodes create while a node is down. */
@@ -73,8 +73,8 @@ export class ObservedChain {
   }
 
   /**
-   * Asserts that every node still has all settled blocks. Afterwards it remembers only the highest, because that block
-   * implies the earlier ones.
+   * Asserts that every node still has all settled blocks, which must never be replaced. Afterwards only the highest one
+   * is remembered, because a chain that has it also has the earlier ones.
    */
   async keepsBlocks(): Promise<void> {
     const settled = [...this.settled].toSorted(([, a], [, b]) => Number(a - b));

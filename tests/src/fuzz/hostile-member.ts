@@ -65,8 +65,8 @@ export class HostileMember {
   }
 
   /**
-   * Generates the frames of one connection that impersonates `from`. The node `to` has been connected to the real
-   * `from` before.
+   * Generates the frames for one connection to the node `to`, on which the attacker poses as the member `from`. The
+   * real `from` has connected to that node before.
    */
   session(random: Random, from: NodeName, to: NodeName): Session {
     const file = path.join(this.cluster.dataDir(to), "members.json");

@@ -13,8 +13,8 @@ import { create, multi, setData } from "../../../services/zookeeper/dist/state/r
 import type { Session } from "./bytes.ts";
 
 /**
- * The key for the fuzzer's etcd requests. A mutation may turn a put into a deletion of the range from this key to
- * `VALUE`. The key sorts after `VALUE`, so that range is empty and other clients' data is safe.
+ * The key for the fuzzer's etcd requests. A mutation may turn a put into a range deletion from this key up to `VALUE`.
+ * This key sorts after `VALUE`, so such a range is empty, and other clients' data is safe.
  */
 const KEY = Buffer.from("~fuzz");
 const VALUE = Buffer.from("!".repeat(40));

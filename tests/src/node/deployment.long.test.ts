@@ -87,8 +87,8 @@ async function losesVolume(
   // A member serves as soon as it has caught up, which is shortly before the leader gives it its vote back.
   const http = `${deployment.host(lost!)}:7000`;
   await until(`${lost} votes`, async () => (await rolesAt(http))[lost!]?.etcd === "voter");
-  // So far, only the leader is known to count the recovered member as a voter. A member that has a later write also has
-  // that promotion, so make a write and wait for it.
+  // So far, only the leader is known to count the recovered member as a voter. Make a write and wait for it: a member
+  // that has this write also has the earlier log entry with the promotion.
   await write(endpoint(lost!), "promoted");
   await hasKey(endpoint(others[1]!), "promoted");
   // Kill another member. A majority now exists only if the recovered member votes.

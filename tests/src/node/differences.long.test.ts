@@ -166,8 +166,8 @@ test("no service shows a discarded state to its clients", (t) =>
     resolver.setServers([address(9)]);
     const left = once(client, "disconnected");
 
-    // Pause n1, so that it cannot send n2 a snapshot as soon as n2 has discarded its state. n2 refuses to discard it
-    // unless it has heard from n1 recently, so we may have to retry.
+    // Pause n1, so that it cannot send n2 a snapshot right after n2 has discarded its state. However, n2 discards its
+    // state only if it has recently heard from n1, so we may have to retry.
     await until("n2 discards all states", async () => {
       cluster.process("n1").pause();
       const asked = await Promise.all(GROUPS.map((group) => refresh(cluster.http("n2"), group)));

@@ -72,7 +72,8 @@ test("etcd deletes a prefix and the keys of a lease in slices, and compacts them
         post(`${cluster.etcd("n1")}/v3/${path}`, request);
       const all = { key: btoa("k"), range_end: btoa("l") };
       let lastPut = 0;
-      // Probe the first key, which is the first to be deleted. It may only be missing at a revision after the last put.
+      // Probe the key that gets deleted first. If it is missing, the response must have a revision after the last put,
+      // which shows that the whole deletion has taken effect.
       const count = async () => {
         const { kvs, header } = await call("kv/range", { key: btoa("k0"), serializable: true });
         if (kvs === undefined) assert.ok(revisionOf(header) > lastPut);

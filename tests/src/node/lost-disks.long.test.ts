@@ -26,7 +26,10 @@ function copy(from: string, to: string): void {
   fs.cpSync(from, to, { recursive: true, filter: (file) => !fs.statSync(file).isSocket() });
 }
 
-/** Waits until the other members have connected to a member, and so have recorded its current start. */
+/**
+ * Waits until the other members have connected to this member, and so have recorded that it has started with its
+ * current disk.
+ */
 async function known(cluster: Cluster, name: NodeName): Promise<void> {
   for (const other of cluster.others(name)) {
     await until(`${other} is connected`, async () => (await cluster.status(other)).peers[name]);
@@ -148,8 +151,8 @@ test("a member that loses its disk and reaches nobody at first does not take its
   }));
 
 test("an empty member finds a cluster that has another token than its settings, even after silence", () => {
-  // Only the nodes in this set are started with `--cluster-token`. Taking a node out of it imitates a restored member,
-  // which has the token only in its data directory.
+  // Only the nodes in this set are started with `--cluster-token`. Removing a node from the set imitates a restored
+  // member, which has the token only in its data directory.
   const withToken = new Set<NodeName>(NAMES);
   const flagsOf = (name: NodeName): readonly string[] => {
     return withToken.has(name) ? ["--cluster-token", "restored"] : [];

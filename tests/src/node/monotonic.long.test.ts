@@ -100,7 +100,8 @@ testOnEngines(
       const { groups } = JSON.parse(saved.stdout) as { groups: readonly { index: number }[] };
       assert.ok(groups[0]!.index >= appliedIndex, saved.stdout);
 
-      // A watch without a revision begins when the member has caught up, so it reports no old event as new.
+      // A watch without a start revision begins only once the member has caught up, so it cannot report an old event as
+      // new.
       const body = JSON.stringify({ create_request: RANGE });
       const watching = until("a watch begins", async () => {
         const response = await fetch(`http://${etcd}/v3/watch`, { method: "POST", body });

@@ -18,7 +18,10 @@ const releases = {
     store.version = 2;
     requireForAuth(2);
   },
-  /** A release that lacks a feature which the current release added without raising the version. */
+  /**
+   * Imitates an older release that lacks one feature. The current release has added that feature without raising the
+   * state machine's version.
+   */
   lacking() {
     requireForAuth(undefined);
   },

@@ -57,8 +57,8 @@ test("a snapshot crosses a slow link once, and causes no election", () =>
       const { term } = (await cluster.status(leader)).group;
       const late = cluster.others(leader)[0]!;
       await cluster.process(late).killed();
-      // Write more than the leader keeps of its log in memory. Compact the history along the way, so that the store
-      // keeps only the last three values.
+      // Write more log than the leader keeps in memory. Compact the history along the way, so that the store keeps only
+      // the last three values.
       for (let i = 0; i < 24; i++) {
         await put(cluster, leader, MB);
         if (i >= 2) await post(`${cluster.etcd(leader)}/v3/kv/compaction`, { revision: i });

@@ -9,8 +9,8 @@ import { works } from "../etcd/checks.ts";
 import { post } from "./requests.ts";
 
 /**
- * The election timeout is far above the pauses of a busy machine. It is no higher than this, because the time to detect
- * a stalled leader would then grow with it.
+ * The election timeout is far above the pauses of a busy machine. A still higher one would slow the test down, because
+ * detecting a stalled leader would take longer.
  */
 const FLAGS = ["--election-ms", "1000"];
 

@@ -117,8 +117,8 @@ test("lines typed into any tab appear in all, a second tab of one name is refuse
 });
 
 /**
- * An operation in the history: an append with the length it returned (if it returned), or a read with all the lines it
- * saw.
+ * An operation in the history. An append has the resulting length, unless it never returned. A read has all the lines
+ * that it saw.
  */
 type Op = { readonly append: string; readonly length?: number } | { readonly read: string };
 

@@ -130,8 +130,8 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
           detectionMs < bounds.unconfirmedMs,
           "a suspicion without confirmations takes longer",
         );
-        // Check that the agent we are about to kill still answers. That shows that no failure probe can have found it
-        // dead before now.
+        // Check that the agent we are about to kill still answers. That proves that the others cannot have detected its
+        // failure before this moment.
         const askedAt = performance.now();
         await cluster.members(victim);
         await cluster.kill(victim);
@@ -165,8 +165,8 @@ describe("serf and quorate agents in one cluster", { concurrency: 3 }, () => {
       await cluster.agree("q2 left, q4 alive, r1 alive, r3 alive", ["r1", "r3", "q4"]);
       await cluster.serf("q4", "force-leave", "-prune", "q2");
       await cluster.agree("q4 alive, r1 alive, r3 alive", ["q4"], 0);
-      // Retry the operator's command, because it may be ignored as outdated. HashiCorp's agents advance the Lamport
-      // time of q2's departure with each push/pull, so the command's time can be lower (gossip-G44).
+      // Retry the operator's command, because agents ignore it if its Lamport time is below that of q2's departure.
+      // That can happen because HashiCorp's agents raise the departure's time with each push/pull (gossip-G44).
       await until("q2 is removed at all members", async () => {
         try {
           await cluster.agree("q4 alive, r1 alive, r3 alive", ["r1", "r3", "q4"], GOSSIP_MS);

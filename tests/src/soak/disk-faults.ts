@@ -87,8 +87,9 @@ export const DISK_FAULTS: Readonly<Record<string, Fault>> = {
 };
 
 /**
- * Starts the damaged node as systemd or Kubernetes would. If it exits because its data directory was rejected, it is
- * started once more, and then moves that directory aside. Resolves to whether the second start was needed.
+ * Starts the damaged node as systemd or Kubernetes would. If the node exits because its data directory was rejected, it
+ * is started again. On that second start the node moves the directory aside. Resolves to whether the second start was
+ * needed.
  */
 async function startsAnew({ cluster, victim }: Stage): Promise<boolean> {
   const first = cluster.launch(victim);

@@ -1,6 +1,6 @@
 /**
- * The documents workload. Each editor makes one edit and leaves, so that no client replica can restore an edit that the
- * cluster has lost.
+ * The soak test's workload on shared documents. Each editor makes one edit and leaves. An editor that stayed would
+ * resend its edits, and so hide it if the cluster had lost one.
  */
 
 import assert from "node:assert/strict";

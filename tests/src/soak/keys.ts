@@ -171,8 +171,9 @@ export function leases({ cluster, name, after }: Round): Workload {
 }
 
 /**
- * Two clients increment a counter under a lock. No two hold it at the same time, tokens increase, and former holders are fenced,
- * so that no number is written twice.
+ * A workload in which two clients increment a counter under a lock. It checks that they never hold the lock together,
+ * that fencing tokens increase, and that a former holder's writes are rejected. No number may therefore be written
+ * twice.
  */
 export function locks(service: keyof typeof PORTS): (round: Round) => Workload {
   return ({ cluster, name, after, note }) => {

@@ -23,15 +23,16 @@ const STORES = ["etcd", "zookeeper", "chubby"] as const;
 let added = 0;
 
 export const OPERATIONS: Readonly<Record<string, Fault>> = {
-  // The backup is restored into a separate cluster, because restoring it in place would, correctly, discard the
-  // clients' later writes.
+  // Restore the backup into a separate cluster. Restoring it in place would discard the clients' later writes, and the
+  // checks would report those as lost.
   async "backup-and-restore"({ cluster, name, victim }) {
     const [key, value] = [`${name}/saved`, randomUUID()];
     for (const store of STORES) {
       await using q = connect(addressOf(cluster, store));
       await patiently(`${store} stores a key`, () => q.put(key, value));
     }
-    // Take the backup from a member that has just restarted. It must not save the older state from its checkpoint.
+    // Take the backup from a member that has just restarted. The backup must be up to date, even though that member
+    // starts from an older checkpoint.
     await cluster.kill(victim);
     cluster.launch(victim);
     const file = path.join(cluster.directory, "backup");

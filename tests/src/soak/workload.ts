@@ -27,7 +27,7 @@ export interface Workload {
 
 export interface Round {
   readonly cluster: Cluster;
-  /** The round's unique name, such as `round-1`. */
+  /** A unique name, such as `round-1`, for this pass through the soak test's list of faults. */
   readonly name: string;
   /** Registers a cleanup function to run when the round has ended. */
   readonly after: (close: () => unknown) => void;

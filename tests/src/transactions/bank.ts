@@ -106,8 +106,9 @@ export class Bank {
       if (outcome !== "committed") continue;
       for (const place of places) {
         if (place === "etcd") continue;
-        // A branch's id is normally the transaction's id plus the database's name. If this database recorded the commit
-        // decision, the transaction's id already ends with its name, and the branch uses that id unchanged.
+        // A branch (one database's part of a transaction) normally has the transaction's id plus the database's name as
+        // its id. If this database recorded the commit decision, the transaction's id already ends with that name, and
+        // the branch uses it unchanged.
         const isThere = branches.has(`${tx}.${place}`) || (tx.endsWith(place) && branches.has(tx));
         assert.ok(isThere, `${tx} at ${place}`);
       }

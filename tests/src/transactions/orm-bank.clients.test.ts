@@ -14,7 +14,10 @@ const SECONDS = Number(process.env["QUORATE_BANK_SECONDS"] ?? 15);
 const REST_MS = Number(process.env["QUORATE_BANK_REST_MS"] ?? 0);
 /** Minimum number of commits between two kills. */
 const BURST = 20;
-/** The test keeps killing until recovery has had to resolve a branch, but stops after this many kills. */
+/**
+ * The test keeps killing processes until a kill has left a transaction in doubt for recovery to resolve. It gives up
+ * after this many kills.
+ */
 const MOST_KILLS = 100;
 const REPORT_MS = 60_000;
 
@@ -38,7 +41,8 @@ test("without a cluster, a bank with two ORMs keeps its sum while its copies and
     () => killServer("checking"),
     killCopy,
     () => killServer("savings"),
-    // Kill both application instances, so that none is left to run recovery, and a database that has prepared branches.
+    // Kill both application instances, so that none is left to run recovery. At the same time, kill a database that has
+    // prepared transactions.
     () => Promise.all([killCopy(), killCopy(), killServer("loans")]),
     () => killServer("loans"),
   ];

@@ -216,7 +216,8 @@ test("a reconfig that would leave no quorum is rejected, and has no effect", asy
     assert.deepEqual(await reconfigure(client, change), [code, ""]);
   }
   await lists(ensemble, 2, FOUNDERS);
-  // Removing both at once is accepted. Removing them one at a time would first leave servers 1 and 3, and 3 is down.
+  // Removing servers 2 and 3 in one step is accepted. Removing server 2 first would leave servers 1 and 3 without a
+  // quorum, because 3 is down.
   assert.equal((await reconfigure(client, { leaving: "2,3" }))[0], 0);
   await lists(ensemble, 1, [1]);
 });
@@ -350,8 +351,8 @@ test("a member with 0.0.0.0 in its line is queried at the host that the others c
   t.after(() => ensemble.stop());
   await ensemble.start(...SETTINGS);
   const client = await connectAdministrator(t, ensemble);
-  // A wildcard address also gets into the configuration if server 3 is the first leader and has that line in its
-  // `zoo.cfg`.
+  // Put a wildcard address into the configuration with `reconfig`. In practice, this also happens when server 3 is the
+  // first leader and has such an address in its `zoo.cfg`.
   const joining = `server.3=${ensemble.member(3).replace(ensemble.host, "0.0.0.0")}`;
   assert.equal((await reconfigure(client, { joining }))[0], 0);
   assert.equal((await reconfigure(client, { leaving: "2" }))[0], 0);

@@ -131,8 +131,8 @@ export async function restore(
   }
   const { dataDir } = flags;
   const token = given("clusterToken") ? values.clusterToken : undefined;
-  // `quorate etcd` keeps its data in the subdirectory `member`. If we create that directory, it gets its parent's
-  // owner.
+  // `quorate etcd` keeps its data in the subdirectory `member`. If this command creates that subdirectory, it gives it
+  // the same owner as the parent directory.
   const isNewMember = path.basename(dataDir) === "member" && !fs.existsSync(dataDir);
   const options = { file, dataDir, name, founders, clusterToken: token, bumpRevision };
   const restored = await restoreMember({ ...options, progress: progressOn(terminal) }, (saved) =>
@@ -299,8 +299,8 @@ function refuse(
 }
 
 /**
- * If root runs the command, gives the files in `dataDir` to the owner of `model`, so that the node's user can still
- * open them.
+ * If root runs the command, changes the owner of the files in `dataDir` to the user who owns the path `model`.
+ * Otherwise a node that does not run as root could not open them.
  */
 function keepOwner(dataDir: string, model: string = dataDir): void {
   if (process.getuid?.() !== 0) return;

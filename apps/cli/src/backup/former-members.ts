@@ -18,8 +18,8 @@ const STATUS_MS = 1500;
 export interface Running {
   readonly reports: readonly NodeReport[];
   /**
-   * Members that accept connections on their peer port but return no status, because a firewall or TLS blocks it or
-   * they are paused.
+   * Members that accept connections on their peer port but do not answer a status request. They may be paused, or a
+   * firewall or TLS may block the request.
    */
   readonly silent: readonly KnownMember[];
 }
@@ -54,8 +54,8 @@ export function stillWorks({ reports, silent }: Running): string | undefined {
 }
 
 /**
- * Describes how many log entries the old cluster's running members have committed beyond the saved data, which ends at
- * each group's `index`. Returns undefined if there are no such entries.
+ * Describes how many committed log entries the new cluster would lose, by comparing the old cluster's running members
+ * with the saved data. Each group's `index` is its last saved entry. Returns undefined if nothing would be lost.
  */
 export function laterEntries(
   reports: readonly NodeReport[],

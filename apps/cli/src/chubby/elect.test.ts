@@ -14,8 +14,8 @@ test("a leader that loses the lock while it writes its name becomes a candidate 
   const elect = (name: string) =>
     ask("elect", name, "--delay", "0", "--value", "me", ...at, "--", "true");
   /**
-   * Faults to inject, keyed by the name of a Chubby call. A fault runs once, just before the client next makes that
-   * call, and takes the client's lock away.
+   * Faults that take the client's lock away, keyed by the name of a Chubby call. Each fault runs once, just before the
+   * client next makes that call.
    */
   const faults = new Map<string, (cell: Chubby, body: object) => Promise<unknown>>();
   const call = Reflect.get(Chubby.prototype, "call");

@@ -18,8 +18,8 @@ export interface Diagnosis extends Result {
 type Reports = readonly NodeReport[];
 
 /**
- * An election timeout should be at least this many times as long as a network round trip or a disk sync. When it is
- * not, we recommend twice this factor, as etcd does.
+ * An election timeout should be at least this many times as long as a network round trip or a disk sync. If it is
+ * shorter, we recommend a timeout with twice this factor, as etcd does.
  */
 const PER_TIMEOUT = 5;
 /**
@@ -123,7 +123,8 @@ function clocks(seen: Survey): Result {
 
 function disks(reports: Reports): Result {
   const findings = reports.flatMap(({ name, syncs, electionMs = Infinity }) => {
-    // The 99th percentile must stay within half of the election timeout, because a slower node gives up its leadership.
+    // The 99th percentile of disk sync times must stay within half of the election timeout, because a leader with a
+    // slower disk steps down.
     if (!syncs || Math.max(syncs.medianMs * PER_TIMEOUT, syncs.p99Ms * 2) <= electionMs) return [];
     const times = `${duration(syncs.medianMs)} (99th percentile: ${duration(syncs.p99Ms)})`;
     const longerMs = 2 * Math.max(syncs.medianMs * PER_TIMEOUT, syncs.p99Ms * 2);

@@ -60,7 +60,8 @@ export async function forceNewCluster(
       if (cause === undefined) return true;
       throw refusal(cause, "stop the other members first, or wipe this one and add it again");
     }
-    // Ignore the flag if this member has no data, because its empty cluster would stop the members that do have data.
+    // Ignore `--force-new-cluster` if this member has no data. It would found an empty cluster, which would then stop
+    // the members that do have data.
     const isAlone = remains.others.length === 0 && listed.length === 1;
     if (remains.isEmpty || isAlone) {
       const cause = isAlone ? `${name} is the only member` : `${dataDir} has no data`;

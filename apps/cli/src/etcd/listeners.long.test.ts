@@ -43,7 +43,7 @@ class Site {
     return path.join(this.directory, name);
   }
 
-  /** Writes a new certificate. Returns the flags for it and its authority. */
+  /** Writes a new certificate. Returns the command-line flags that name the certificate and its authority. */
   certify(prefix: "" | "peer-", issue: Issue, name: string = prefix): string {
     const { cert, key } = this.authority.issue(issue);
     const [certFile, keyFile] = [this.file(`${name}cert`), this.file(`${name}key`)];

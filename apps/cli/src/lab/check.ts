@@ -304,7 +304,7 @@ function report(
   return `${lines.join("\n")}\n`;
 }
 
-/** A violated invariant and the shortest run that leads to it. */
+/** Formats a violated invariant and the shortest sequence of steps that leads to it. */
 function runText(
   { invariant, lines }: Violation<Vocabulary>,
   { paint }: Terminal,

@@ -1,4 +1,4 @@
-/** Draws a run, for `quorate simulate --svg` and `quorate replay --svg`. */
+/** Draws a diagram of a simulation, for `quorate simulate --svg` and `quorate replay --svg`. */
 
 import { writeFileSync } from "node:fs";
 

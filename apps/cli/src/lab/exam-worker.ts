@@ -44,7 +44,8 @@ export interface Grade {
 
 const SHRINK_BUDGET = 10_000_000;
 /**
- * Above this number of decisions, a run is hard to read, so the model checker searches for a shorter counterexample.
+ * A failing simulation with more random decisions than this is hard to read, so the model checker is asked for a
+ * shorter counterexample.
  */
 const LEGIBLE = 60;
 /** Maximum number of states per model when the checker looks for a shorter counterexample. */

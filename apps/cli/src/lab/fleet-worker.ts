@@ -33,7 +33,7 @@ export interface Progress {
 }
 
 const REPORT_MS = 250;
-/** Every eighth run freezes all messages and records, to catch code that mutates them later. */
+/** Every eighth simulation calls `Object.freeze` on all messages and records, to catch code that mutates them later. */
 const FREEZE_EVERY = 8;
 
 async function work({ protocol, plan, first, step, last }: Task): Promise<void> {

@@ -17,7 +17,8 @@ export interface Shard {
 const KEPT_FAILURES = 100;
 
 /**
- * Each worker thread must have at least this many runs to do, because starting a thread takes as long as a few runs.
+ * Minimum number of simulations per worker thread. Starting a thread takes as long as a few simulations, so it does not
+ * pay for fewer.
  */
 const RUNS_PER_THREAD = 5;
 
@@ -31,7 +32,7 @@ export class Fleet {
   readonly tally: Tally = new Tally();
   readonly failures: Failure[] = [];
   failed = 0;
-  /** Total number of runs. */
+  /** Total number of simulations to run. */
   readonly total: number;
   readonly jobs: number;
   private readonly tasks: readonly Task[];

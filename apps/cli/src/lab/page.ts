@@ -55,8 +55,9 @@ export async function lab(
 }
 
 /**
- * Returns the URL fragment that opens a protocol or a run in the lab's web page. A run that a user played by hand in
- * that page opens as it is. Any other run gets the prefix `run/`, which opens the view that explains it.
+ * Returns the URL fragment that opens a protocol or a recorded simulation (a run) in the lab's web page. A run that a
+ * user played by hand in the browser needs no prefix. Other runs get the prefix `run/`, which opens a view that
+ * explains them.
  * @throws CliError if the page cannot visualize the protocol.
  */
 export async function addressOf(given: string): Promise<string> {

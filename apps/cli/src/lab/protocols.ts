@@ -61,7 +61,8 @@ export function checkBug(subject: Subject, name: string | undefined): void {
 }
 
 /**
- * Parses a run as the commands print it, or a URL of the lab's page that ends with such a run.
+ * Parses the text that identifies a simulation (a run), as the lab's commands print it. A URL of the lab's web page
+ * that ends with this text is accepted too.
  * @throws CliError if the run is invalid, or was recorded with another version of the protocol.
  */
 export async function runFrom(

@@ -54,7 +54,10 @@ export function withMark(
 
 export class Descendants {
   private readonly mark: string;
-  /** Identities of the processes that the last scan found. We remember them because their parents may exit later. */
+  /**
+   * Identities of the job's processes that the last scan found. We remember them because a process can no longer be
+   * found through its parent once that parent has exited.
+   */
   private known: ReadonlySet<string>;
   private child: ChildProcess | undefined;
   private isKilling = false;
@@ -125,7 +128,7 @@ export class Descendants {
 
 /**
  * Opens a file that a job's processes inherit, so that we can recognize them. Returns undefined if the file cannot be
- * created. They are then recognized only by an environment variable.
+ * created, in which case only an environment variable identifies the processes.
  */
 function openMark(mark: string): number | undefined {
   try {

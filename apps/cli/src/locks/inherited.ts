@@ -1,7 +1,7 @@
 /**
- * Works out which open files and ignored signals a command would inherit if it were run directly, without the lock.
- * Both have to be inferred, because at startup Node resets ignored signals and flags inherited descriptors just like
- * its own.
+ * Works out which open files and ignored signals a command would inherit if it were run directly, without the lock. We
+ * have to infer both, because Node erases the evidence at startup: it resets ignored signals, and gives inherited
+ * descriptors the same flags as its own.
  */
 
 import fs from "node:fs";
@@ -27,7 +27,7 @@ export function findInherited(): Inherited {
   const descriptors = [...targets.keys()].slice(STANDARD.length).filter((descriptor) => {
     const target = targets[descriptor]!;
     if (target.startsWith("/") || STANDARD.includes(targets.indexOf(target))) return target !== "";
-    // Skip pipes that appear twice. Those are Node's internal pipes, of which it holds both ends.
+    // Skip pipes that appear twice. They are Node's internal pipes, which this process has open at both ends.
     return target.startsWith("pipe:") && targets.indexOf(target) === targets.lastIndexOf(target);
   });
   const ignoresHangup = process.platform !== "win32" && !STANDARD.some((each) => isatty(each));

@@ -19,16 +19,16 @@ export interface JobOptions {
   /** Time from SIGTERM to SIGKILL when the job must end. */
   readonly killMs: number;
   /**
-   * If true, the job is over as soon as the command exits, even if background processes remain. A job that was stopped
-   * still waits for them.
+   * If true, the job is over as soon as the command exits, even if background processes remain. However, a job that was
+   * told to stop always waits for all of its processes.
    */
   readonly leaveBackground: boolean;
   readonly report: (text: string) => void;
 }
 
 /**
- * How long leftover children get before SIGKILL, once a stopped command has exited. A shell exits on a signal without
- * waiting for its children.
+ * When a command is told to stop and exits, its remaining children get this long before SIGKILL. Children can remain
+ * because a shell exits on a signal without waiting for them.
  */
 const ORPHAN_MS = 5000;
 

@@ -24,8 +24,8 @@ export interface HoldFlags extends ClientFlags {
 }
 
 /**
- * A command that keeps running after its lock is lost gets SIGKILL after half of the lock-delay (`--delay`). This is
- * the upper limit for that wait.
+ * Upper limit on the time from SIGTERM to SIGKILL when a command has lost its lock. Below this limit, the command gets
+ * half of the lock-delay (`--delay`).
  */
 const KILL_MS = 5000;
 const RETRY_MS = 200;

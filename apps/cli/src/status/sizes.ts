@@ -7,7 +7,7 @@ import type { Survey } from "./survey.ts";
 
 export type Size = NonNullable<GroupReport["size"]>;
 
-/** The part of a state that is in memory, with its quota. */
+/** Returns how much of a group's state is held in memory, and the quota for that part. */
 export function memoryOf({ bytes, maxBytes, memoryBytes, maxMemoryBytes }: Size): Size {
   return { bytes: memoryBytes ?? bytes, maxBytes: maxMemoryBytes ?? maxBytes };
 }

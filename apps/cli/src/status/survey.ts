@@ -1,6 +1,6 @@
 /**
- * Requests the status of all nodes of a cluster. Each node is asked directly, since the view of others may be
- * outdated.
+ * Requests the status of all nodes of a cluster. Each node is asked directly, because what other nodes know about it
+ * may be outdated.
  */
 
 import type { ClientTls } from "@quorate/calls";
@@ -55,8 +55,8 @@ export async function survey({ endpoints, given, tls }: Endpoints): Promise<Surv
   const seeds = await fetchAll(endpoints, tls);
   const reports = seeds.flatMap(({ result }) => (result.type === "report" ? [result.report] : []));
   if (reports.length === 0) throw unreachable(seeds);
-  // Sort the reports by committed entries, so that the addresses from the most up-to-date node overwrite the others in
-  // the map.
+  // Sort the reports by their number of committed entries. The most up-to-date node then comes last, so the addresses
+  // that it lists win in the map.
   const members = new Map(
     reports
       .toSorted((a, b) => committed(a) - committed(b))
@@ -120,7 +120,7 @@ async function fetchAll(
 function unreachable(seeds: readonly Asked[]): CliError {
   const endpoints = seeds.map(({ endpoint }) => endpoint);
   const failures = seeds.flatMap(({ result }) => (result.type === "noAnswer" ? [result] : []));
-  // The error of a node that is running is more useful than that of one that is down.
+  // Prefer the error from a running node, because it says more than the error from a node that is down.
   const { reason, absent } = failures.find((each) => !each.absent) ?? failures[0]!;
   return new CliError({ code: "unreachable", endpoints, reason, absent });
 }

@@ -46,7 +46,8 @@ export async function joinedNodes(dataDir: string): Promise<readonly JoinedNode[
 
 /**
  * If `quorate recover` or `restore` has created a new cluster in `dataDir`, returns its founding members, and otherwise
- * undefined. Only these may be started, because the remaining nodes would bring the old cluster back.
+ * undefined. Only these members may be started. Any other node in `dataDir` still belongs to the old cluster, and would
+ * bring it back.
  */
 export function continuedFounders(
   dataDir: string,
@@ -77,8 +78,8 @@ export async function checkFounders(
   const present = names.filter((name) => fs.existsSync(path.join(dataDir, name)));
   if (first !== undefined && present.length !== founders.length) {
     const { clusterIdOf } = await import("@quorate/host");
-    // The cluster id is derived from the founders' names, so it tells us how many there were. Any further nodes joined
-    // later.
+    // The cluster id is derived from the founding members' names, so it tells us how many founders there were. Any
+    // further nodes joined later.
     const isFoundedBy = (_: string, last: number): boolean => {
       return first.clusterId === clusterIdOf(names.slice(0, last + 1), clusterToken);
     };

@@ -45,7 +45,10 @@ interface Supervised {
   located: Addresses | undefined;
   /** The reason of the last exit, if the node has reported one. */
   failure: Extract<NodeMessage, { type: "failed" | "removed" }> | undefined;
-  /** Number of exits since the node last served for `STEADY_MS`. It determines the restart delay. */
+  /**
+   * Number of exits since the node last ran steadily, that is, served for `STEADY_MS`. More exits mean a longer restart
+   * delay.
+   */
   exits: number;
   /** When the node began to serve, or Infinity if it has not served since its last exit. */
   servingSinceMs: number;

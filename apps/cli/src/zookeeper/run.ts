@@ -115,8 +115,8 @@ export class ZooKeeperProcess {
       if (saved !== undefined && retained === undefined) return saved;
       const found = await queryPlace(config, retained);
       if (saved !== undefined) {
-        // Check whether the other servers list this server as removed. The peer connections may never tell us, because
-        // peers that were removed at the same time cannot report it.
+        // Ask whether the other servers list this server as removed. Normally a peer would report the removal, but
+        // peers that were removed at the same time as this server cannot.
         if ("waitingFor" in found || found.source?.removed.includes(saved.name) !== true)
           return saved;
         forgetCluster(saved.dataDir);
@@ -178,8 +178,9 @@ export class ZooKeeperProcess {
    * Until the server has a leader, keeps asking the other servers whether it has assumed the right ensemble and member
    * name.
    *
-   * The peer connections do not reveal such a mistake. A minority of founders that accept each other would wait
-   * forever, and so would a server whose peers now have new names or belong to another ensemble.
+   * Without this check, a wrong assumption would leave the server waiting for a leader forever. That happens if it is
+   * one of a minority of founders that accept only each other, or if its peers now have new names or belong to another
+   * ensemble.
    */
   private async watch(
     place: ServerPlacement,

@@ -20,8 +20,8 @@ export interface Group {
   /** The first action of a new contest, for protocols that would otherwise sit idle. */
   readonly opening?: Action;
   /**
-   * The label of the table row that shows how long service was interrupted. `isInterrupted` decides whether a moment
-   * counts as interrupted, based on the tone of the status headline at that moment.
+   * The label of the table row that shows how long service was interrupted. `isInterrupted` decides which moments
+   * count. It is given the tone of the status headline at that moment, such as "good" or "waiting".
    */
   readonly interruption: string;
   readonly isInterrupted: (tone: Headline["tone"]) => boolean;

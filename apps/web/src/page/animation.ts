@@ -3,8 +3,8 @@
 import { IS_EMBEDDED } from "./embedding.ts";
 
 /**
- * Upper limit for the time between two frames. Browsers pause background tabs, so without it a run would jump ahead
- * when the reader returns.
+ * Upper limit on the time that we report between two frames. Browsers pause background tabs, so without a limit the
+ * simulation would jump ahead when the reader returns.
  */
 const FRAME_MS = 100;
 

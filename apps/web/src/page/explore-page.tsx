@@ -7,7 +7,7 @@ import { WALKS } from "../explore/walks.ts";
 import { Navigation } from "./navigation.tsx";
 
 const PREFIX = "#explore";
-/** The most states that a search for a violation visits. Visiting this many takes a few seconds. */
+/** Maximum number of states that a search for a violation visits. Visiting this many takes a few seconds. */
 const SEARCHED = 100_000;
 
 export class Explorer {

@@ -95,8 +95,8 @@ export class Lab {
   }
 
   /**
-   * Sends a client request that the reader made directly in the cluster's picture. Every key press there may be a
-   * request, so no entry is added to the browser's history.
+   * Sends a client request that the reader made directly in the cluster's picture, for example by typing. It adds no
+   * entry to the browser's history, because each key press may be a request.
    */
   private ask(node: NodeId, words: readonly string[]): void {
     this.session!.ask(node, words);

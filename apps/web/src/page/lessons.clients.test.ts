@@ -50,7 +50,8 @@ for (const [at, { name }] of PROTOCOLS.entries()) {
       await page.keyboard.press("Tab");
       await page.keyboard.press("Enter");
       await page.locator("h1:focus", { hasText: lesson.title }).waitFor();
-      // The accessibility check (axe) is slow, so each lesson gets it on only one of the two screens, in alternation.
+      // The accessibility check (axe) is slow, so it runs only once per lesson. Lessons alternate between having it on
+      // the laptop screen and on the phone screen.
       await answerByKeys(lesson, i % 2 === 0);
       assert.equal(await page.innerText("[aria-label=Summary]:focus .asked"), lesson.conclusion);
       await assertFits(page);

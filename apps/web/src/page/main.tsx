@@ -39,7 +39,8 @@ async function open(): Promise<void> {
 }
 
 function onAddress(): void {
-  // Close the current view immediately, because a run that is still playing would overwrite the new URL with its own.
+  // Close the current view immediately. A simulation that is still playing keeps writing its position to the URL, and
+  // would overwrite the new URL.
   shown?.close();
   cancelSaving();
   opened = opened.then(open).catch(reportError);

@@ -39,8 +39,9 @@ export function blocks(cut: Cut, from: NodeId, to: NodeId): boolean {
 }
 
 /**
- * Returns the actions that reconnect an isolated node: heal the whole network, then cut again what did not involve this
- * node. If no cut mentions the node, it was isolated by the cuts around the other nodes, so these stay healed too.
+ * Returns the actions that reconnect an isolated node. They heal the whole network, and then repeat the cuts that did
+ * not involve this node. If no cut names the node, then cuts around the other nodes isolated it, so those cuts are not
+ * repeated either.
  */
 export function reconnecting(cuts: Cuts, node: NodeId): readonly Action[] {
   const kept = cuts.filter((cut) => {
@@ -66,8 +67,8 @@ export function toggling(
   if (causes.every(({ type }) => type === "sever")) {
     return link.map(({ from, to }) => ({ type: "mend", from, to }));
   }
-  // The link is cut by a partition, which can only be healed as a whole. So heal it, and cut its other links again one
-  // by one.
+  // The link is cut by a partition, and a partition can only be healed as a whole. So heal the partition, and then cut
+  // its other links again one by one.
   const single = nodes
     .flatMap((from) => nodes.map((to): Cut & { type: "sever" } => ({ type: "sever", from, to })))
     .filter(({ from, to }) => causes.some((cut) => blocks(cut, from, to)));

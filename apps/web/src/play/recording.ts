@@ -60,7 +60,7 @@ export interface Operated {
     | undefined;
 }
 
-/** How far `nextAfter` skips ahead at most when nothing happens. */
+/** When nothing happens in the simulation, `nextAfter` skips ahead by at most this much time. */
 const QUIET_MS = 2_000;
 /**
  * How many simulation steps a run may take per node, which matters in large clusters. For scale, an idle gossip node
@@ -97,8 +97,8 @@ export class Recording<V = unknown> implements Spectator {
   /** For each clogged node, the time until which its incoming and outgoing messages are held back. */
   private readonly clogs: Map<NodeId, number> = new Map();
   /**
-   * The texts of the minor entries in the event list since the last major entry. An event with the same text is taken
-   * to be a retry, and is not listed again.
+   * The texts of the minor events that were listed since the last major event. A further event with one of these texts
+   * counts as a retry, and is not listed again.
    */
   private readonly retries: Set<string> = new Set();
   /**

@@ -46,7 +46,7 @@ export class Session {
   run: Run;
   /** The virtual time that is on screen. */
   nowMs: number;
-  /** The latest moment that was shown since the last action. */
+  /** The furthest point in virtual time that the page has shown since the reader last acted. */
   furthestMs: number;
   recording: Recording;
   private goals: GoalTimes;
@@ -140,8 +140,8 @@ export class Session {
   }
 
   /**
-   * Finds the next operation number that yields the wanted kind of request. The workload derives each request
-   * pseudo-randomly from its number, so the only way to pick one is to try numbers in order.
+   * Finds the next operation number for which the simulator generates the wanted kind of request. Each request is
+   * derived pseudo-randomly from its number, so we have to try the numbers in order.
    */
   private operationFor(operation: Operation, node: NodeId): number {
     const { subject } = this.display;

@@ -19,7 +19,7 @@ const MOST_STEPS = 2_000_000;
 interface Limits {
   /** A run with more simulation steps than this is not shown. */
   readonly steps?: number;
-  /** The most events that are traced. Defaults to `Tracer`'s own limit. */
+  /** Maximum number of events to trace. Defaults to `Tracer`'s own limit. */
   readonly traced?: number;
 }
 
@@ -48,8 +48,9 @@ interface CorrectRun {
    */
   readonly firstDifferent: readonly [withBug: TraceEvent, without: TraceEvent | undefined];
   /**
-   * The causal history in the run without the bug, for comparison. It leads to the last step that the same node took by
-   * the time the buggy run ended. Steps before `firstDifferent` occur in both runs.
+   * For comparison, the steps that causally led to the corresponding step in the run without the bug. That step is the
+   * last one taken by the node where the buggy run ended, up to the time when it ended. Steps before `firstDifferent`
+   * occur in both runs.
    */
   readonly causes: readonly TraceEvent[];
 }

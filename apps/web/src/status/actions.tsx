@@ -39,7 +39,8 @@ export function Actions({ members }: { readonly members: readonly Member[] }): C
   const [result, setResult] = useState("");
   const [isRunning, setRunning] = useState(false);
   const name = (members.find((member) => member.name === chosen) ?? members[0])?.name ?? "";
-  // Poll a dry run of the removal. Its result also shows whether the reader has operator rights.
+  // Keep asking the cluster whether it would allow removing this member (a dry run). The answer also shows whether the
+  // reader has operator rights.
   const trial = usePolled("/members/remove", { name, dryRun: true }, headers, CONFIRM_MS);
   const isDenied = trial?.refusal?.code === "forbidden";
   const run = async ({ label, command }: Action): Promise<void> => {

@@ -129,8 +129,8 @@ function Row({
 }): ComponentChildren {
   const { path, value, revision, owner, children = 0 } = entry;
   const { tab } = place;
-  // An etcd prefix may end in the middle of a key's segment, so strip only its complete segments from the displayed
-  // name.
+  // Names are displayed without the listed prefix. An etcd prefix may end in the middle of a path segment, so strip it
+  // only up to its last slash.
   const known = isEtcd(tab) ? place.path!.replace(/[^/]*$/, "") : path.replace(/[^/]*$/, "");
   const name = (path.startsWith(known) && path.slice(known.length)) || path;
   const link = linkTo(children > 0 ? { tab, path } : { ...place, chosen: path });

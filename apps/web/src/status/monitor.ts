@@ -20,7 +20,10 @@ export class Monitor {
   isStale = false;
   /** The latest change as a sentence, to be announced by screen readers. */
   announcement = "";
-  /** The groups in the latest status responses, each with the `performance.now()` at which it arrived. */
+  /**
+   * The replication groups from each recent status response, with the `performance.now()` at which that response
+   * arrived.
+   */
   private recent: readonly { readonly atMs: number; readonly groups: readonly Summary[] }[] = [];
   /** Events that the page has noticed itself and that no node reports, such as a member that stops answering. */
   private observed: readonly PastEvent[] = [];

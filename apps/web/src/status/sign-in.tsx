@@ -13,7 +13,10 @@ interface AccessProps {
   readonly refusal: Refusal | undefined;
 }
 
-/** Shows who the reader is signed in to a group as. After a refusal, it shows the form that can resolve it. */
+/**
+ * Shows the name under which the reader is signed in to a replication group. If the node refused a request, shows the
+ * form for the missing credentials.
+ */
 export function Access({ group, refusal }: AccessProps): ComponentChildren {
   const [credentials, change] = useContext(SignedIn);
   const [isOpen, setOpen] = useState(false);
@@ -23,8 +26,8 @@ export function Access({ group, refusal }: AccessProps): ComponentChildren {
     change({ ...credentials, logins: { ...credentials.logins, [group]: next } });
   };
   const isDenied = refusal?.code === "login" || refusal?.code === "permission";
-  // etcd needs no optional "Sign in" button. With authentication off there is no login, and with it on etcd refuses the
-  // request, which opens the form.
+  // Offer no "Sign in" button for etcd. If authentication is off, there is nothing to sign in to. If it is on, etcd
+  // refuses the page's request, and that opens the sign-in form anyway.
   const isOffered = login === undefined && !isDenied && !isEtcd(group);
   const isAsked = login === undefined && refusal?.code === "login" && isEtcd(group);
   return (

@@ -78,8 +78,9 @@ test("ClickHouse replicates each row once, although servers are killed during th
       return until(`${table} at ${port} has all rows`, attempt, LONG_MS);
     };
     for (const port of PORTS) await countIn(port, "t");
-    // Count the rows on a new replica, which has only the parts that ZooKeeper knows. After an insert with an unknown
-    // outcome, the original replica may show a part that is not in ZooKeeper, until a later check removes it.
+    // Count the rows on a new replica, because it gets only the data parts that are registered in ZooKeeper. After an
+    // insert with an unknown outcome, the original replica may still show an unregistered part, until a later check
+    // removes it.
     await addReplica(PORTS[0]!, "late");
     assert.equal(await countIn(PORTS[0]!, "late"), rows);
   }));

@@ -8,8 +8,8 @@ import { until } from "@quorate/testkit/wait";
 import { withApplication } from "./application.ts";
 
 /**
- * Waits until the primary has logged twice more that it holds the lock. Once is not enough, because that check may have
- * begun before this call.
+ * Waits until the primary has logged twice more that it holds the lock. One log line is not enough, because it may come
+ * from a check that began before this call.
  */
 async function keepsLock(primary: Replica): Promise<void> {
   const confirmations = (): number => primary.log.split("the leader with the lock").length;

@@ -81,8 +81,8 @@ export function attackButtons(frame: Frame<ChainView>): readonly ActionButton[] 
   const button = { label: "Double spend", key: "s", hint };
   const { nodes, running, hasCuts, operations } = frame;
   if (hasCuts || running.length < Math.max(3, nodes.length)) return [{ ...button, actions: [] }];
-  // Put the nodes that signed the latest blocks on the attacker's side of the partition. Proof of authority forbids
-  // them to sign again so soon, so they would be of no use for confirming the payment on the shop's side.
+  // Put the nodes that signed the latest blocks on the attacker's side of the partition. The shop's side must sign new
+  // blocks to confirm the payment, and proof of authority forbids recent signers to sign again so soon.
   const { state } = running[0]!.view!;
   const recent = state.type === "authority" ? state.recent : [];
   const order = [...new Set([...recent, ...nodes.map(({ id }) => id)])];

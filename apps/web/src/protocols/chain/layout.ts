@@ -16,13 +16,13 @@ export interface Placed {
 
 export interface Layout {
   /**
-   * The block height that each column shows. When space is short, heights without a fork, a chain head or a notable
-   * block are left out first.
+   * The block height that each column shows. When space is short, uneventful heights are left out first: those that
+   * have no fork, no chain head and no highlighted block.
    */
   readonly heights: readonly number[];
   readonly rows: number;
   readonly blocks: ReadonlyMap<KnownBlock, Placed>;
-  /** The number of blocks at the shown heights that were left out for lack of rows. */
+  /** Number of blocks that belong in the shown columns, but were left out because the picture has too few rows. */
   readonly omitted: number;
 }
 

@@ -1,4 +1,7 @@
-/** Chubby: a cell with two clients, and a file server that checks their sequencers. */
+/**
+ * The display for Chubby: a cell with two clients, and a file server that checks the clients' sequencers (fencing
+ * tokens).
+ */
 
 import type { NodeId } from "@quorate/kernel";
 import {

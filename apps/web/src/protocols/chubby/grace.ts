@@ -24,8 +24,8 @@ export function gracePeriods({ deadlines }: Sessions, atMs: number): readonly Gr
     const untilMs = next?.atMs ?? atMs;
     if (times === undefined || times.leaseEndMs > untilMs) continue;
     const { session, leaseEndMs, graceEndMs, hasJeopardy } = times;
-    // A reply can arrive so late that the lease it grants has already expired. The previous grace period then
-    // continues.
+    // A KeepAlive reply can arrive so late that the lease it grants has already expired. The client's previous grace
+    // period then continues.
     const isContinued = leaseEndMs <= sinceMs && spans[i - 1]?.value?.session === session;
     const fromMs =
       (isContinued ? periods.pop()?.fromMs : undefined) ?? Math.max(sinceMs, leaseEndMs);
@@ -51,8 +51,8 @@ export function gracePeriods({ deadlines }: Sessions, atMs: number): readonly Gr
 }
 
 /**
- * Returns the state of a client's session, judged only by its deadlines. A paused client notices a change later than
- * this says.
+ * Returns the state of a client's session, judged only by its deadlines. A paused client may not have noticed that
+ * state yet.
  */
 export function stateAt({ deadlines }: Sessions, atMs: number): "safe" | "jeopardy" | "no session" {
   const times = deadlines.at(atMs);

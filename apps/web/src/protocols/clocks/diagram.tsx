@@ -19,8 +19,8 @@ export function Diagram({ frame }: { readonly frame: Frame }): ComponentChildren
   const [chosen, choose] = useState<number>();
   const scroller = useRef<HTMLDivElement>(null);
   const [[width, height], setSize] = useState([0, 0]);
-  // Measure after every render. The diagram gets the space that the legend and the table leave, and the table's height
-  // changes with the number of siblings.
+  // Measure the diagram's box after every render. It gets whatever space the legend and the table of stored values
+  // leave, and that table grows with the number of concurrent values (siblings).
   useLayoutEffect(() => {
     const { clientWidth, clientHeight } = scroller.current!;
     if (clientWidth !== width || clientHeight !== height) setSize([clientWidth, clientHeight]);

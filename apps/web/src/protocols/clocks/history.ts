@@ -57,8 +57,8 @@ export class History implements Spectator {
   }
 
   /**
-   * Records a crash. Each event is one disk record, so the node's last `lost` events are erased. Messages that were
-   * still waiting for the disk are lost too.
+   * Records a crash that lost `lost` disk records. Each event is one record, so that many of the node's latest events
+   * are erased. Messages that were still waiting for the disk are lost too.
    */
   stopped(node: NodeId, _kept: number, lost: number): void {
     const { now } = this.simulation;

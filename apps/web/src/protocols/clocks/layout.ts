@@ -70,7 +70,7 @@ function labelLength(frame: Frame, event: Event): number {
   return Math.max(vectorText(frame, event).length, written.length);
 }
 
-/** Whether an arrow from `from` to (x, y) would pass through another event, and so seem to end there. */
+/** Whether an arrow from `from` to (x, y) would pass through `event`, and so seem to end there. */
 function isOnArrow(event: Placed, from: Placed, x: number, y: number): boolean {
   const part = (event.y - from.y) / (y - from.y);
   return part > 0 && part < 1 && Math.abs(from.x + (x - from.x) * part - event.x) < GAP * 0.7;

@@ -116,7 +116,10 @@ function Values({ copy, isPaused }: { copy: Copy; isPaused: boolean }): Componen
   );
 }
 
-/** Returns the writes that last-write-wins has dropped although no causally later write replaced them. */
+/**
+ * Returns the writes that last-write-wins has lost. Each was dropped in favour of a higher timestamp, although no write
+ * that knew of it had replaced it.
+ */
 export function lostOf({ latest, siblings }: Copy): readonly Write[] {
   return siblings.values.filter((write) => !isSame(write, latest!));
 }

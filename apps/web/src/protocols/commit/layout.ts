@@ -62,8 +62,8 @@ const LABEL = 15;
 
 const RULE = 22;
 /**
- * If nothing happens for longer than this, we assume that the next event is a timeout. The diagram then gets a
- * horizontal line with the time.
+ * After a gap longer than this between two events, we assume that the second one is a timeout. The diagram marks it
+ * with a horizontal line that shows the time.
  */
 const SILENCE_MS = 120;
 

@@ -169,8 +169,8 @@ export class Transactions implements Spectator {
   }
 
   /**
-   * Marks the transaction's just-synced writes as forced. A message that leaves in the step in which a sync completes
-   * has been waiting for that sync (kernel K4).
+   * Called when a node sends a message. Marks the transaction's writes that were synced in this simulation step as
+   * forced, because the message must have been waiting for that sync (kernel K4).
    */
   private force(tx: TxId): void {
     for (const write of this.synced) if (write.tx === tx) write.result = "forced";

@@ -45,7 +45,7 @@ export function viewOf(
 
 /**
  * Returns the states of the participants that `node` can reach. Returns `undefined` if one of them is not in doubt,
- * because that one can tell the outcome.
+ * because `node` can then learn the outcome from it.
  */
 export function reachedStates(
   frame: Frame<CommitView>,

@@ -1,4 +1,4 @@
-/** A chart of how the news spreads: the number of nodes that have it, over time. */
+/** A chart of how an event or a suspicion spreads by gossip: the number of nodes that know of it, over time. */
 
 import type { ComponentChildren } from "preact";
 

@@ -1,6 +1,6 @@
 /**
- * Draws all nodes in a grid, each with a symbol for what it knows of the news being followed. All nodes with the same
- * symbol share one SVG path, which keeps a thousand nodes cheap to draw.
+ * Draws all nodes in a grid. Each node's symbol shows what it knows about the event or fault that is spreading by
+ * gossip. All nodes with the same symbol share one SVG path, which keeps a thousand nodes cheap to draw.
  */
 
 import type { NodeId } from "@quorate/kernel";

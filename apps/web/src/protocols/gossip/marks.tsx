@@ -1,6 +1,6 @@
 /**
- * The symbols that show what a node knows of the news. The grid, the chart, the member lists and the legend all use the
- * same ones.
+ * The symbols that show what a node knows about the event or fault that is spreading by gossip. The grid, the chart,
+ * the member lists and the legend all use the same symbols.
  */
 
 import type { ComponentChildren } from "preact";

@@ -1,6 +1,6 @@
 /**
- * Computes the data for the chart: how many nodes had each stance, such as "informed" or "suspect", since the event or
- * fault being followed.
+ * Computes the data for the gossip chart. The chart follows one event or fault, and shows over time how many nodes hold
+ * each belief about it, such as "informed" or "suspect".
  */
 
 import type { Frame } from "../../play/frame.ts";

@@ -1,7 +1,10 @@
 /** Computes the positions of the rows (nodes) and columns (log entries) in the picture of a replicated log. */
 
 export interface Layout {
-  /** The size of the drawing in SVG units. It is smaller than the box when a drawing with few rows is scaled up. */
+  /**
+   * The size of the drawing in SVG units. A drawing with few rows is scaled up, so this can be less than its size on
+   * screen in pixels.
+   */
   readonly width: number;
   readonly height: number;
   /** The x coordinate of the nodes' left edge. The space to the left of it holds the links' arcs. */

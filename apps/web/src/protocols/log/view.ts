@@ -19,7 +19,8 @@ export interface LogView {
   readonly commitIndex: number;
   readonly lastIndex: number;
   /**
-   * The cluster's membership as this node knows it. It changes only when the log does, so `viewOf` need not compare it.
+   * The cluster's membership as this node knows it. Membership changes only together with the log, so `viewOf` ignores
+   * this field when it checks for changes.
    */
   readonly configuration: Configuration;
   /** The latest entries, each with its term. */

@@ -85,8 +85,8 @@ function duel({ running }: Frame<PaxosView>): ActionButton {
       : { type: "jump", node, ms: TIMEOUT_MS };
   });
   const hint = "Delays the leader's messages, and lets all other nodes time out at once";
-  // Wait until no message from the leader is about to arrive. A node polls the others before it challenges the leader,
-  // and hearing from the leader would cancel that poll.
+  // Wait until no message from the leader is about to arrive. The rival node first polls the others for support, and it
+  // would cancel that poll if it heard from the leader.
   const isDue = ({ travelling, atMs }: Frame): boolean => {
     return travelling.every(({ flight: { from, arrivesMs = Infinity } }) => {
       return !leaders.has(from) || arrivesMs > atMs + POLL_MS;

@@ -12,7 +12,10 @@ import { Rows, type RowsOf } from "../log/rows.tsx";
 import { tintOf } from "../log/tint.ts";
 import type { PaxosView } from "./view.ts";
 
-/** A ballot stays in the list for this long after the last acceptor has moved its promise to another ballot. */
+/**
+ * Once every acceptor has promised some other ballot, a ballot stays in the picture's list of recent ballots for this
+ * long.
+ */
 const RECENT_MS = 5000;
 const BALLOT_WIDTH = 108;
 

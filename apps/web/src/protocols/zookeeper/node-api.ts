@@ -14,8 +14,8 @@ function bytesOf(text: string, encoding: Encoding): Uint8Array {
 }
 
 /**
- * A minimal stand-in for Node's `Buffer`. The service also calls its string conversions on plain `Uint8Array`s, so
- * those methods must not use any other member of this class.
+ * A minimal stand-in for Node's `Buffer`. The ZooKeeper service also calls this class's string conversions with a plain
+ * `Uint8Array` as `this`, so they must not use any other member of the class.
  */
 class Bytes extends Uint8Array {
   utf8Slice(start: number, end: number): string {

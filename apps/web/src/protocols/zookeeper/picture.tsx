@@ -74,8 +74,8 @@ export function ZooKeeperPicture(props: StageProps): ComponentChildren {
               column={column}
               nowMs={frame.atMs}
               timeoutMs={sessions.find(({ id }) => id === session)?.timeoutMs}
-              // Send the command via the server whose tree is on screen, because a simulator action must name a node
-              // that is up.
+              // The simulator can only deliver a client's command through a node that is up, so use the server whose
+              // tree is on screen.
               onCommand={onAsk && server && ((command) => onAsk(server.id, [client.name, command]))}
             />
           );
