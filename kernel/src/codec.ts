@@ -118,8 +118,8 @@ export class Reader {
 }
 
 /**
- * The writer that {@link encode} reuses, since growing its buffer costs more than writing. Undefined while it is in
- * use.
+ * A writer that {@link encode} reuses between calls, because growing a new buffer costs more than the writing itself.
+ * Undefined while a call is using it.
  */
 let scratch: Writer | undefined = new Writer();
 /** Maximum size of a buffer that is kept for reuse. */
@@ -218,7 +218,10 @@ export const uint: Codec<number> = {
   },
 };
 
-/** An unsigned integer that the decoder rejects unless it is below `limit`, so that later additions cannot overflow. */
+/**
+ * A codec for an unsigned integer below `limit`. Decoding rejects larger numbers, so the receiver can add to the result
+ * without an overflow.
+ */
 export function uintBelow(limit: number): Codec<number> {
   return {
     write: (writer, value) => uint.write(writer, value),

@@ -19,8 +19,8 @@ export interface DiskState {
 /** What a node has recorded of another node's disk. */
 export interface SeenDisk extends DiskState {
   /**
-   * Whether the disk was ever found to be rolled back to an older copy. The flag is never cleared: after enough
-   * restarts the copy's counters look up to date again, but its data is still missing.
+   * Whether the disk was ever found to be rolled back to an older copy. The flag is never cleared. After enough
+   * restarts, the copy's `starts` and `position` look up to date again, but the lost data is still missing.
    */
   readonly isRolledBack?: boolean;
 }
@@ -60,8 +60,11 @@ export const lineageFields: Fields<Lineage> = {
 };
 
 /**
- * Builds the history of a disk's earlier runs when the node starts for the `starts`-th time. `last` is the history that
- * was stored most recently. Starts since then failed before another node heard of them, so they get an empty id.
+ * Lists the earlier runs of a node on its disk, where a run lasts from one start to the next. Called when the node
+ * starts for the `starts`-th time. `last` is the history that was stored most recently.
+ *
+ * Any starts between that one and this one failed before another node heard of them, so they are listed with an empty
+ * id.
  */
 export function earlierRuns(last: Lineage, starts: number, position: number): Lineage["earlier"] {
   const failed = Math.min(Math.max(starts - last.disk.starts - 1, 0), REMEMBERED_RUNS);
@@ -71,9 +74,12 @@ export function earlierRuns(last: Lineage, starts: number, position: number): Li
 }
 
 /**
- * Returns whether a disk lacks data that another node has `seen` on it. The counters that {@link isSetBack} compares
- * are not enough, because a rolled-back disk catches up with them after a few restarts. So the run that the other node
- * has seen must also be in this disk's history, and must have reached at least the same position.
+ * Returns whether a disk lacks data that another node has `seen` on it.
+ *
+ * {@link isSetBack} compares the number of starts and the write position. That is not enough, because a disk that was
+ * rolled back reaches the old numbers again after a few restarts. So this also looks up the start that the other node
+ * has seen. The disk's history must contain that start, and the node must have written at least as far before it
+ * stopped.
  */
 export function hasLostData({ disk, earlier }: Lineage, seen: SeenDisk): boolean {
   if (isSetBack(disk, seen)) return true;

@@ -1,6 +1,6 @@
 /**
- * The text format of a protocol's values, one line each, in transcripts, simulator traces and counterexamples of the
- * model checker.
+ * How a protocol's values are shown as text, on one line each. Transcripts, simulator traces and the model checker's
+ * counterexamples all use this format.
  */
 
 import type { Process, Vocabulary } from "./process.ts";

@@ -51,7 +51,9 @@ export interface Broken {
   readonly text: string;
 }
 
-/** Checks the invariants of one run. Each method returns the first violation. */
+/**
+ * Checks a protocol's invariants during one test or simulation. Each method returns the first violation that it finds.
+ */
 export class InvariantChecker<P> {
   private readonly invariants: readonly Invariant<P>[];
   private readonly ofMessages: readonly Invariant<P>[];

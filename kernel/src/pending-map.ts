@@ -23,7 +23,8 @@ export class PendingMap<K, V> {
   }
 
   set(key: K, value: V): void {
-    // Copy the map only after twice as many additions as it has entries, so that the amortised cost stays constant.
+    // Moving the entries to a new `Map` copies all of them. To keep the amortised cost constant, wait until the
+    // additions since the last move exceed twice the map's size.
     if (++this.added > MIN_ADDED + 2 * this.entries.size) {
       this.entries = new Map(this.entries);
       this.added = 0;

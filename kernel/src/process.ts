@@ -90,9 +90,11 @@ export interface Context<V extends Vocabulary> {
   persist(record: V["Record"]): Position;
 
   /**
-   * Offers `records` as a replacement for all records so far. Recovery must give the same state
-   * from either, since the driver may complete the replacement at any time, or never (K7). The
-   * records may be produced lazily over many steps, but must not depend on later changes.
+   * Offers `records` as a replacement for all records persisted so far. The driver may complete the replacement at any
+   * time, or never, so recovery must give the same state from the old records and from the new ones (K7).
+   *
+   * The driver may read `records` lazily, over many steps. Changes that the process makes in the meantime must not
+   * affect them.
    */
   checkpoint(records: Checkpoint<V["Record"]>): void;
 
@@ -161,8 +163,10 @@ export interface Process<V extends Vocabulary> {
 
   /**
    * Decides whether a message may overtake data that is queued on a slow link (K22). Return the message itself to let
-   * it overtake, or `undefined` to keep it in order. You can also return a copy that makes no claims about earlier
-   * messages. The copy then overtakes, and the original is still sent in order.
+   * it overtake, or `undefined` to keep it in order.
+   *
+   * Some messages say that earlier ones should have arrived, which is wrong if they overtake. For those, return a copy
+   * without that claim. The copy then overtakes, and the original is still sent in order.
    */
   urgent?(message: V["Message"]): V["Message"] | undefined;
 }

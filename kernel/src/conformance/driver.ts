@@ -24,8 +24,8 @@ export type Seen =
 /** A driver that can start clusters, one at a time. */
 export interface Driver {
   /**
-   * Whether the driver supports {@link Cluster.holdDisk}. If it does not, the suite skips the cases that stall a disk,
-   * and so misses most bugs.
+   * Whether the driver can stall a disk with {@link Cluster.holdDisk}. If it cannot, the suite skips the cases that
+   * need a stalled disk. Those are the cases that find most bugs.
    */
   readonly holdsDisk: boolean;
 
@@ -55,8 +55,8 @@ export interface Cluster {
   request(node: NodeId, program: ScriptVocabulary["Request"], onReply?: () => void): RequestId;
 
   /**
-   * Crashes a node: held effects are dropped, and no handler is called any more. A suffix of the
-   * records that were not reported durable may be lost. Resolves when the node is down.
+   * Crashes a node. Effects that were waiting for its disk are dropped, and no handler is called any more. Its last
+   * records may be lost, unless they were reported durable. Resolves when the node is down.
    */
   crash(node: NodeId): Promise<void>;
 

@@ -36,8 +36,8 @@ export type Effect =
     }
   | { readonly type: "cancelTimer"; readonly name: string }
   /**
-   * Offers the driver a checkpoint of all texts that the process has persisted. Each text becomes one lazily created
-   * record.
+   * Offers the driver a checkpoint of all texts that the process has persisted. The checkpoint has one record per text,
+   * and each record is created only when the driver reads it.
    */
   | { readonly type: "checkpoint" }
   | { readonly type: "choose"; readonly count: number }
@@ -165,7 +165,10 @@ export const recordCodec: Codec<ScriptRecord> = union<ScriptRecord>({
   part: [3, { record: recursive(() => recordCodec) }],
 });
 
-/** The codecs of programs and outputs are for drivers that transfer requests, responses or outputs as bytes. */
+/**
+ * Encodes a program. A driver needs this, and the codec for outputs, only if it transfers requests, responses or
+ * outputs as bytes.
+ */
 export const programCodec: Codec<Program> = program;
 export const outputCodec: Codec<ScriptOutput> = struct<ScriptOutput>({ text, eager: bool });
 

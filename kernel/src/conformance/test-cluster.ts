@@ -17,7 +17,10 @@ import {
 } from "./script.ts";
 import { Scripted } from "./scripted.ts";
 
-/** The definition of a test, which can run with plain processes, with embedded (nested) processes, or with both. */
+/**
+ * The definition of a conformance test. Its scripted processes run directly on the driver ("plain"), or inside an outer
+ * process ("nested"), or once in each way.
+ */
 export interface Scenario {
   readonly rule: string;
   readonly title: string;

@@ -109,11 +109,12 @@ export class DottedSet<T> {
   }
 
   /**
-   * Returns the context for a client's next write, so that the client need not read again. The client has read
-   * `context` and then written through `actor`.
+   * Returns the causal context for a client's next write, so that the client need not read again. The client has read
+   * `context`, and has then written through the server `actor`.
    *
-   * The result covers the client's own write only if no other write of that actor came in between. A vector cannot
-   * leave out such a sibling, so the client would overwrite a value that it has never seen.
+   * Normally the result also covers the client's own write. But if `actor` accepted another write in between, `context`
+   * is returned unchanged. A version vector that covered the client's write would cover the other one too, and the
+   * client would then overwrite a value that it has never seen.
    */
   acknowledge(context: VersionVector, actor: Actor): VersionVector {
     const { counter } = this.entries.find((entry) => entry.actor === actor) ?? { counter: 0 };
@@ -167,8 +168,8 @@ export class DottedSet<T> {
   }
 
   /**
-   * Calls `make` for each actor that occurs in the set, in `context` or in `also`, and returns the entries sorted by
-   * actor.
+   * Builds a list of entries, sorted by actor. Calls `make` once for each actor that occurs in this set, in `context`
+   * or in `also`.
    */
   private zip(
     context: VersionVector,

@@ -54,8 +54,8 @@ export interface HybridOptions {
   /** How far a remote stamp may be ahead of the local wall clock. Choose at least twice the skew of healthy clocks. */
   readonly maxAheadMs: number;
   /**
-   * To avoid a disk write per stamp, the clock persists an upper bound on its stamps, this many milliseconds ahead. So
-   * it writes once per `reserveMs`, and a restart skips up to this much time.
+   * To avoid a disk write for every stamp, the clock persists an upper bound on its stamps. The bound is set this many
+   * milliseconds ahead. So the clock writes once per `reserveMs`, and may jump ahead by that much after a restart.
    */
   readonly reserveMs: number;
 }

@@ -188,8 +188,8 @@ function leq(a: Events, x: number, b: Events, y: number): boolean {
 }
 
 /**
- * The paper's `fill`: raises the event tree within the owned interval where that simplifies the tree, but never above a
- * value that is already known.
+ * The paper's `fill`: tries to record an event by simplifying the event tree. It raises values only in the part of the
+ * interval that `identity` owns, and only up to values that the tree already contains.
  */
 function fill(identity: Identity, events: Events): Events {
   if (identity === 0 || typeof events === "number") return events;

@@ -10,8 +10,8 @@ import type { InitialMembers } from "./membership/changes.ts";
 export type LogSettings = Partial<Omit<LeaderSettings, "initial">>;
 
 /**
- * A consensus protocol that can replicate a state machine. Each engine encodes its messages and records with its own
- * numeric tags, so a tag tells which engine they belong to.
+ * A consensus protocol that can replicate a state machine. Each encoded message or record begins with a numeric tag. No
+ * two engines use the same tag, so the tag tells which engine wrote the bytes.
  */
 export interface Engine<L extends LogVocabulary = LogVocabulary>
   extends EngineCodec<L>, Pick<LogletFactory, "repeatsVotes"> {

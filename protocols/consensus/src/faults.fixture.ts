@@ -27,7 +27,10 @@ function command(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** Each seed has its own mix of faults and settings, since one kind of fault can mask another. */
+/**
+ * Creates a simulation with faults. Different seeds get different faults and settings, because one kind of fault can
+ * hide the bugs that another would reveal.
+ */
 function simulationWithFaults<L extends LogVocabulary, P extends OrderedLog<L>>(
   subject: SimulatedLog<L, P>,
   seed: number,
@@ -109,10 +112,11 @@ export function play<L extends LogVocabulary, P extends OrderedLog<L>>(
 }
 
 /**
- * Runs a healed cluster for a minute in which links still lose messages, and then without any fault.
+ * Lets the cluster recover after the crashes and partitions have ended. It first runs for a minute in which links still
+ * lose messages, and then without any fault.
  *
- * While messages are lost, a leader may lose its quorum at any time. So the logs only have to agree for 80% of that
- * minute's second half.
+ * While messages are lost, a leader may lose its quorum at any time. So in the second half of that minute, the logs
+ * only have to agree 80% of the time.
  */
 function recover<L extends LogVocabulary, P extends OrderedLog<L>>(
   simulation: Simulation<L, P>,

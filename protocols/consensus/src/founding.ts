@@ -75,7 +75,10 @@ export async function* changeFoundation(
   }
 }
 
-/** Describes a new group whose log continues after an existing state's index and term. */
+/**
+ * Describes a new replication group that starts from an existing state. Its log continues after that state's index and
+ * term.
+ */
 export interface NewGroup extends Pick<Foundation, "index" | "term"> {
   readonly engine: EngineName;
   readonly voters: readonly NodeId[];

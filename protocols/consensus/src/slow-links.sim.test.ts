@@ -154,8 +154,8 @@ each("a new leader is elected although large writes are uncommitted", (engine, s
   simulation.runFor(10);
   simulation.crash(leader);
   cluster.finish();
-  // The data crosses a link three times: in the Multi-Paxos promise, in the batches for the new leader, and in its
-  // proposals.
+  // The data may cross a link three times: in a Multi-Paxos promise to the new leader, in the batches that are resent
+  // to that leader, and in that leader's proposals.
   cluster.assertCarried(9 * MB);
 });
 

@@ -25,8 +25,9 @@ export interface Crdt<Value, Handle> {
 
   /**
    * Edits the value. All calls on the handle together form one change.
-   * @param wallMs - The wall clock, for last-writer-wins types. Without it, a later edit still overrides an earlier
-   *   one, and among concurrent edits the one that follows more changes wins.
+   * @param wallMs - The wall clock, for last-writer-wins types. Without it, only logical time orders the writes. A
+   *   write still overrides all those that its replica has seen. Of two concurrent writes, the one with the longer
+   *   chain of writes before it wins.
    */
   mutate(edit: (handle: Handle) => void, wallMs?: number): void;
 

@@ -84,8 +84,9 @@ function isBelow(text: string, above: string, side: string): boolean {
 }
 
 /**
- * Tries to create the new position at the end of one of this actor's own runs of positions (branches), which keeps the
- * string short. It uses the deepest such branch on the path to `left` whose next position is still before `right`.
+ * Tries to create the new position by extending a branch, which is a run of positions that this actor has created. That
+ * keeps the string short. Of this actor's branches on the path to `left`, it takes the deepest one whose next position
+ * would still come before `right`.
  */
 function extendRight(
   left: string | undefined,

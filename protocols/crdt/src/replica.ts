@@ -111,8 +111,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   get version(): VersionVector {
-    // The caller may send this version to other replicas, which then rely on its changes. So later edits must not amend
-    // those changes in place.
+    // An unsent change may still be amended in place. But the caller may send this version to other replicas, which
+    // would take the changes in it as final. So mark them all as sent.
     this.state.markPublished();
     return this.state.version;
   }
@@ -206,8 +206,9 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     state.begin(0);
     const dropped = this.type.settle(this.cursor, stability);
     state.end();
-    // Garbage collection has removed tombstones, so other replicas may merge the next delta only once they have reached
-    // our version. On a replica that is behind, such a tombstone may still be needed to hide an addition.
+    // Garbage collection has removed tombstones, and the next delta removes them at the other replicas too. A replica
+    // that is behind may still need such a tombstone to hide an addition. So it may merge that delta only once it has
+    // reached our version.
     if (dropped > 0) state.pendingAfter = version.with(this.actor, state.made.lowest(0) - 1);
     return dropped;
   }

@@ -21,8 +21,8 @@ const PULL_INTERVALS = 10;
 
 export class AntiEntropy {
   /**
-   * Whether this member has caught up at least once since its start, by having all changes of another member. Matching
-   * a member that has no data does not count.
+   * Whether this member has caught up since its start, which means that at some point it had all changes of another
+   * member. That other member must have had some data.
    */
   hasCaughtUp = false;
   /** Whether any digest has come from a member that has data. */
@@ -38,16 +38,16 @@ export class AntiEntropy {
   }
 
   /**
-   * Whether the mesh appears to be empty: no other member has reported any data, although at least `digests` replies
-   * (and at least one) have arrived.
+   * Whether the mesh appears to be empty. That is so if at least `digests` replies have arrived, and no member has
+   * reported any data. At least one reply is needed even if `digests` is 0.
    */
   hasFoundNoData(digests: number): boolean {
     return this.replies >= Math.max(1, digests) && !this.hasFoundData;
   }
 
   /**
-   * Records that the local data has just changed. For one interval, this member's digests then tell others that a
-   * difference may just be a change in flight.
+   * Records that the local data has just changed. For the next interval, this member's digests say so. A member whose
+   * digest differs then knows that the change may still be in flight, rather than lost.
    */
   onChange(ctx: Ctx): void {
     this.changedAt = ctx.now;
@@ -73,8 +73,9 @@ export class AntiEntropy {
     const hasData = theirs.version !== 0 || theirs.generation !== FIRST.id;
     this.hasFoundData ||= hasData;
     if (theirs.generation !== replica.generation.id) {
-      // The sender has pruned a different set of actors than this member, so fetch its full state. The exception is a
-      // sender that already proposes our set: it will soon prune and catch up by itself.
+      // The sender has pruned a different set of actors than this member, so fetch its full state. That is unnecessary
+      // if the sender is merely one step behind and already proposes our set. It will soon prune those actors by
+      // itself.
       if (theirs.round === 0 || theirs.proposal !== replica.generation.id) this.pull(ctx, from);
       return;
     }

@@ -78,8 +78,8 @@ export function successor(
 }
 
 /**
- * Whether the generation `later` is known to descend from `earlier`. If so, it prunes everything that `earlier` prunes,
- * at the same counters, and possibly more.
+ * Whether `later` is known to descend from `earlier`, where each is a set of pruned actors. If so, `later` prunes all
+ * actors that `earlier` prunes, and keeps the same changes from each. It may prune further actors.
  */
 export function follows(later: Generation, earlier: Generation): boolean {
   return later.id !== earlier.id && (later.parent === earlier.id || earlier.id === FIRST.id);

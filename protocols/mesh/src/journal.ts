@@ -1,7 +1,9 @@
 /**
- * Persists a replica as a log of records, and recovers it. Each run of a process is a new actor (mesh-R1), so only
- * confirmations have to wait for these records. A disk that loses its last records, or is restored from a backup, just
- * gives a replica that lags behind.
+ * Persists a replica as a log of records, and recovers it.
+ *
+ * A process writes under a new actor name after each start (mesh-R1), so it cannot reuse a dot even if the disk has
+ * lost records. A lost tail or a restored backup just gives a replica that lags behind. Changes are therefore sent
+ * without waiting for the disk. Only the confirmations that a change is stored have to wait.
  */
 
 import { batches, bytesOf, type Change, type Entry } from "./change.ts";

@@ -28,8 +28,8 @@ import type {
 /** Maximum number of failed members whose addresses are remembered and retried. */
 const FAILED_MAX = 32;
 /**
- * The mesh as a whole tries to reconnect to each absent address about once in this many intervals. The members share
- * that work at random.
+ * Members keep trying to reconnect to seeds and failed members. Each member tries at random, and less often in a larger
+ * mesh. Together they try each address about once in this many intervals.
  */
 const RETRY_INTERVALS = 4;
 /** The request ids that this class uses for its requests to SWIM. */

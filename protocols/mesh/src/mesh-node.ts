@@ -62,7 +62,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   private readonly pruning: Pruning;
   private readonly confirmations: Confirmations;
   private readonly journal: Journal;
-  /** The actor of the previous run on this disk, as found during recovery. */
+  /** The actor name under which this node wrote before its restart, as recovered from the disk. */
   private previous: Actor | undefined = undefined;
   private startedAt = 0;
   private tickedAt = 0;
@@ -98,8 +98,8 @@ export class MeshNode implements Process<MeshVocabulary> {
   onStart(ctx: Ctx): void {
     this.startedAt = ctx.now;
     this.tickedAt = ctx.now;
-    // Drop a pruning proposal that has already been carried out. It is recovered if a crash kept the record of the
-    // pruning, but lost the record that cleared the proposal.
+    // Drop a pruning proposal that has already been carried out. Recovery finds such a proposal if the node crashed
+    // after it had recorded the pruning, but before it had recorded that the proposal is finished.
     if (this.pruning.proposal.parent !== this.replica.generation.id) this.pruning.adopt(FIRST, 0);
     this.broadcast.start(ctx);
     this.becomeNew(ctx);
@@ -216,7 +216,9 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   /**
    * Creates a new actor name from the current time and a random number, so that no dot is ever used twice (mesh-R1).
-   * The time is raised above that of the previous name, and above the horizon up to which actors count as pruned.
+   *
+   * The clock may be wrong, so the time is raised if necessary. It must be later than the time in the previous name. It
+   * must also be later than the pruning horizon, because actors that started up to that time count as pruned.
    */
   protected newActor(ctx: Ctx): Actor {
     const { horizonMs } = this.replica.generation;
@@ -269,8 +271,8 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (member.address === ctx.self) return;
     ctx.outputEagerly({ type, member });
     if (type === "leave") return this.confirmations.onLeave(member.address);
-    // Each member links to the new one with probability 1/n, so about one does. After a partition, this reconnects the
-    // broadcast overlays of both sides.
+    // Connect to the new member in the broadcast overlay. Each of the n members does so with probability 1/n, so about
+    // one of them does. After a partition, this joins the overlays of the two sides again.
     if (ctx.choose(this.members.size) === 0) this.broadcast.link(ctx, member.address);
   }
 
@@ -310,8 +312,8 @@ export class MeshNode implements Process<MeshVocabulary> {
     const { intervalMs, pruneAfterMs } = this.config;
     ctx.setTimer("tick", intervalMs);
     this.flush(ctx);
-    // Cap the elapsed time. If this process was paused, the pause must not count as time in which others were absent,
-    // nor as running time (weight) of this member.
+    // Cap the elapsed time, in case this process was paused. A pause must not count as time in which other members were
+    // absent. Nor may it add to this member's running time, which decides conflicts after a partition.
     const elapsedMs = Math.round(Math.min(ctx.now - this.tickedAt, 2 * intervalMs));
     this.tickedAt = ctx.now;
     pruning.advance(elapsedMs, this.wallMs(ctx), replica, this.members);
@@ -338,8 +340,8 @@ export class MeshNode implements Process<MeshVocabulary> {
   }
 
   /**
-   * Carries out the pruning proposal. This replica must have exactly those changes of the pruned actors that the
-   * proposal names, otherwise nothing happens (mesh-R5).
+   * Prunes the actors that the current proposal names. The proposal also says how many changes each of them has made.
+   * Nothing happens unless this replica has exactly those changes (mesh-R5).
    */
   private prune(ctx: Ctx): void {
     const { proposal: generation } = this.pruning;
@@ -362,8 +364,9 @@ export class MeshNode implements Process<MeshVocabulary> {
     replica[decision](theirs);
     ctx.note({ type: decision, generation });
     this.journal.appendState(ctx, replica);
-    // If two sides of a partition have pruned different actors, the side with the greater weight wins. A member that
-    // switches sides adds to the winner's weight, so that two equal sides do not keep overtaking each other.
+    // If two sides of a partition have pruned different actors, the side with more total running time (`weight`) wins.
+    // A member that switches to the winning side adds a bonus to that side's weight. Otherwise two equal sides could
+    // keep overtaking each other, and members would switch back and forth.
     const lead = decision === "rebase" ? this.config.pruneAfterMs : 0;
     pruning.weight = Math.max(pruning.weight, weight + lead);
     if (isNew) this.onGeneration(ctx, tracked, decision === "rebase");

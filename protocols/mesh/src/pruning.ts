@@ -68,8 +68,8 @@ export class Pruning implements Progress {
   advance(elapsedMs: number, wallMs: number, replica: Replica, members: Members): void {
     this.ageMs += elapsedMs;
     this.weight += elapsedMs * members.size;
-    // Do not prune an actor whose start time is far in the future. Pruning covers all actors that started up to a given
-    // time, so it would also hit members that start later with correct clocks.
+    // Do not prune an actor whose start time is far in the future, as after a start with a wrong clock. Pruning an
+    // actor also prunes all unknown actors that started before it. That would include members that have yet to start.
     const isAbsent = (actor: Actor): boolean =>
       !members.has(actor) && bornMs(actor) < wallMs + this.periodMs / 2;
     if (this.proposal.pruned.size > 0) return this.amend(replica, members, isAbsent);
@@ -104,16 +104,18 @@ export class Pruning implements Progress {
     const [isLater, isEarlier] = [follows(generation, mine), follows(mine, generation)];
     if (isLater && keepsAll(generation, replica.version)) return "join";
     if (isEarlier && keepsAll(mine, theirs.version)) return "ignore";
-    // Two sides of equal size would overtake each other in running time (weight) with every tick. To break the tie, the
-    // side with the later generation, or else the higher id, gets a head start of half a period.
+    // The side with more total running time (`weight`) wins. Two sides of equal size would overtake each other with
+    // every tick, so one gets a head start of half a period. It is the side whose set of pruned actors descends from
+    // the other's, or else the one with the higher id.
     const favour = Number(isLater) - Number(isEarlier) || Math.sign(generation.id - mine.id);
     const lead = weight - this.weight + (favour * this.periodMs) / 2;
     return (lead || favour) > 0 ? "rebase" : "ignore";
   }
 
   /**
-   * Corrects the pruning proposal by removing actors that have returned, or whose changes differ from those proposed.
-   * It never adds an actor, so members that come and go cannot delay pruning forever.
+   * Corrects the pruning proposal. An actor is taken out if it has returned, or if this replica has a different number
+   * of its changes than the proposal says. No actor is ever added, so members that come and go cannot delay pruning
+   * forever.
    */
   private amend(replica: Replica, members: Members, isAbsent: (actor: Actor) => boolean): void {
     const { proposal } = this;

@@ -122,8 +122,8 @@ export class Replica {
   }
 
   /**
-   * Merges another replica's full state. That replica must have pruned the same actors as this one, or more actors
-   * without dropping any change that this replica has.
+   * Merges another replica's full state. That replica must have pruned all actors that this one has pruned. If it has
+   * pruned further actors, it must have kept all their changes that this replica has.
    */
   join(theirs: Snapshot): void {
     const { generation, version } = theirs;

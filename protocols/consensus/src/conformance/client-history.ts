@@ -103,7 +103,8 @@ export class ClientHistory {
   /** Checks real-time order: a write that was answered before another one was called comes first in the journal. */
   private checkOrder(): void {
     const known = this.writes.filter(({ line }) => line !== undefined);
-    // Walk the journal backwards. No write may have been called after the response to a write on a later line.
+    // Walk the journal backwards. If a write on a later line was answered before this write was called, the journal has
+    // them in the wrong order.
     const byLine = known.toSorted((a, b) => b.line! - a.line!);
     let earliest: Write | undefined;
     for (const write of byLine) {

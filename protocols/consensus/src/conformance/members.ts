@@ -211,8 +211,8 @@ const preferred: Scenario = {
 };
 
 /**
- * Whether a change was refused because it is already in effect, which means that an earlier, unanswered attempt
- * succeeded.
+ * Whether a membership change was refused because it is already in effect. That means that an earlier attempt
+ * succeeded, although its response never arrived.
  */
 function isAlreadySo(response: { readonly type: string; readonly problem?: string }): boolean {
   if (response.type !== "changeRefused") return false;

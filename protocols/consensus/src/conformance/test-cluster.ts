@@ -29,7 +29,10 @@ export const NO_FAULTS: Conditions = {
   hints: true,
 };
 
-/** Each seed has its own mix of faults, since one kind can mask another. */
+/**
+ * Picks the faults for a seed. Different seeds get different mixes, because one kind of fault can hide the bugs that
+ * another would reveal.
+ */
 export function randomFaults(seed: number): Conditions {
   return {
     latencyMs: [1, [5, 40, 300][seed % 3]!],
@@ -65,7 +68,7 @@ export class TestCluster<L extends LogVocabulary> {
   private readonly checker: InvariantCheck<L>;
   /** Nodes that took a step since the invariants were last checked. */
   private stepped: NodeId[] = [];
-  /** The configuration at the highest commit index so far. */
+  /** The highest commit index seen on any node so far (`at`), and the configuration that the node had then. */
   private seen: { readonly at: number; readonly configuration: Configuration };
   private commands = 0;
 

@@ -191,8 +191,8 @@ const sealing: Scenario = {
     cluster.endFaults();
     const data = encoded("onwards");
     cluster.requestUntil({ type: "seal", data }, ({ type, ...rest }) => {
-      // A `sealed` rejection alone proves nothing, because the leader rejects requests before its seal entry is
-      // committed. So also require that some node has reached the seal.
+      // The `seal` entry ends the log. The leader rejects requests as `sealed` even before that entry is committed, so
+      // a rejection alone proves nothing. Also require that some node has reached the entry.
       const isKnown = cluster.seals.size > 0;
       return type === "sealed" || (isKnown && "reason" in rest && rest.reason === "sealed");
     });

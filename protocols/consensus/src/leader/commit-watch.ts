@@ -14,13 +14,13 @@ import type { LeaderSettings } from "./settings.ts";
 /** A leader is stalled after this many election timeouts without progress, but not before `MIN_STALL_MS`. */
 const STALL_TIMEOUTS = 3;
 /**
- * Minimum time without progress before a leader counts as stalled. It allows for three TCP retransmissions, and for the
- * driver to report several times that data is still arriving on a slow link.
+ * Minimum time without progress before a leader counts as stalled. It is long enough for three TCP retransmissions. On
+ * a slow link, it also gives the driver several chances to report that data is still arriving.
  */
 const MIN_STALL_MS = 3000;
 /**
- * The slowest link speed that we allow for, 100 kB/s. The stall timeout is extended by the time that the first
- * uncommitted entries would take at this speed.
+ * The slowest link speed that we allow for, 100 kB/s. Large entries take long to send, so the leader waits longer
+ * before it counts as stalled. The extra time is what the first uncommitted entries would need at this speed.
  */
 const SLOWEST_BYTES_PER_MS = 100;
 
@@ -49,8 +49,8 @@ export class CommitWatch {
     | undefined;
 
   /**
-   * Restarts the stall timeout. Called when the link to a member that holds up the next commit is slow but still
-   * delivers data.
+   * Called when the next commit waits for a member whose link is slow but still delivers data. That counts as progress,
+   * so the stall timeout starts again.
    */
   onArriving(): void {
     this.wait = undefined;

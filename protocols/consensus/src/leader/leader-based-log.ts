@@ -47,11 +47,11 @@ const TRANSFER_PAUSE = 10;
 export const ABSTENTION_TIMEOUTS = 10;
 
 /**
- * How long a leader that stepped down because it could not commit counts as slow. During that time nobody hands the
- * leadership back to it.
+ * After a leader has stepped down because it could not commit, it counts as slow for this long. Nobody hands the
+ * leadership back to a slow node.
  *
- * If the next leader cannot commit either, it finds no healthy quorum and stays in office. So a fault that affects all
- * members does not make the leadership flap.
+ * A leader steps down in this way only if a quorum of the others is healthy. If the next leader cannot commit either,
+ * it finds no such quorum and stays in office. So a fault that affects all members does not make the leadership flap.
  */
 const SUSPECT_MS = 60_000;
 
@@ -175,16 +175,16 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
 
   /**
    * Whether this node leads, or has heard from a leader within the minimum election timeout. If so, it votes for no
-   * candidate (raft-R5, paxos-M11). This applies even after the node has stopped following, because the old leader's
-   * lease may still rely on it.
+   * candidate (raft-R5, paxos-M11). That holds even if the node no longer follows that leader, because the leader may
+   * still be serving lease reads and counts on nobody else being elected.
    */
   protected hasRecentLeader(ctx: LeaderContext): boolean {
     return this.role === "leader" || ctx.now - this.leaderContactAt < this.config.electionMs;
   }
 
   /**
-   * Declares that this node has never run this log before. No lease can rely on the node yet, so it may vote at once
-   * (raft-R5, paxos-M17, zab-B21).
+   * Declares that this node is starting this log for the first time. It has never answered a leader, so it cannot have
+   * extended any leader's lease, and may vote at once (raft-R5, paxos-M17, zab-B21).
    */
   markNew(): void {
     this.leaderContactAt = NEVER;
@@ -192,7 +192,8 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
 
   /** The driver reports that a peer is down. If it was the leader, this node campaigns soon. */
   onUnreachable(ctx: LeaderContext, peer: NodeId): void {
-    // With lease reads, ignore the hint, because the leader's lease may outlast its connection (raft-R5, raft-R33).
+    // With lease reads, ignore the report that the leader is down. It may only have lost this connection, and its lease
+    // would then still be valid (raft-R5, raft-R33).
     if (peer !== this.leader || this.config.leaseReads) return;
     this.leader = undefined;
     this.leaderContactAt = NEVER;
@@ -250,8 +251,8 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
     // help to commit that entry.
     for (const [peer, { match }] of peers)
       if (this.isVoter(peer)) progress += Math.min(match, next);
-    // Extend the stall timeout by the time to send one full message at most. While a larger entry is in transit, the
-    // driver reports `arriving`, which restarts the timeout.
+    // Allow extra time for sending the uncommitted entries, but no more than one full message needs. A larger entry
+    // needs no more than that: while it is in transit, the driver reports `arriving`, which restarts the stall timeout.
     const bytes = Math.min(uncommittedBytes, this.config.appendBytes);
     return { isWaiting: uncommittedBytes > 0 || !this.isReady, progress, bytes };
   }
@@ -262,8 +263,8 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   }
 
   /**
-   * Whether the other members could commit without this one. If they are down, overloaded or waiting for a snapshot, an
-   * election would only add to the outage.
+   * Whether the other members could commit without this leader. They cannot if too many are down, overloaded or waiting
+   * for a snapshot. Stepping down would then only make the outage longer.
    */
   private hasHealthyQuorum({ progress }: Leadership<P>): boolean {
     const isHealthy = (node: NodeId): boolean => {
@@ -554,8 +555,8 @@ export abstract class LeaderBasedLog<P extends Progress = Progress> {
   }
 
   /**
-   * Promotes one learner that has caught up. This applies to members that were added as voters, since they start as
-   * learners (raft-R30, paxos-M22).
+   * Promotes one learner that has caught up. A member that is added as a voter starts as a learner, and only such
+   * learners are promoted automatically (raft-R30, paxos-M22).
    */
   protected promoteLearners(ctx: LeaderContext, leadership: Leadership<P>): void {
     const { configuration } = this;

@@ -26,8 +26,9 @@ export class Progress {
   /** Whether a probe is in flight. The next heartbeat allows another one. */
   probing = false;
   /**
-   * The number of the leader's latest heartbeat when it last began to resend entries (`rewind`). Answers to that
-   * heartbeat or earlier ones still report the old gap, so they must not trigger another resend.
+   * The number of the leader's latest heartbeat at the time of the last `rewind`, which resends missing entries.
+   * Answers to heartbeats up to this number were given before the resend. They still report the same entries as
+   * missing, and must not trigger another resend.
    */
   rewoundAt = 0;
   /** Whether the member has answered since the last quorum check. */
@@ -41,8 +42,9 @@ export class Progress {
   /** Whether the member reports that its disk or event loop is slow. */
   slow = false;
   /**
-   * The index that the member must reach to complete its current catch-up round (Ongaro's dissertation, §4.2.1). It is
-   * the leader's last index when the round began. Undefined while the member has the whole log.
+   * A member catches up in rounds (Ongaro's dissertation, §4.2.1). Each round ends when the member has all entries that
+   * the leader had at the round's beginning. This is the last of those entries, or undefined while the member has the
+   * whole log.
    */
   private roundEnd: Index | undefined;
   private roundBegan: number;
@@ -120,8 +122,8 @@ export class Progress {
 
   /**
    * Records that the member's log matches up to `index`. Returns whether `match` has advanced.
-   * @param base - The last compacted index of the leader's log. An old acknowledgement below it does not mean that a
-   *   snapshot was installed.
+   * @param base - The last compacted index of the leader's log. A member that waits for a snapshot keeps waiting until
+   *   it has acknowledged this index.
    */
   matched(index: Index, base: Index): boolean {
     const news = index > this.match;

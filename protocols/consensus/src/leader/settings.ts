@@ -61,8 +61,8 @@ export interface LeaderSettings {
 export const LEADER_TIMES = { electionMs: 500, heartbeatMs: 100 } as const;
 
 /**
- * How many campaigns a freshly started node makes in quick succession, one or two heartbeats apart. After that it waits
- * for the full election timeout, because the answers may need more time.
+ * A freshly started node campaigns this many times in quick succession, one or two heartbeats apart. After that it
+ * waits a full election timeout between campaigns, in case the votes need longer to arrive.
  */
 export const QUICK_ROUNDS = 20;
 
@@ -120,7 +120,10 @@ export function checkSettings(config: LeaderSettings, engine: string): void {
   }
 }
 
-/** How long a leader's lease lasts, counted from the sending of the heartbeats that a quorum answered (raft-R33). */
+/**
+ * How long a leader's lease lasts. The lease begins when the leader sends a round of heartbeats, and becomes valid once
+ * a quorum has answered that round (raft-R33).
+ */
 export function leaseMs({ electionMs, clockDriftPermille }: LeaderSettings): number {
   return Math.floor((electionMs * 1000) / (1000 + clockDriftPermille));
 }

@@ -54,7 +54,8 @@ export interface Configuration {
   /** Learners that the leader makes voters once they have caught up. */
   readonly promotable: readonly NodeId[];
   /**
-   * Former members. Their names are not used again: a node that returned with an empty disk could vote twice in a term.
+   * Former members. Their names are never used again. A node that returned under its old name with an empty disk would
+   * have forgotten its vote, and could vote twice in one term.
    */
   readonly removed: readonly NodeId[];
   /** Address and priority of the members that do not have the defaults. */

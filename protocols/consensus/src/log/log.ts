@@ -131,8 +131,9 @@ export class Log {
   }
 
   /**
-   * Picks the received entries that can repair this log's disk damage. The result starts at the first received entry
-   * that this log has lost, and ends where the two logs stop matching. Returns `undefined` if there is no such entry.
+   * Picks the received entries that can replace entries which this node's disk has lost. The result starts at the first
+   * received entry that is lost here, and ends where the two logs stop matching. Returns `undefined` if none of the
+   * received entries is lost here.
    */
   lostAmong({ index, entries }: EntryRange): EntryRange | undefined {
     if (this.lostIndices.size === 0) return undefined;
@@ -297,8 +298,9 @@ export class Log {
   }
 
   /**
-   * Finds where another log may still match this one, given that the other log has an entry of `term` at index `from`.
-   * Returns the highest index up to `from` whose term is at most `term`. The search stops at the last compacted entry.
+   * Helps to find the last entry that this log shares with another node's log. The other log has an entry of `term` at
+   * index `from`, so none of its earlier entries has a higher term. Returns the highest index up to `from` where this
+   * log's term is at most `term`. The search stops at the last compacted entry.
    */
   findConflictByTerm(from: Index, term: Term): Index {
     let index = Math.min(from, this.lastIndex);

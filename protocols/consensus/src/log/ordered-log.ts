@@ -110,8 +110,8 @@ export type LogOutput =
     }
   /**
    * The configuration at `index` is now in force, and the driver should connect to its members. The log outputs this
-   * when the configuration takes effect, including when a later one is truncated, and again when it is committed. It is
-   * not output for a configuration recovered from disk.
+   * when the configuration takes effect, and again when it is committed. It also does so when a truncation puts an
+   * earlier configuration back in force, but not for a configuration recovered from disk.
    */
   | {
       readonly type: "configuration";
@@ -190,8 +190,9 @@ export interface OrderedLog<L extends LogVocabulary> extends Process<L> {
   readonly isStalled?: boolean;
 
   /**
-   * Called right after the start if this node has never run this log before. No lease can rely on an earlier answer
-   * from this node, so it may vote at once. A log without leases need not implement this.
+   * Called right after the start if this node is running this log for the first time. The node has never answered a
+   * leader, so it cannot have extended any leader's lease, and may vote at once. A log without leases need not
+   * implement this.
    */
   markNew?(): void;
 

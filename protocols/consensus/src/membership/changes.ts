@@ -180,8 +180,8 @@ export function withPromoted(configuration: Configuration, node: NodeId): Config
 }
 
 /**
- * Whether every majority of `before` meets every majority of `after`, because they differ by one voter at most
- * (dissertation, §4.1).
+ * Whether `before` and `after` differ by one voter at most. If so, every majority of the one overlaps every majority of
+ * the other, and the change needs no joint consensus (dissertation, §4.1).
  */
 export function isSingleStep(before: Configuration, after: Configuration): boolean {
   const come = after.voters.filter((node) => !before.voters.includes(node));

@@ -25,8 +25,8 @@ test("a quorum has more than half of the weight in more than half of the groups 
 test("any two quorums intersect", () => {
   fc.assert(
     fc.property(hierarchies, (hierarchy) => {
-      // It is enough to check that a set and its complement are never both quorums, because every superset of a quorum
-      // is a quorum.
+      // Two quorums must overlap. Every superset of a quorum is a quorum, so if two were disjoint, one of them and its
+      // complement would both be quorums. It is enough to check for that.
       for (let set = 0; set < 1 << hierarchy.flat().length; set++) {
         const inside = (node: string) => ((set >> Number(node)) & 1) === 1;
         assert.ok(

@@ -1,6 +1,7 @@
 /**
- * Leases on clocks that run at different speeds (raft-R33). Within the configured drift, lease reads are
- * linearizable. Far beyond it, some seed must show a stale read; otherwise the simulation could not detect one.
+ * Tests leases on clocks that run at different speeds (raft-R33). As long as the drift is within the configured limit,
+ * lease reads must be linearizable. With a far greater drift, some seed must produce a stale read. That proves that the
+ * simulation is able to detect one.
  */
 
 import assert from "node:assert/strict";

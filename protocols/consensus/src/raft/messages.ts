@@ -119,8 +119,8 @@ interface Lost {
 interface Fetch {
   readonly type: "fetch";
   /**
-   * A term later than the lost entry's. A node that answers `absent` adopts it, so that it will never accept the entry
-   * from an earlier leader.
+   * A term later than the lost entry's. A node that answers `absent` first adopts this term. It then rejects all
+   * leaders of earlier terms, so it can never receive the entry afterwards.
    */
   readonly term: Term;
   readonly round: number;

@@ -24,7 +24,8 @@ function heartbeatAck(term: Term, round: number) {
 /** A leader of term 2 with the log [1 2], committed. */
 function leader(leaseReads: boolean = false): Harness {
   const harness = new Harness([1], three, { leaseReads });
-  // With leases, a node first waits until no earlier lease can depend on its answers.
+  // With lease reads, a node that has just started does not campaign, because an earlier leader's lease may still be
+  // valid. Skip that time.
   harness.now = 500;
   harness.elect("b");
   harness.acknowledge("b", 2);

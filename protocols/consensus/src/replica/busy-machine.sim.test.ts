@@ -28,8 +28,8 @@ const CONFIG = {
 };
 const TICK_MS = 50;
 /**
- * Number of ticks that a slow snapshot takes to prepare. It is longer than the idle timeout of a snapshot transfer, so
- * the test shows that the transfer does not time out while it waits.
+ * How many ticks the state machine needs to prepare a slow snapshot. This is longer than the idle timeout of a snapshot
+ * transfer, so that the test can check that a transfer keeps waiting for the snapshot.
  */
 const SNAPSHOT_TICKS = 500;
 

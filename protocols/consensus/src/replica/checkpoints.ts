@@ -27,8 +27,8 @@ const MIN_ENTRIES = 100_000;
  */
 const MAX_LOG_FACTOR = 4;
 /**
- * The in-memory log is shortened after at most this many new entries. With a small state, about as many entries are
- * kept.
+ * The log in memory is shortened after at most this many new entries. If the state is small, this is also roughly the
+ * number of entries that remain.
  */
 const KEPT_ENTRIES = 10_000;
 /** In a group with one member, the in-memory log is dropped whenever it has grown by this many bytes. */
@@ -77,10 +77,11 @@ export class Checkpoints {
   }
 
   /**
-   * Returns how many bytes of the log to keep in memory, or undefined if it has not grown enough to be shortened again.
+   * Decides whether to shorten the log in memory. Returns how many bytes to keep, or undefined if the log has not grown
+   * enough since the last time.
    *
-   * A group with one member keeps nothing, because no other replica needs its log. With few writes and a small state, a
-   * short log is enough: it covers a long time, and a snapshot is cheap.
+   * Entries are kept so that lagging members can catch up without a snapshot. A group with one member therefore keeps
+   * none. A group with a small state keeps only the latest entries, because sending a snapshot is cheap.
    */
   shortenTo(
     { voters, outgoing, learners }: Configuration,
@@ -102,8 +103,10 @@ export class Checkpoints {
   }
 
   /**
-   * Whether a checkpoint is due. It is when one was requested, when the log has grown to the state's size on disk or in
-   * memory, or when replaying the log takes as long as reading the state.
+   * Whether a checkpoint is due. The main reasons for one are:
+   * - A checkpoint was requested.
+   * - The log has grown as large as the state, on disk or in memory.
+   * - A restart would take as long to replay the log as to load the state.
    * @param minBytes - Minimum size of the log for a checkpoint.
    */
   isDue(minBytes: number, machine: Sized = {}): boolean {

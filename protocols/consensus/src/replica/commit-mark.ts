@@ -49,7 +49,10 @@ export class CommitMark {
     }
   }
 
-  /** Makes the next `onIdle` write the commit index, unless it was written since the timer was set. */
+  /**
+   * Called when no log record has been written for a while. Makes the next `onIdle` write the commit index on its own,
+   * unless the index was written after the timer was set.
+   */
   onTimer(): void {
     this.isDue ||= this.armedAt === this.index;
     this.armedAt = undefined;

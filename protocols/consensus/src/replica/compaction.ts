@@ -20,8 +20,8 @@ import type { StateSource } from "./replicated-state.ts";
 export const VALUES_POLL_MS = 2;
 
 /**
- * A snapshot counts as costly to send once its large values exceed this many times the transfer window
- * (`transferBytes`). The leader then keeps more log for lagging members.
+ * A snapshot counts as costly to send if its large values add up to at least this multiple of `transferBytes`. The
+ * leader then keeps more of its log, so that lagging members can catch up without a snapshot.
  */
 const COSTLY_WINDOWS = 32;
 
@@ -58,8 +58,9 @@ export class Compaction {
     const { checkpoints, config } = this;
     const { log, execution } = parts;
     const start = log.start ?? 0;
-    // Abandon the checkpoint if a snapshot is arriving, if execution has stopped, or if the log has switched engines
-    // since. After a switch, the log cannot describe earlier states (virtual-log-G7).
+    // Abandon the checkpoint if a snapshot is arriving, or if execution has stopped. Also abandon it if the log has
+    // switched to another engine since the checkpoint began, because the log can no longer describe a state from before
+    // the switch (virtual-log-G7).
     if (isReceiving || execution.stop || (this.opened?.index ?? start) < start) this.abandon();
     // Take checkpoints even while the state machine has a backlog. A machine that is slower than its clients never
     // becomes idle, but the log must still be compacted.

@@ -75,8 +75,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   /** Whether this leader has already proposed new cluster settings since it last sent its periodic report. */
   private hasProposed = false;
   /**
-   * Members that needed a snapshot which this replica could not send, because its own state was unusable. The log is
-   * told of these failures when the report timer next fires.
+   * Members that needed a snapshot at a time when this replica's own state was unusable, so that it could not send one.
+   * The log is told of these failures when the `report` timer next fires.
    */
   private readonly unsent: NodeId[] = [];
 
@@ -129,8 +129,9 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const isFirst = !this.reports.has(from);
     this.reports.add(from, message);
     if (isFirst) this.sendReport(ctx, [from]);
-    // Halt if the leader reports a cluster version that this release does not support. Waiting for the log entry that
-    // raised the version is not enough: it may be compacted into a snapshot that this release cannot read.
+    // Halt if the leader reports a cluster version that this release does not support. This replica may never see the
+    // log entry that raised the version. That entry may already be compacted into a snapshot, which this release cannot
+    // read.
     const { supported } = this.execution;
     if (from === this.leader && message.version > supported) {
       this.execution.stop = {
@@ -148,8 +149,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     if (timer !== "report") return super.onTimer(ctx, timer);
     ctx.setTimer("report", REPORT_MS);
     const { execution } = this;
-    // Also compute a checksum of the state while idle. Without new entries all replicas reach the same index, so their
-    // checksums can be compared.
+    // Replicas can compare checksums only if they were taken at the same index. When no new entries arrive, all
+    // replicas stop at the same index, so take a checksum there too.
     if (execution.isIdle) execution.digests?.take(this.applied, this.machine);
     this.reports.age();
     this.reportHealth(ctx);
@@ -185,8 +186,8 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
     const { checkpoints } = this.compaction;
     const before = checkpoints.lastState;
     super.onIdle(ctx);
-    // A new checkpoint replaces all records, including the persisted commit index, which may be ahead of the
-    // checkpoint's state. So persist that index again.
+    // A new checkpoint replaces all records, including the one with the commit index. That index may be ahead of the
+    // checkpoint's state, so it has to be persisted again.
     if (checkpoints.lastState !== before) this.commitMark.index = 0;
     this.commitMark.onIdle(ctx, this.execution.lastCommitted, this.config.commitMarkMs);
     this.showFault(ctx);
@@ -256,8 +257,9 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   // Reports.
 
   /**
-   * Tells the log whether this node is slow. A follower that refuses entries because of its apply backlog also reports
-   * itself as slow. Its leader then knows that stepping down would not help (log-L10).
+   * Tells the log whether this node is slow. A follower also counts as slow while it refuses new entries because it has
+   * too many left to apply. Its leader then knows that the follower is what holds up commits, and that stepping down
+   * would not help (log-L10).
    */
   private reportHealth(ctx: Ctx<L, R>): void {
     const slow = this.isSlow || this.isCongested;
@@ -351,8 +353,9 @@ export class ComparingReplica<L extends LogVocabulary, R> extends Replica<L, R> 
   }
 
   /**
-   * Receives a chunk of a snapshot. If this replica has discarded its state as wrong, its log is still intact. So a
-   * snapshot that the log already covers replaces only the state.
+   * Receives a chunk of a snapshot. This replica may be fetching the snapshot because it has discarded its state as
+   * wrong. Its log is intact in that case. If the log already reaches the snapshot's index, the snapshot replaces only
+   * the state.
    */
   protected override onPiece(ctx: Ctx<L, R>, from: NodeId, message: PieceMessage): void {
     const { execution } = this;

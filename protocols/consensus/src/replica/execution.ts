@@ -74,8 +74,8 @@ export class Execution<R> {
   queuedBytes = 0;
   private disk: ValueDisk | undefined;
   /**
-   * The on-disk values of earlier states, which an installed snapshot has replaced. They cannot be deleted until the
-   * next checkpoint is complete, because a restart would still need them.
+   * The large values that belonged to the state before a snapshot replaced it. They must stay on disk until the next
+   * checkpoint is complete, because a restart would still need them.
    */
   private replaced: Values[] = [];
   /**
@@ -100,8 +100,8 @@ export class Execution<R> {
   }
 
   /**
-   * Deletes the large values that the recovered state does not refer to. That is safe, because the recovered records
-   * are durable.
+   * Deletes the large values that the recovered state does not refer to. No later restart can need them either, because
+   * the records of that state are already durable.
    */
   onStart(): void {
     for (const values of this.replaced.splice(0)) values.drop();
@@ -401,8 +401,8 @@ export class Execution<R> {
   }
 
   /**
-   * Returns the sequence number of the last executed batch that node `client` sent during its start number `epoch`, or
-   * 0 if there is none.
+   * Returns the sequence number of the last executed batch from node `client`, or 0 if there is none. Only batches from
+   * the given `epoch` count. A node begins a new epoch at each start.
    */
   lastOf(client: NodeId, epoch: number): number {
     return this.state.nodes.lastOf(client, epoch);
@@ -441,8 +441,8 @@ export class Execution<R> {
   }
 
   /**
-   * Opens a snapshot from which a new cluster can start. It omits the sessions that deduplicate each node's batches,
-   * because no node has sent a batch in the new cluster yet.
+   * Opens a snapshot from which a new cluster can start. A replica remembers the last batch from each node, in order to
+   * skip duplicates. The snapshot leaves that out, because no node has sent a batch in the new cluster yet.
    */
   snapshotForOthers(onLost: OnLost): StateSource {
     const { state, outcome } = this;

@@ -17,13 +17,16 @@ export class Lookahead<R> {
   /** The last entry that was examined. */
   index: Index;
   /**
-   * Predicts the results of queued commands. It becomes undefined, which ends the predictions, at the first entry or
-   * command whose effect is uncertain.
+   * Predicts the results of queued commands. At the first entry or command whose effect is uncertain, it is set to
+   * undefined and the predictions end.
    */
   private preview: Preview<R> | undefined;
   private readonly nodes: Sessions<never>;
 
-  /** @param nodes - A copy of the sessions of the nodes, before the entry at `index`. */
+  /**
+   * @param nodes - A copy of the table that detects duplicate batches from each node, as it was before the entry at
+   *   `index`.
+   */
   constructor(preview: Preview<R>, nodes: Sessions<never>, index: Index) {
     this.preview = preview;
     this.nodes = nodes;

@@ -268,11 +268,11 @@ export type ReplicaPeerMessage =
   | ValuePart
   | PieceMessage
   /**
-   * Requests the snapshot pieces whose offsets are at least `from` and below `to`. All bytes before `stored` are on the
-   * receiver's disk.
+   * The receiver of a snapshot requests the pieces whose offsets are at least `from` and below `to`. It has all bytes
+   * before `stored` on its disk.
    *
-   * An empty range requests a probe for lost pieces ({@link MARK}). If `sentAt` is also 0, it instead means that the
-   * receiver is busy with another snapshot.
+   * An empty range has two special meanings. Normally it requests a probe for lost pieces ({@link MARK}). If `sentAt`
+   * is 0, it says that the receiver is busy with another snapshot.
    */
   | ({
       readonly type: "pieceRequest";

@@ -38,8 +38,8 @@ export class Outbox {
   /** How many times this node has asked the leader whether a batch is lost. Each question carries this number. */
   private round = 0;
   /**
-   * The value of `round` when this node last resent its batches. The leader's loss reports for that round or earlier
-   * ones are outdated, and are ignored.
+   * The value of `round` when this node last resent its batches. If the leader reports a lost batch for that round or
+   * an earlier one, the batch has already been resent, so the report is ignored.
    */
   private rewoundAt = 0;
   /** The last batch sent to the current leader. */
@@ -95,9 +95,9 @@ export class Outbox {
   /**
    * Cancels a request's command, so that it is left out whenever its batch is sent from now on. If the batch was sent
    * before, the command may still be executed, because replicas execute whichever copy of a batch is committed first.
-   * @param isOrdered - Whether later commands must not be executed without this one. Such a command is not cancelled
-   *   once it was sent, because a delayed copy of a later batch may still arrive. This relies on increasing request
-   *   ids.
+   * @param isOrdered - Whether later commands depend on this one. If so, it is not cancelled once it has been sent.
+   *   Otherwise a later command that is still in transit could be executed without it. The check assumes that request
+   *   ids increase.
    */
   withdraw(id: RequestId, isOrdered: boolean = false): void {
     if (isOrdered && id <= (this.batches.get(this.everSent)?.ids.at(-1) ?? -1)) return;
@@ -112,16 +112,17 @@ export class Outbox {
   }
 
   /**
-   * Handles the leader's answer `batchLost` by resending the batches that are not executed yet. Ignores the answer if
-   * they were already resent after the question with this `round`.
+   * Called when the leader answers `batchLost`. Resends the batches that are not executed yet. `round` identifies the
+   * question that the leader is answering. If the batches were resent after that question, the answer is ignored.
    */
   reportLoss(round: number): void {
     if (round > this.rewoundAt) this.rewind();
   }
 
   /**
-   * Resends because a batch was committed before its predecessor, which must be lost. Every later batch reports the
-   * same gap, so only the first report counts.
+   * Called when one of this node's batches was committed before its predecessor, which means that the predecessor was
+   * lost. Resends the batches that are not executed yet. Every later batch reveals the same gap, so only the first call
+   * for a gap resends.
    */
   reportGap(): void {
     if (this.gapAt === this.applied) return;
@@ -140,7 +141,8 @@ export class Outbox {
     this.gapAt = -1;
     if (!isStuck || leader === undefined) return;
     if (leader === ctx.self) return this.rewind();
-    // Send without waiting for the disk, as the batches are, so that this message stays in order with them.
+    // Batches are sent without waiting for the disk. Send this message in the same way, so that it stays in order with
+    // them.
     ctx.sendEagerly(leader, { type: "forwarded", epoch, round: ++this.round, sequence });
   }
 

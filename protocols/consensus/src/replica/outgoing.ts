@@ -58,8 +58,8 @@ export function beginningOf<L extends LogVocabulary, R>(
 }
 
 /**
- * Whether a snapshot can be opened now. No entry may be half applied (replica-S19). If the log has switched engines,
- * the state must also have reached the switch (virtual-log-G7).
+ * Whether a snapshot can be opened now. It cannot while an entry is half applied (replica-S19). If the log has switched
+ * to another engine, all entries up to that switch must have been applied, too (virtual-log-G7).
  */
 export function canOpen<L extends LogVocabulary, R>({ log, execution }: Original<L, R>): boolean {
   return !execution.isUnfinished && execution.applied >= (log.start ?? 0);
@@ -81,7 +81,10 @@ export class Outgoing {
   readonly stream: number;
   /** The leader that asked for this transfer, if this node sends on its behalf. */
   requestedBy: NodeId | undefined;
-  /** How often the retry timer has fired since the receiver's last up-to-date request. */
+  /**
+   * How often the retry timer has fired since the receiver last sent a request. A request does not count if it
+   * acknowledges fewer pieces than the sender has already dropped.
+   */
   quietTurns = 0;
   /** The last log index that the snapshot covers. Until the snapshot is opened, this is only a lower bound. */
   index: Index = 0;

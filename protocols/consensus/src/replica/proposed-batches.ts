@@ -11,9 +11,14 @@ interface Proposed {
   readonly epoch: number;
   /** The leader has proposed all of the node's batches up to this sequence number. */
   last: number;
-  /** The highest sequence number that was proposed out of order, while an earlier batch was missing. */
+  /**
+   * The highest sequence number that the leader has proposed although an earlier batch from the same node was missing.
+   */
   ahead: number;
-  /** The value of `last` when a batch was most recently proposed out of order. It identifies the gap. */
+  /**
+   * The value of `last` when the leader most recently proposed a batch out of order. The missing batch is the one after
+   * this number.
+   */
   gapAfter: number;
 }
 
@@ -23,8 +28,9 @@ export class ProposedBatches {
   /**
    * Whether the leader should propose a batch that a node has sent.
    *
-   * A batch whose predecessor is missing will not be executed. Proposing it only tells its node to resend from the gap
-   * on (replica-S3), so one such batch per gap is enough.
+   * If an earlier batch from that node is missing, this one will be committed but not executed. That is still useful,
+   * because the node sees the commit and resends from the missing batch on (replica-S3). So the leader proposes such a
+   * batch, but drops further copies while the same batch is missing.
    * @param executed - Sequence number of the last executed batch from that node and epoch.
    */
   admits(
@@ -38,8 +44,8 @@ export class ProposedBatches {
       proposed.last = sequence;
       return true;
     }
-    // An earlier batch seems to be missing. It may not really be, because this leader may be behind the sender in
-    // executing the log.
+    // An earlier batch seems to be missing. It may also be in the log already, because this leader may have executed
+    // less of the log than the sender has.
     if (sequence <= proposed.ahead && proposed.gapAfter === last) return false;
     proposed.ahead = Math.max(proposed.ahead, sequence);
     proposed.gapAfter = last;

@@ -138,8 +138,8 @@ export class Reads {
   }
 
   /**
-   * Handles the leader's answer to read index request number `last`. The index is also valid for the reads of all
-   * earlier requests, because it was requested after they arrived.
+   * Handles the leader's answer to this node's request number `last` for a read index. The index also serves the reads
+   * of all earlier requests, because those reads arrived before this request was sent.
    */
   onReadAt(last: number, index: Index): void {
     for (const [round, ids] of this.forwarded) {

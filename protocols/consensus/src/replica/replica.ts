@@ -84,16 +84,17 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
   private readonly sender: SnapshotSender = new SnapshotSender();
   readonly receiver: SnapshotReceiver<StateSink<R>>;
   /**
-   * Disk position of the `boot` record, which holds the number of this start (the epoch). No batch is sent until that
-   * record is durable, because the next start could otherwise reuse the number.
+   * Disk position of the `boot` record, which holds the number of this start of the node. Batches are identified by
+   * that number. No batch is sent until the record is durable, because after a crash the next start could otherwise use
+   * the same number.
    */
   private bootPosition: Position = 0;
   private isBooted = false;
   /** The id of the last request to the log. */
   private requests: RequestId = PROPOSAL;
   /**
-   * A completely read snapshot, from disk or from another member, that is not installed yet. It replaces the state when
-   * the log's `snapshot` record follows.
+   * A snapshot that has been read completely, from disk or from another member, but is not installed yet. It replaces
+   * the state only when the log confirms it with a `snapshot` record.
    */
   protected pending:
     | { readonly origin: TransferId | undefined; readonly state: StateSink<R> }
@@ -327,8 +328,8 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
     if (isLocal && reads.hasCaughtUp && !execution.isUnfinished) {
       return ctx.replyEagerly(id, { type: "readable", index: this.applied });
     }
-    // Stale reads bypass the limit on waiting reads. After the quorum is lost, other reads may fill that limit, and a
-    // backup of the last surviving member must still work.
+    // Stale reads are exempt from the limit on waiting reads. When the quorum is lost, other reads pile up and may
+    // reach that limit. A backup of the last surviving member needs a stale read, and must still work then.
     if (level === "stale") return reads.addAt(id, reads.hasCaughtUp ? 0 : execution.lastCommitted);
     if (reads.size >= this.config.waitingReads) return this.reject(ctx, id, "overloaded");
     reads.add(id, level);
@@ -526,7 +527,7 @@ export class Replica<L extends LogVocabulary, R, M extends StateMachine<R> = Sta
 
   protected onInstalled(ctx: Ctx<L, R>, meta: SnapshotMeta): void {
     this.install(meta);
-    // Checkpoint early, because the installed snapshot is on disk twice until the next checkpoint.
+    // Write the next checkpoint early. Until then, the installed snapshot takes up space on disk twice.
     this.compaction.abandon();
     this.compaction.checkpoints.hasten();
     settleRestored(ctx, this.outbox, this.execution);

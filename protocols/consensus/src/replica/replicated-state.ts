@@ -89,8 +89,9 @@ export class StateSource implements SnapshotSource {
   /** Bytes read so far. */
   length = 0;
   /**
-   * Set only if this snapshot is a checkpoint. It tells `completed` what to free: the large values that were released
-   * up to `generation`, and all values of states that were `replaced` by a snapshot.
+   * Set only if this snapshot is a checkpoint. It names the large values that `completed` may delete. These are the
+   * ones that the current state released before the checkpoint began (`generation`), and all values of earlier states
+   * that a snapshot has `replaced`.
    */
   private kept: { values: Values; generation: number; replaced: readonly Values[] } | undefined;
   private values: ValueSource | undefined;
@@ -142,8 +143,8 @@ export class StateSource implements SnapshotSource {
   close(): void {
     this.values?.close();
     this.machine?.close();
-    // Drop the references. This object is kept until the next checkpoint for its `length`, and must not keep the old
-    // state in memory.
+    // Drop the references to the old state, so that its memory can be freed. This object itself stays alive until the
+    // next checkpoint, because the replica still reads its `length`.
     this.values = undefined;
     this.machine = undefined;
     this.head = undefined;
@@ -177,8 +178,9 @@ export class StateSink<Result> {
   }
 
   /**
-   * Whether a snapshot transfer that a restart has interrupted can be resumed. It cannot if large values were stored in
-   * a separate file, because the recovered pieces then differ from the bytes that were sent.
+   * Whether the transfer of this snapshot can be resumed after a restart has interrupted it. It cannot if it has large
+   * values in a separate file. The node has then persisted only their locations, so the recovered pieces differ from
+   * the bytes that were sent.
    */
   get isResumable(): boolean {
     return this.valueSink?.isOfFile !== true;

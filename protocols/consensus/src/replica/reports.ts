@@ -69,8 +69,9 @@ export class Reports {
     const supported = members(configuration).map((each) => this.of(each, own)?.supported ?? 0);
     const agreed = (name: keyof Quotas): number => {
       const quotas = configuration.voters.map((each) => this.of(each, own)?.[name]);
-      // A voter that has not reported could have any quota. Compute the result for both extremes, and keep the current
-      // quota if it lies between the two. Otherwise move it to the nearer one.
+      // A voter that has not reported could have any quota. So compute the cluster's quota twice: once as if all such
+      // voters had the lowest possible quota, and once the highest. Keep the current quota if it lies between the two
+      // results, and otherwise take the nearer one.
       const least = medianOf(quotas.map((quota) => quota ?? 0));
       const most = medianOf(quotas.map((quota) => quota ?? Number.MAX_SAFE_INTEGER));
       return Math.min(Math.max(current[name] || own[1][name], least), most);

@@ -83,8 +83,8 @@ export class Sessions<Result> {
   }
 
   /**
-   * Like {@link admit}, but for a batch from a cluster node. After each start of the node, its first batch opens a new
-   * session (replica-S2). Batches that overtake that first one are classified as `early`.
+   * Like {@link admit}, but for a batch from a cluster node. After each start of that node, its batch number 1 opens a
+   * new session (replica-S2). A later batch that arrives before number 1 is classified as `early`.
    */
   admitBatch({ client, epoch, sequence }: Batch): Admission<Result>["type"] {
     const isNew = epoch > this.epochOf(client);
@@ -139,7 +139,8 @@ export class Sessions<Result> {
         const start = writer.length;
         results.write(writer, values);
         if (writer.length <= MAX_RESULT_BYTES) continue;
-        // Over the size limit, leave out the results. A retry of such a command then gets an unknown outcome.
+        // The session's results exceed the size limit, so leave them out. A client that retries one of these commands
+        // is then told that the outcome is unknown.
         writer.length = start;
         results.write(writer, []);
       }

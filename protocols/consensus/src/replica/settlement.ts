@@ -27,13 +27,14 @@ export function settleExecuted<R>(ctx: Ctx<R>, outbox: Outbox, executed: Execute
   if (batch.client !== ctx.self || batch.epoch !== outbox.epoch) return;
   if (admission === "next") outbox.settle(batch.sequence);
   else if (admission === "outlived") answer(ctx, outbox, batch.sequence, []);
-  // The batch came too early, so an earlier one was lost. Resend all batches from the gap on, in order (replica-S3).
+  // This batch was committed before its predecessor, so the predecessor was lost. Resend it and all later batches, in
+  // order (replica-S3).
   else if (admission === "early") outbox.reportGap();
 }
 
 /**
- * Answers this node's pending requests after it has installed a snapshot. Their commands may be covered by the
- * snapshot, whose sessions then contain the outcomes.
+ * Called after this node has installed a snapshot. Some of its pending commands may have been executed before that
+ * snapshot was taken. The snapshot then contains their outcomes, and this answers their requests.
  */
 export function settleRestored<R>(ctx: Ctx<R>, outbox: Outbox, execution: Execution<R>): void {
   for (const { sequence } of outbox.unsettled()) {

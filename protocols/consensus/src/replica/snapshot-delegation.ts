@@ -28,8 +28,8 @@ export class SnapshotDelegation {
   private readonly delegated: Map<NodeId, Delegated> = new Map();
 
   /**
-   * The lowest index of any snapshot that a follower is sending for this leader. The leader must keep the later entries
-   * for the snapshot's receiver.
+   * The lowest log index at which any of the delegated snapshots ends. The leader must keep the entries after it,
+   * because the snapshot's receiver will need them next.
    */
   get oldestIndex(): Index {
     return Math.min(...[...this.delegated.values()].map(({ index }) => index));

@@ -59,8 +59,9 @@ interface Incoming<State> {
   /** Pieces before this offset were requested. */
   requested: number;
   /**
-   * The oldest unanswered probe for lost pieces (a mark): when it was requested, and up to which offset pieces had been
-   * requested by then.
+   * The oldest probe for lost pieces (a "mark") that the sender has not answered yet. `sentAt` is when the receiver
+   * asked for it. All pieces before the offset `requested` had been requested by then, and so should arrive before the
+   * probe.
    */
   mark: { readonly sentAt: number; readonly requested: number } | undefined;
   /** Ticks of the retry timer since anything last arrived from the snapshot's sender. */
@@ -123,7 +124,8 @@ export class SnapshotReceiver<State extends StateBuilder> {
     const id = { node: from, epoch, stream };
     const isCurrent = this.incoming !== undefined && isSame(this.incoming.id, id);
     if (index <= committed || (offset > 0 && !isCurrent)) {
-      // End the transfer: either the log has caught up with the snapshot, or this node has missed its beginning.
+      // Tell the sender to end the transfer. Either this node's log has already caught up with the snapshot, or this
+      // node has missed the snapshot's first piece.
       if (isCurrent) this.drop(ctx);
       ctx.send(from, { type: "transferEnded", epoch, stream, index: committed });
       return undefined;
@@ -229,8 +231,8 @@ export class SnapshotReceiver<State extends StateBuilder> {
   }
 
   /**
-   * Requests a range of snapshot pieces. The request also acknowledges the pieces stored so far, which the sender then
-   * frees. So it is sent only once those pieces are on disk.
+   * Requests a range of snapshot pieces. The request also acknowledges the pieces received so far, and the sender then
+   * frees its copies. So the request is held back until those pieces are on this node's disk.
    */
   private request(ctx: PartContext, incoming: Incoming<State>, from: number, to: number): void {
     const { node, epoch, stream } = incoming.id;

@@ -24,8 +24,8 @@ type Message<T extends ReplicaPeerMessage["type"]> = Extract<ReplicaPeerMessage,
 /** A transfer fails after this many ticks of the retry timer without a message from the receiver. */
 const MAX_QUIET_TURNS = 20;
 /**
- * A request for pieces that the sender has dropped may just have been overtaken by a later one. It fails the transfer
- * only after this many ticks of the retry timer without an up-to-date request.
+ * The receiver may ask for pieces that the sender has already dropped. That can be harmless, because the request may be
+ * old and delayed. So the transfer fails only if no valid request has arrived for this many ticks of the retry timer.
  */
 const OUTDATED_TURNS = 2;
 
@@ -34,7 +34,10 @@ export class SnapshotSender {
   private readonly transfers: Map<NodeId, Outgoing> = new Map();
   private streams = 0;
 
-  /** The lowest index of any snapshot in transfer. Its receiver still needs the entries after that index. */
+  /**
+   * The lowest log index at which any snapshot in transfer ends. The entries after it must be kept, because the
+   * snapshot's receiver will need them next.
+   */
   get oldestIndex(): Index {
     const own = [...this.transfers.values()].map(({ index, isOpen }) =>
       isOpen ? index : Infinity,
@@ -127,10 +130,11 @@ export class SnapshotSender {
   }
 
   /**
-   * Sends the requested pieces, or fails the transfer if the receiver needs pieces that are gone.
+   * Sends the requested pieces, or fails the transfer if the sender has already dropped them.
    *
-   * That happens when a receiver discards what it has stored, as it does at a restart if the snapshot has large values,
-   * and a delayed message then makes it begin the same transfer again. Its requests must not keep that transfer alive.
+   * The sender drops pieces once the receiver has stored them. But a receiver that restarts discards a partial snapshot
+   * with large values. A delayed message can then make it begin the same transfer again, from the first piece. Such a
+   * transfer can never finish, so the receiver's requests must not keep it alive.
    */
   private onPieceRequest(
     ctx: PartContext,
@@ -179,8 +183,8 @@ export class SnapshotSender {
       }
       this.report(ctx, to, transfer, "sending");
       if (transfer.quietTurns <= 1) continue;
-      // Probe the receiver with an empty piece (a mark). At offset 0 it lets the receiver begin the transfer. At any
-      // other offset, a receiver that does not know the transfer answers `transferEnded`.
+      // Probe the silent receiver with an empty piece. If the probe has offset 0, the receiver can begin the transfer
+      // with it. With any other offset, a receiver that does not know the transfer answers `transferEnded`.
       this.send(
         ctx,
         to,

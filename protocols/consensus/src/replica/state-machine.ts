@@ -71,10 +71,12 @@ export interface StateMachine<Result> {
   restoreValue?(ref: ValueRef, id: string, bytes: Uint8Array): void;
 
   /**
-   * Reads the values that a command may need, without changing the replicated state. The replica calls this before it proposes
-   * a command and before it applies one, and waits for the repair of a lost value. A command that meets a lost value halfway
-   * cannot be undone, so the replica would have to fetch a whole snapshot.
+   * Reads the large values that a command may need, without changing the replicated state. The replica calls this
+   * before it proposes a command, and again before it applies one. If a value is lost, the replica waits for its
+   * repair.
    *
+   * Without this check, a command could run into the lost value halfway. It cannot be undone then, so the replica would
+   * have to fetch a whole snapshot.
    * @throws ValueLost, and nothing else: an invalid command needs no values.
    */
   checkCommand?(command: Uint8Array): void;
@@ -82,15 +84,18 @@ export interface StateMachine<Result> {
   /**
    * Approximate size of the state in bytes, without its {@link values}. It may differ between replicas.
    *
-   * Each byte of growth delays the next checkpoint by one byte of log, until the log is four times as large as the last
-   * checkpoint. While the log is long, the replica reads this once per turn of the event loop.
+   * The replica uses it to postpone checkpoints while the state is growing. For each byte of growth, it allows one more
+   * byte of log, up to four times the size of the last checkpoint. While the log is long, the replica reads this once
+   * per turn of the event loop.
    */
   readonly sizeBytes?: number;
 
   /**
-   * The total work of all commands so far, expressed as the bytes of snapshot that take equally long to load. A
-   * checkpoint is due when this has grown by {@link sizeBytes}, so that restarts stay short. Useful for a machine that
-   * loads a snapshot much faster than it replays its log.
+   * A running total of the work of all commands so far. The unit is the time that it takes to load one byte of
+   * snapshot. Once the total has grown by {@link sizeBytes}, replaying the log would take longer than loading a
+   * snapshot, so the replica writes a checkpoint.
+   *
+   * Implement this to keep restarts short if the machine loads a snapshot much faster than it replays commands.
    */
   readonly replayBytes?: number;
 
@@ -109,9 +114,12 @@ export interface StateMachine<Result> {
   readonly version?: number;
 
   /**
-   * The cluster version that a command needs; `undefined` if this release does not know the command. Default: 1 for any
-   * bytes. A replica rejects a command that the cluster version does not allow, and halts at an unknown one in its log. So
-   * the answer must depend neither on the state nor on bytes that only {@link apply} checks, such as a client's request.
+   * Returns the cluster version that a command needs, or `undefined` if this release does not know the command. By
+   * default, every command needs version 1.
+   *
+   * A replica rejects a command that the cluster version does not allow, and halts if its log contains an unknown one.
+   * So the answer must not depend on the state. Nor may it depend on parts of the command that only {@link apply}
+   * validates, such as a client's request.
    */
   versionOf?(command: Uint8Array): number | undefined;
 

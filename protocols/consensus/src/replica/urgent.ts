@@ -14,8 +14,9 @@ export function urgentForm<L extends LogVocabulary>(
       return message === outer.message ? outer : { type: "log", message };
     }
     case "piece": {
-      // A mark is a probe that queues behind snapshot pieces to reveal their loss. Its urgent copy may overtake the
-      // pieces, so it gets `requestSentAt` 0, which only says that the transfer is alive.
+      // A mark is a probe that queues behind snapshot pieces. When it arrives, the receiver treats all missing pieces
+      // as lost. A copy that overtakes the pieces must not have that effect, so it gets `requestSentAt` 0, which only
+      // says that the transfer is alive.
       const isRequestedMark = isMark(outer) && outer.requestSentAt > 0;
       return isRequestedMark ? { ...outer, requestSentAt: 0 } : undefined;
     }

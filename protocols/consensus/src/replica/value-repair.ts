@@ -59,14 +59,17 @@ export class ValueRepair {
   /** The number of values that were found damaged since the start, and how many of them were repaired. */
   found = 0;
   repaired = 0;
-  /** The large values of the state under repair. The references in the other fields belong to it. */
+  /**
+   * The large values of the state that is being repaired. A value reference in any other field of this class points
+   * into this object.
+   */
   private values: Values | undefined;
   /** The damaged values that are queued for fetching, each with the id by which the other members know it. */
   private readonly named: Map<ValueRef, string> = new Map();
   private readonly fetches: Map<ValueRef, Fetch> = new Map();
   /**
-   * While a command waits for a damaged value: the highest applied index among the members that have answered that they
-   * lack the value.
+   * Used while a command waits for a damaged value. Members that lack the value answer with their last applied index,
+   * and this is the highest such index. It shows whether any of them has already applied the command.
    */
   private appliedElsewhere = 0;
   private turns = 0;
@@ -98,8 +101,8 @@ export class ValueRepair {
       if (fetches.size >= FETCHES) break;
       this.begin(ctx, machine, ref, members);
     }
-    // The blocked command needs a value that no member has any more. If another member has already applied that
-    // command, a snapshot of its state is the only way forward.
+    // The next command needs a value that no member has any more. If another member has already applied that command,
+    // this replica can get past it only by fetching a snapshot.
     const isHopeless = awaited !== undefined && lost.all.has(awaited) && !lost.isAwaited(awaited);
     if (isHopeless && this.appliedElsewhere >= execution.applied) {
       values.damage ||= `${lost.all.get(awaited)!.label || "a value"} is damaged`;

@@ -32,8 +32,8 @@ export class SimulatedValueDisk {
   }
 
   /**
-   * Returns the disk's interface for one run of the replica. It changes nothing on the disk until that replica has
-   * started.
+   * Returns the disk's interface for a replica to use until its next restart. Nothing on the disk changes until that
+   * replica has started.
    */
   mount(): ValueDisk {
     const opened = new Map<string, SimulatedFile>();
@@ -61,8 +61,8 @@ export class SimulatedValueDisk {
   }
 
   /**
-   * Damages one value on each disk, and a different value on each. So every damaged value has good copies on the other
-   * disks, and can be repaired. Returns whether anything was damaged.
+   * Damages one value on each disk, but never the same value on two disks. So every damaged value has good copies
+   * elsewhere, and can be repaired. Returns whether anything was damaged.
    */
   static damageAll(disks: readonly SimulatedValueDisk[]): boolean {
     const intact = disks.map(({ files }) => {

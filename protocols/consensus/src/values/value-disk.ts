@@ -58,10 +58,11 @@ export interface ValueDisk {
    */
   create(): ValueFile | undefined;
   /**
-   * Opens a file from an earlier run, or an empty one if it is missing. Throws if this node cannot read value files.
+   * Opens a file that was written before the node's last restart, or an empty one if it is missing. Throws if this node
+   * cannot read value files.
    */
   open(name: string): ValueFile;
-  /** Removes the files that were neither created nor opened in this run. */
+  /** Removes the files that the node has neither created nor opened since it started. */
   removeOthers(): void;
 }
 

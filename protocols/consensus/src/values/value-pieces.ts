@@ -144,8 +144,9 @@ export class ValueSource implements SnapshotSource {
   private readonly hold: Hold | undefined;
   private readonly reader: ValueReader | undefined;
   /**
-   * Used if this snapshot is a checkpoint that refers to a value file. Once the checkpoint is complete, values released
-   * before `generation` may be deleted. `garbage` holds the released references that the snapshot has yet to list.
+   * Used only if this snapshot is a checkpoint that refers to a value file. `generation` marks the checkpoint's
+   * beginning. Values that were released before then may be deleted once the checkpoint is complete. `garbage` holds
+   * the references of released values that the snapshot has yet to list.
    */
   readonly generation: number = 0;
   private readonly garbage: ValueRef[] = [];
@@ -174,8 +175,8 @@ export class ValueSource implements SnapshotSource {
       after === "stored" ? 0 : after,
       after === "stored" ? atOnce : onLost,
     );
-    // An empty list of live references can be left out, unless this transfer has already sent values that were released
-    // since.
+    // The snapshot normally ends its values with a list of those still in use, and the receiver deletes the rest. If
+    // none is in use and none was sent, there is nothing to delete, so leave the list out.
     if (values.count === 0 && this.reader.lastRef === 0) this.listed = 0;
   }
 
@@ -209,7 +210,9 @@ export class ValueSource implements SnapshotSource {
 /** Writes the values in the pieces of a snapshot to an empty state. Methods throw MalformedInput for invalid pieces. */
 export class ValueSink {
   private readonly values: Values;
-  /** References of values that were written, in this run or an earlier one. */
+  /**
+   * References of the values that have been written to disk, including those written before the node's last restart.
+   */
   private stored: ValueRef[] = [];
   /** The highest reference that the state has ever used. `lastLive` is the highest one that it still contains. */
   private lastRef: ValueRef = 0;

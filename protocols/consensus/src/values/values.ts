@@ -119,7 +119,10 @@ export class Values {
     return this.load(ref, true);
   }
 
-  /** As {@link read}, but returns undefined for a lost value. A command may use it for work that its result does not depend on. */
+  /**
+   * Like {@link read}, but returns undefined for a lost value. Replicas lose different values, so a command's result
+   * must not depend on what this returns.
+   */
   tryRead(ref: ValueRef): Uint8Array | undefined {
     const bytes = this.attempt(ref, false);
     return bytes instanceof ValueLost ? undefined : bytes;
@@ -180,7 +183,7 @@ export class Values {
     this.disk = disk;
   }
 
-  /** Opens the value file that an earlier run of the node has written. */
+  /** Opens a value file that the node wrote before its last restart. */
   open(name: string): void {
     invariant(this.disk !== undefined, "a replica with values on a disk is given that disk");
     this.file ??= this.disk.open(name);
@@ -246,7 +249,10 @@ export class Values {
     return { generation: ++this.generation, garbage };
   }
 
-  /** Called when the checkpoint that began `generation` is complete. Values released before it can now be deleted. */
+  /**
+   * Called when a checkpoint is complete. `generation` is the number that {@link beginCheckpoint} returned for it.
+   * Values that were released before the checkpoint began can now be deleted.
+   */
   onCheckpoint(generation: number): void {
     this.checkpointed = Math.max(this.checkpointed, generation);
     this.collect();

@@ -126,8 +126,8 @@ for (const Mutant of MUTANTS) {
 function play(seed: number, Mutant: Kind): void {
   const nodes = ["a", "b", "c"];
   const replica = { checkpointBytes: seed % 2 === 0 ? 400 : 1 << 20, keepBytes: 1 };
-  // Switch back and forth between two engines, so that messages from an engine's earlier turn can arrive during its
-  // next turn.
+  // Switch back and forth between two engines. A delayed message can then arrive after its engine was replaced and has
+  // come back.
   const between = ["raft", "paxos"];
   const setting = { seed, nodes, conditions: randomFaults(seed), replica };
   const cluster = new MovingCluster(between[seed % 2]!, setting, { Log: Mutant, between });

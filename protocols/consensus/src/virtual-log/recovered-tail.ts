@@ -45,8 +45,11 @@ export class RecoveredTail {
   }
 
   /**
-   * Called when a snapshot replaces the log. Returns the recovered entries that may have been dropped. They are
-   * certainly in the snapshot if the last one that it covers has the snapshot's own term.
+   * Called when a snapshot replaces the log. Returns the recovered entries that the cluster may have dropped.
+   *
+   * The snapshot does not list its entries, so only terms can be compared. Take the last recovered entry within the
+   * snapshot's range. If it has the snapshot's term, the same leader wrote both, so the snapshot contains the recovered
+   * entries up to that one.
    */
   onInstalled({ index, term }: SnapshotMeta): Dropped | undefined {
     const covered = Math.min(index - this.first + 1, this.entries.length);

@@ -70,8 +70,8 @@ type Committed = Extract<LogOutput, { type: "committed" }>;
 export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   private readonly config: VirtualLogConfig;
   /**
-   * One log for each engine switch that this node still remembers, oldest first. The last is the current log. The
-   * earlier ones are kept so that lagging members can catch up.
+   * The logs of the engines that this node has run, oldest first. Each engine switch adds one, so the last is the
+   * current log. The earlier ones are kept for a while so that lagging members can catch up.
    */
   private loglets: Loglet[];
   /** Whether this node knows which engine the cluster runs. A joining node learns that from another node's message. */
@@ -80,8 +80,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   /** The layer above has received all entries up to this one, or a snapshot that covers them. */
   private delivered: Index = 0;
   /**
-   * Entries recovered from disk that have not been output yet. They are known to be committed, because the record of an
-   * engine switch follows them.
+   * Entries recovered from disk that have not been output yet. They precede an engine switch that is recorded on disk.
+   * A switch is recorded only after it is committed, so these entries are committed too.
    */
   private undelivered: Entry[] = [];
   /** For each member, the latest generation that it has durably entered. Each engine switch starts a new generation. */
@@ -170,8 +170,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   recover(record: VirtualLogRecord): void {
     switch (record.type) {
       case "inner":
-        // The record is skipped if a checkpoint has already dropped its engine's log. That log may have written more
-        // records after the checkpoint (virtual-log-G7).
+        // After an engine switch, a checkpoint leaves out the old engine's log, but that log may still write records
+        // afterwards. Such records are skipped here (virtual-log-G7).
         this.recovered(record.generation)?.log.recover?.(record.record);
         break;
       case "begin":
@@ -301,8 +301,8 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
     if (type === "health") this.isSlow = request.slow;
     if (!this.hasBegun) return isReport ? undefined : this.reject(ctx, id, "notLeader");
     if (type === "snapshotSent") this.onSnapshotSent(ctx, id, request);
-    // Pass the recovered commit index only to the current engine's log. An earlier log may have uncommitted entries at
-    // the same indices, beyond its end.
+    // Pass the recovered commit index only to the current engine's log. An earlier engine's log may have entries at the
+    // same indices, which it appended after the switch. Those must not count as committed.
     else if (type === "committed") this.current.request(ctx, id, request);
     else if (isReport) for (const loglet of this.loglets) loglet.request(ctx, id, request);
     else {
@@ -356,8 +356,9 @@ export class VirtualLog implements OrderedLog<VirtualLogVocabulary> {
   // Outputs of the loglets.
 
   /**
-   * Passes the outputs of the engines' logs to the layer above. An output may trigger an engine switch, whose record
-   * must follow the old log's records on disk. That is why this runs at the end of a step (virtual-log-G4).
+   * Passes the outputs of the engines' logs to the layer above. An output may trigger an engine switch, and the switch
+   * must be persisted after all records that the old log writes in this step. So this runs at the end of the step
+   * (virtual-log-G4).
    */
   private passOutputs(ctx: Ctx): void {
     // An output may cause an engine switch, which appends to `loglets`. This loop then visits the new log, too.

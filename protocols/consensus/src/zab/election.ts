@@ -45,7 +45,10 @@ export interface Voter {
   readonly priority: number;
   /** Whether the node may be elected. */
   readonly isEligible: boolean;
-  /** Whether a leader's lease may still rely on this node, so that it must not vote yet (zab-B21). */
+  /**
+   * Whether this node has recently heard from a leader, whose lease may therefore still be valid. If so, the node must
+   * not vote yet (zab-B21).
+   */
   readonly isBound: boolean;
 }
 
@@ -172,8 +175,9 @@ export class Election {
   /** Called when the election has timed out without a leader. */
   fail(ctx: Ctx): void {
     if (this.vote?.node === ctx.self) this.withdraw(ctx);
-    // This node has no vote, so it is probably isolated. Cancel out the next increment of the round, because a high
-    // round would disturb the others when the node reconnects.
+    // This node has found no candidate to vote for, so it is probably isolated. Keep its round from growing, by
+    // cancelling out the increment of the next election. A high round would disturb the others when the node
+    // reconnects.
     if (this.vote === undefined) this.round--;
   }
 
@@ -242,8 +246,9 @@ export class Election {
   }
 
   /**
-   * Returns this node if it has won at once: with all votes, or with a quorum if the last leader named it as the
-   * successor. With any other quorum, it first waits briefly for a better vote (zab-B3).
+   * Decides whether this node has won the election, and returns its name if so. It wins at once if it has all votes. A
+   * quorum is enough if the last leader named it as the successor. Otherwise a node with a quorum first waits briefly
+   * for a better vote (zab-B3).
    */
   private result(ctx: Ctx, voter: Voter): NodeId | undefined {
     const wasFinalizing = this.isFinalizing;

@@ -20,8 +20,8 @@ import { continues, indexIn, type Zxid, zxidIn, zxidOf } from "./zxid.ts";
 type Ctx = Context<ZabVocabulary>;
 
 /**
- * The follower buffers out-of-order messages. The buffer holds as many as the leader may have proposals in flight, plus
- * this number.
+ * The follower buffers messages that arrive out of order. The buffer's capacity is the leader's limit on proposals in
+ * flight, plus this number.
  */
 const EARLY_MESSAGES = 64;
 
@@ -185,7 +185,8 @@ export class FollowerSession {
     // the message must be outdated (zab-B11).
     const drops = m.mode === "trunc" && history.currentEpoch < m.epoch;
     const reconfigured = drops && history.truncate(ctx, common, commitIndex);
-    // The leader's next entries follow `common`, so the session fails unless the history now ends there.
+    // The leader will send the entries after `common`, the last one that both histories share. If this node's history
+    // does not end there now, they cannot be appended, so the session fails.
     return { ...DONE, reconfigured, failed: common !== history.lastIndex };
   }
 
@@ -231,8 +232,8 @@ export class FollowerSession {
   }
 
   /**
-   * Answers the leader's ping. Returns false if the session is over, because two pings in a row name another session or
-   * show that a message is lost. One such ping is not enough, because it may have overtaken other messages.
+   * Answers the leader's ping. Returns false if the session is over. It is over if two pings in a row name another
+   * session, or show that a message is lost. One such ping is not enough, because a ping may overtake other messages.
    */
   answer(ctx: Ctx, history: History, m: Received<"ping">, slow: boolean): boolean {
     const { epoch, session, round } = m;

@@ -87,8 +87,9 @@ export class History extends Log {
   }
 
   /**
-   * Returns the first index that a recovered record starting at `index` may overwrite. Committed entries are left
-   * alone, because a checkpoint may already contain the beginning of a later record.
+   * During recovery, returns the first index that a record may overwrite if its entries start at `index`. A record that
+   * was written after a checkpoint may repeat entries that the checkpoint already contains. Those that are committed
+   * are left alone.
    */
   private firstReplaceable(index: Index): Index {
     return Math.max(index, Math.min(this.settledIndex, this.knownIndex) + 1);
@@ -184,8 +185,8 @@ export class History extends Log {
   }
 
   /**
-   * The configuration that determines quorums. While the latest configuration may be uncommitted, this is the joint of
-   * the latest and the previous one (zab-B22).
+   * The configuration that determines quorums. While the latest configuration may be uncommitted, a decision needs
+   * quorums of both it and the previous one, so this returns their joint configuration (zab-B22).
    */
   get decidingConfiguration(): Configuration {
     const { index, configuration } = this.control.last;

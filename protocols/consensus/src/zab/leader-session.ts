@@ -51,9 +51,11 @@ export class LeaderSession extends Progress {
    */
   private isSlowStart = false;
   /**
-   * Maximum number of proposals in flight after a failed synchronisation (slow start). It doubles with each
-   * acknowledgement. It stays 0 until the member answers a ping, because a low-capacity link would always drop a
-   * proposal sent right behind the ping and SYNC.
+   * After a failed synchronisation, the session starts slowly, with at most this many proposals in flight. The number
+   * doubles with each acknowledgement.
+   *
+   * It stays 0 until the member answers a ping. On a link that can queue only a few messages, a proposal sent right
+   * behind the ping and SYNC would always be dropped.
    */
   private window = 0;
 
@@ -250,6 +252,7 @@ function lastCommon(log: Log, { index, ends }: AckEpoch): Index | undefined {
       return common < log.base.index ? undefined : common;
     }
   }
-  // No reported zxid is in the log. The first of them is committed, so the leader must have had it and compacted it.
+  // None of the zxids that the member reported is in this log. The first of them is committed, so the leader must once
+  // have had that entry, and has since compacted it.
   return undefined;
 }

@@ -17,8 +17,8 @@ type Ctx = Context<ZabVocabulary>;
 /** A membership change that is committed, although a quorum of the new members may not know that yet (zab-B22). */
 interface PendingChange {
   /**
-   * Index of the no-op that the leader appends once the configuration is committed. When this no-op is committed too, a
-   * quorum knows about the configuration's commit.
+   * Index of a no-op that the leader appends once the new configuration is committed. The no-op spreads that news: when
+   * it is committed too, a quorum knows that the configuration is committed.
    */
   readonly index: Index;
   /** The request to answer when the membership change is complete, if there is one. */

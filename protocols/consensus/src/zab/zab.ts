@@ -106,7 +106,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     const { lost, firstLost, acceptedEpoch, settledIndex } = this.log;
     if (lost.size > 0) ctx.note({ type: "damaged", from: firstLost, entries: lost.size });
     this.commitTo(ctx, settledIndex);
-    // A leader's lease may rely on an answer that this node sent before the restart (zab-B21).
+    // Before the restart, this node may have answered a ping and so extended a leader's lease. Act as if it had just
+    // heard from that leader, so that it votes for no other until the lease has expired (zab-B21).
     if (this.config.leaseReads && acceptedEpoch > 0) this.leaderContactAt = ctx.now;
     this.look(ctx);
   }
@@ -194,7 +195,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
   }
 
   override onUnreachable(ctx: Ctx, peer: NodeId): void {
-    // With lease reads, ignore the hint, because the leader's lease may outlast its connection (zab-B21).
+    // With lease reads, ignore the report that the leader is down. It may only have lost this connection, and its lease
+    // would then still be valid (zab-B21).
     if (peer !== this.session?.leader || this.config.leaseReads) return;
     this.leaderContactAt = NEVER;
     this.look(ctx);
@@ -233,7 +235,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
       log,
       commitIndex,
       priority: this.isSlow(ctx) ? 0 : traitsOf(configuration, ctx.self).priority,
-      // A node with lost entries does not know the history that it would lead with (zab-B25).
+      // A node whose disk has lost entries may not lead, because it could not send its whole history to its followers
+      // (zab-B25).
       isEligible: this.mayLead(ctx.self) && log.isWhole,
       isBound: this.config.leaseReads && this.hasRecentLeader(ctx),
     };
@@ -251,8 +254,9 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
     if (this.phase === "election") return this.join(ctx, election.process(ctx, voter, from, m));
     if (m.state !== "looking") return;
     if (from === this.session?.leader) {
-      // The node that this one follows is taking part in an election. It must have resigned if it had already proposed
-      // its epoch, or if its round is later than the one that elected it. In that case, start looking too.
+      // This node's own leader has sent an election message, which may just be an old one. But the leader must have
+      // resigned if it sent the message after proposing its epoch, or in a later round than the one that elected it. In
+      // that case, this node starts an election too.
       const hasProposed = from === log.acceptedFrom && m.acceptedEpoch >= log.acceptedEpoch;
       if (hasProposed || m.round > election.round) return this.look(ctx);
     }
@@ -376,8 +380,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
   }
 
   /**
-   * Once a quorum has sent CEPOCH, proposes an epoch in NEWEPOCH that is later than all that they have accepted
-   * (zab-B6).
+   * Once a quorum has reported its accepted epochs in CEPOCH, picks a later epoch than all of them and proposes it in
+   * NEWEPOCH (zab-B6).
    */
   private proposeEpoch(ctx: Ctx, leadership: ZabLeadership): void {
     const hasReported = (node: NodeId) => leadership.progress.get(node)?.hasReported === true;
@@ -546,8 +550,8 @@ export class Zab extends LeaderBasedLog<LeaderSession> implements OrderedLog<Zab
       session.isSynced = true;
       this.checkSynced(ctx, leadership);
     }
-    // Becoming established commits the initial history, which may hold a configuration that removes the member or this
-    // leader. So check that both are still in place.
+    // `checkSynced` may just have committed the epoch's initial history. That history may contain a configuration that
+    // removes the member or this leader, so check that both are still in place.
     if (this.role !== "leader" || this.progress.get(from) !== session) return;
     this.send(ctx, from, session, session.upToDate(log, this.commitIndex));
     this.advanceCommitIndex(ctx);

@@ -34,8 +34,8 @@ export class Touched {
   children: Map<Key, Touched> | undefined = undefined;
 
   /**
-   * Returns the child for `key`, and creates it if needed. A new child inherits `whole`, because clearing a store also
-   * cleared its children.
+   * Returns the child for `key`, and creates it if needed. If an edit has removed all content at this path (`whole`),
+   * it has also removed the child's content, so a new child inherits that flag.
    */
   touch(key: Key): Touched {
     this.children ??= new Map();
@@ -84,8 +84,8 @@ export class State {
   /** The latest time written since the last delta. */
   pendingWritten: Written = { ms: 0, count: 0 };
   /**
-   * If garbage collection has run since the last delta, this is the version that it assumed all replicas to have. A
-   * replica must reach this version before it can merge the next delta.
+   * If garbage collection has removed anything since the last delta, this is the version that this replica had at the
+   * time. Another replica may merge the next delta only once it has reached this version.
    */
   pendingAfter: VersionVector = VersionVector.empty;
   /**

@@ -95,8 +95,8 @@ examineType("counter", counter, {
 examineType("boundedCounter", boundedCounter, {
   draw: (random) => ({ by: random.below(9) - 4, to: ["a", "b", "c"][random.below(3)]! }),
   apply(handle, { by, to }) {
-    // The model does not track each actor's rights to decrement, so it cannot predict decrements. A negative edit
-    // therefore only transfers rights, which leaves the value unchanged.
+    // The reference model cannot predict whether a decrement is allowed, because it does not track each actor's rights
+    // to decrement. So a negative edit transfers rights instead of decrementing, which leaves the value unchanged.
     if (by >= 0) handle.increment(by);
     else if (handle.rights() >= -by) handle.transfer(to, -by);
   },

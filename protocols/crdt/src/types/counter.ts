@@ -119,8 +119,9 @@ function joinItems(mine: unknown, theirs: unknown): Amounts {
 }
 
 /**
- * Collects garbage: for each actor, folds the amounts of all dots that every replica has merged into the last such dot.
- * This is safe, because any later reset removes all of these dots together.
+ * Collects garbage. Each change of the counter has its own dot. For each actor, this takes the dots that every replica
+ * has merged, and adds up their amounts in the last of them. That is safe, because any later reset has seen all of
+ * these dots, and so removes them together.
  */
 function settle(cursor: Cursor, stability: Stability): number {
   const leaf = cursor.peekLeaf()!;

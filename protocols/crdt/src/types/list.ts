@@ -91,8 +91,8 @@ class ElementType extends Type<undefined, undefined> {
   override readonly collects = true;
 
   /**
-   * Collects the leftover position of an element that was moved and removed, once no concurrent edit can restore the
-   * element.
+   * Collects garbage. If an element was moved and concurrently removed, its new position stays behind. This deletes
+   * that position, once no concurrent edit can bring the element back.
    */
   override settle(cursor: Cursor, stability: Stability): number {
     const dropped = super.settle(cursor, stability);

@@ -230,9 +230,11 @@ export class Cell implements StateMachine<CellResult> {
   }
 
   /**
-   * Deletes an ephemeral file once no handle has it open, and then its ephemeral directory if that is empty. Deletion
-   * waits for a running lock-delay to pass, because a client could otherwise bypass the delay by creating the file
-   * again.
+   * Deletes an ephemeral file once no handle has it open. Then deletes its directory too, if that is ephemeral and
+   * empty.
+   *
+   * A file whose lock is in its lock-delay is kept until the delay has passed. A client could otherwise create the file
+   * again and take its lock at once.
    */
   private reap(path: string): void {
     const node = this.files.get(path);

@@ -80,8 +80,9 @@ export interface OpenOp {
   /** The client's authenticated names, which are checked against ACLs. */
   readonly principals: readonly string[];
   /**
-   * The client's count of retried `open` requests in this session, or undefined if there were none. A request with a
-   * lower count than an earlier one is refused, so that a delayed duplicate cannot reopen a closed handle.
+   * How many times the client has retried an `open` in this session, or undefined if it never has. The cell refuses an
+   * `open` with a lower count than it has already seen. So a delayed duplicate cannot reopen a handle that the client
+   * has closed since.
    */
   readonly retries?: number | undefined;
 }

@@ -9,8 +9,8 @@ const ROOT_NODE: FileNode = Object.freeze({
   path: ROOT,
   isDirectory: true,
   isEphemeral: false,
-  // The root has instance number 1, because 0 marks the handles of deleted files. Other files take the number of the
-  // command that creates them, and command 1 never creates a file.
+  // The root's instance number is 1, not 0, because 0 marks the handles of deleted files. No other file can get 1: a
+  // file takes the number of the command that creates it, and the first command never creates a file.
   instance: 1,
   contentGeneration: 0,
   lockGeneration: 0,

@@ -140,8 +140,8 @@ function keyOf(session: string, number: number): string {
 const HANDLE_BYTES = 1400;
 
 /**
- * Estimates a handle's memory in bytes. Each character of its strings counts as four bytes: it may take two, and the
- * stored result of the last change may repeat the string.
+ * Estimates a handle's memory in bytes. Each character of its strings counts as four bytes. A character takes up to two
+ * bytes, and the handle may hold the string twice, because the result of its last change may repeat it.
  */
 function sizeOf(handle: Handle | undefined): number {
   if (handle === undefined) return 0;

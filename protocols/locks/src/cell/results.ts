@@ -30,7 +30,10 @@ export const REFUSALS = [
   "lockLost",
   /** A file is too large, or there are too many files, sessions or handles. */
   "quota",
-  /** This `open` request is a delayed duplicate. The client has retried an `open` in this session since sending it. */
+  /**
+   * This `open` request is a delayed duplicate. Its retry count is lower than that of an `open` which the same session
+   * has already made.
+   */
   "staleRequest",
 ] as const;
 export type RefusalCode = (typeof REFUSALS)[number];

@@ -18,8 +18,8 @@ export class Lease {
   isEnding = false;
   keepAlive: PendingKeepAlive | undefined;
   /**
-   * Whether the master is waiting for the log to confirm that it still leads. It may answer the session's KeepAlive
-   * only after that.
+   * Whether the master is waiting for the replicated log to confirm that no other master has taken over. Only then may
+   * it answer the session's KeepAlive.
    */
   isConfirming = false;
   /**
@@ -49,8 +49,9 @@ export class Lease {
   }
 
   /**
-   * Extends the lease. If the client has unacknowledged invalidations or events, the new lease counts only from its
-   * last progress. So a client that never acknowledges loses its lease, and cannot block changes for ever.
+   * Extends the lease to `leaseMs` after `at`. If the client owes an acknowledgement of an invalidation or event, the
+   * lease counts instead from when the master began to wait for it. So a client that never acknowledges loses its
+   * lease, and cannot block changes for ever.
    */
   renew(at: number, leaseMs: number): void {
     const from = this.notices.length === 0 ? at : Math.min(at, this.since);

@@ -142,8 +142,9 @@ export class Master {
   }
 
   /**
-   * Continues a read or a lease renewal after its read barrier. The local state now includes every command executed
-   * before the request. So if the state still has this master's epoch, no other master had taken over by then.
+   * Continues a read or a lease renewal once its read barrier has passed. The local state then includes every command
+   * that was executed before the request. A new master would have raised the epoch with such a command. So if the epoch
+   * is unchanged, this node was still the master at the time of the request.
    * @param isReadable - False if the read barrier failed.
    */
   onConfirmed(step: Step, id: number, isReadable: boolean): void {
@@ -418,8 +419,10 @@ export class Master {
   }
 
   /**
-   * Returns the files that a command may create, change or delete. Clients must drop these from their caches first. An
-   * `open` is assumed to create any file that another pending change affects, because that change may delete the file.
+   * Returns the files that a command may create, change or delete. Clients must drop these from their caches first.
+   *
+   * An `open` creates only missing files. But a file that exists now may be deleted by a pending change before the
+   * `open` is executed. So a file with a pending change is treated as missing.
    */
   protected changedBy({ files, handles }: Cell, op: CellOp): readonly string[] {
     switch (op.type) {
@@ -457,8 +460,9 @@ export class Master {
   }
 
   /**
-   * Returns the files that a command could change through handles whose `open` is still pending. `key` identifies one
-   * handle, or a session to cover all of its handles.
+   * A command may use a handle whose `open` has not been executed yet, so that the cell does not know the handle's
+   * file. This returns the files that such a command could change, taken from the pending `open` commands. `key`
+   * identifies one handle, or a session to cover all of its handles.
    */
   private openedBy(files: Files, key: string): readonly string[] {
     return [...this.opening.get(key)].flatMap(({ path }) => removedWith(files, path));
@@ -505,8 +509,8 @@ export class Master {
       const held = step.cell.handles.holdersOf(path);
       const holders = held.length;
       const isEnding = held.some(({ session }) => this.leases.get(session)?.isEnding === true);
-      // Restart the lock-delay if the number of holders has changed, because the session of another holder of this
-      // shared lock may have expired since.
+      // A shared lock can have several holders. If their number has changed, another holder's session may have expired,
+      // and that holder needs a full lock-delay too. So restart the delay.
       if (known?.generation !== generation || known.holders !== holders) {
         this.delays.set(path, { generation, holders, since: step.now });
       } else if (!isEnding && step.now - known.since >= lockDelayMs) {

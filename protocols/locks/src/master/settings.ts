@@ -31,7 +31,8 @@ export function longestHoldMs({ holdMs, clockDriftPermille }: SessionSettings): 
 
 /**
  * The master delays its answer to a KeepAlive only if the client's lease has more than this much time left. The value
- * lies halfway between the longest delay and a full lease, which leaves a margin on both sides.
+ * is halfway between the longest such delay and a full lease. So a delayed answer arrives well before the lease
+ * expires, and a freshly renewed lease is well above the threshold.
  */
 export function leastLeftMs(settings: SessionSettings): number {
   const { leaseMs, clockDriftPermille } = settings;

@@ -27,8 +27,8 @@ export class Acceptor {
   /** Caches the last result of {@link acceptedThrough}. Reset to 0 when a higher ballot is promised. */
   private acceptedIndex: Index = 0;
   /**
-   * The first slot of the last large phase 1b answer sent for the promised ballot, or 0 if there was none. Used to
-   * avoid sending the same answer twice.
+   * The first slot of the last large phase 1b answer that this acceptor has sent for the promised ballot, or 0 if it
+   * has sent none. If the proposer asks for the same slots again, the answer is not repeated.
    */
   private reportedFrom: Index = 0;
 
@@ -62,8 +62,8 @@ export class Acceptor {
       case "snapshot": {
         const { index, term } = record.meta;
         slots.restore(record.meta, chosen);
-        // Raise the promised ballot to the snapshot's term, so that later ballots have higher rounds. That term may
-        // come from another consensus protocol (paxos-M24).
+        // The snapshot's term may come from another consensus protocol, and so be higher than any ballot's round. Raise
+        // the promised ballot to that term, so that later ballots have higher rounds (paxos-M24).
         if (term > this.promised.round) this.promise(makeBallot(term, ""));
         return Math.max(chosen, index);
       }

@@ -101,7 +101,10 @@ interface Value {
 class ChosenIsProposed extends OfAcceptances {
   readonly name = "paxos-J9";
   readonly sentence = "once a value is chosen for a slot, every higher ballot proposes it there";
-  /** For each chosen slot, its value and the ballot in which the first node to learn it had accepted it. */
+  /**
+   * For each chosen slot, its value and a ballot. The ballot is taken from the first node that learned that the slot is
+   * chosen: it is the one in which that node had accepted the value.
+   */
   private readonly chosen: BoundedMap<Index, Value> = new BoundedMap(SLOTS);
   private lastChosen: Index = 0;
   /** For each slot, the value accepted in the highest ballot. */

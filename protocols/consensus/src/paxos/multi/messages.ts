@@ -28,8 +28,8 @@ export interface Polled {
   /** The highest ballot that the sender has promised. */
   readonly ballot: Ballot;
   /**
-   * The lowest commit index that a candidate needs in order not to count as far behind the sender. From this slot on,
-   * one message is enough to catch up.
+   * A candidate whose commit index is below this slot counts as far behind the sender, because the chosen values that
+   * it lacks would not fit in one message.
    */
   readonly near: Index;
 }
@@ -72,8 +72,8 @@ interface Reporting {
   readonly type: "reporting";
   readonly ballot: Ballot;
   /**
-   * The first slot of the large phase 1b answer that was sent earlier. The proposer uses it to detect that the answer
-   * was lost. 0 disables that check.
+   * The first slot of the large phase 1b answer that the acceptor sent earlier. If that answer has not arrived before
+   * this message, the proposer concludes that it was lost. 0 disables this check.
    */
   readonly sent: Index;
 }

@@ -67,8 +67,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   /** The highest round of any ballot seen, promised or not. */
   private highestRound = 0;
   /**
-   * The first slot that the current candidate asked about in its latest `prepare`. If its next `prepare` asks about a
-   * higher slot, the candidate is making progress.
+   * The first slot that another node, as a candidate, asked about in its latest `prepare`. A candidate fetches accepted
+   * values in parts, so a later `prepare` with a higher slot shows that it is making progress.
    */
   private askedFrom: Index = 0;
 
@@ -131,7 +131,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
     this.highestRound = this.promised.round;
     this.deliver(ctx);
     this.becomeFollower(ctx, undefined);
-    // A leader's lease may rely on an answer that this node sent before the restart (paxos-M17).
+    // Before the restart, this node may have answered a heartbeat and so extended a leader's lease. Act as if it had
+    // just heard from that leader, so that it supports no other until the lease has expired (paxos-M17).
     if (this.config.leaseReads && this.term > 0) this.leaderContactAt = ctx.now;
     const isOnlyVoter = this.isVoter(ctx.self) && this.configuration.voters.length === 1;
     if (isOnlyVoter) ctx.setTimer("election", 0);
@@ -143,7 +144,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
 
   onMessage(ctx: Ctx, from: NodeId, message: Message): void {
     if ("quorums" in message && !isSameSize(message.quorums, this.quorums)) {
-      // With different sizes, the two nodes' quorums might not overlap, so they must not elect each other (paxos-M7).
+      // The sender is configured with other quorum sizes. Its quorums might not overlap ours, so the two nodes must not
+      // elect each other (paxos-M7).
       return ctx.note({ type: "quorumsDiffer", peer: from });
     }
     switch (message.type) {
@@ -446,10 +448,11 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
       return ctx.send(from, { type: "nack", ballot: this.promised });
     }
     if (isHigher(m.ballot, this.promised)) {
-      // A leadership transfer lets the candidate skip the wait for the lease, but only if the transfer comes from the
-      // leader that this node currently follows, not from an earlier one.
+      // Normally this node promises nothing while its leader's lease may be valid. It makes an exception if that leader
+      // has transferred its leadership to the candidate. A transfer from an earlier leader does not count.
       const isTransfer = m.transferredFrom && isSame(m.transferredFrom, this.promised);
-      // No answer, not even a nack: a partitioned node must not depose a leader (paxos-M11).
+      // This node has a live leader, so it does not answer, not even with a nack. A node that was partitioned must not
+      // be able to depose that leader (paxos-M11).
       if (this.hasRecentLeader(ctx) && isTransfer !== true) return;
       this.promise(ctx, m.ballot);
       this.becomeFollower(ctx, undefined);
@@ -664,8 +667,8 @@ export class MultiPaxos extends LeaderBasedLog implements OrderedLog<MultiPaxosV
   protected override onSnapshotSent(ctx: Ctx, to: NodeId, index: Index): void {
     const progress = this.progress.get(to);
     if (progress === undefined) return;
-    // Count the member as matching only up to this leader's commit index. Beyond that, its snapshot may hold values
-    // from a later leader.
+    // The member's snapshot may reach beyond this leader's commit index, and hold values from a later leader there. So
+    // count the member as matching only up to the commit index.
     const match = Math.min(index, this.commitIndex);
     if (progress.matched(match, match)) this.advanceCommitIndex(ctx);
   }

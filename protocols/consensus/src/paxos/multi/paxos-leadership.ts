@@ -145,8 +145,8 @@ export class PaxosLeadership extends Leadership {
   // Members.
 
   /**
-   * Starts replicating to the members that are not tracked yet. If a member has promised, replication starts after the
-   * chosen slots that it reported.
+   * Starts replicating to the members that are not tracked yet. A member's promise says up to which slot it knows the
+   * chosen values. If the member has promised, replication starts after that slot.
    * @param base - The last compacted slot.
    */
   track(peers: readonly NodeId[], { reports }: Promises, base: Index, now: number): void {
@@ -160,10 +160,7 @@ export class PaxosLeadership extends Leadership {
     }
   }
 
-  /**
-   * Stops replicating to removed members. Each gets a final message which says that the configuration without it is
-   * chosen.
-   */
+  /** Stops replicating to removed members. Each is sent one last message, which tells it that its removal is chosen. */
   dropRemoved(ctx: Ctx, remaining: readonly NodeId[], commit: Index): void {
     for (const [peer, progress] of this.progress) {
       if (remaining.includes(peer)) continue;

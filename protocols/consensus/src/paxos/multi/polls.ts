@@ -22,8 +22,8 @@ export class Polls {
   /** Nodes that have no leader, according to their answers to the latest poll. */
   private supporters: Set<NodeId> = new Set();
   /**
-   * Whether the latest poll found a better candidate: a node that may lead, and is more than one message of chosen
-   * values ahead of this node.
+   * Whether the latest poll found a better candidate. That is a node that may lead, and knows so many more chosen
+   * values than this node that they would not fit in one message.
    */
   private isFarBehind = false;
   /** How many polls in a row have found this node far behind. Reset when it follows a leader. */
@@ -38,8 +38,9 @@ export class Polls {
   }
 
   /**
-   * Whether the next poll must wait for a full election timeout. That is so if this node is giving a more up-to-date
-   * node time to win, or has used up the quick polls that are allowed after a start.
+   * Whether the next poll must wait for a full election timeout. It must if this node is far behind, so that a more
+   * up-to-date node can campaign first. It also must once the node has made all the quick polls that are allowed after
+   * a start.
    */
   get mustWait(): boolean {
     return this.deferrals > 0 || this.round > QUICK_ROUNDS;
@@ -56,8 +57,8 @@ export class Polls {
 
   /**
    * Whether to start phase 1 now. The nodes without a leader must form a quorum for both phases (paxos-M12). Even then,
-   * a node that is far behind lets others go first a few times, because its catching up would delay everyone
-   * (paxos-M25).
+   * a node that is far behind lets others go first a few times. If it were elected, the cluster would have to wait for
+   * it to catch up (paxos-M25).
    */
   isWon(configuration: Configuration, quorums: QuorumSizes): boolean {
     if (this.isFarBehind && this.deferrals < MAX_DEFERRALS) return false;

@@ -176,8 +176,10 @@ export class Promises {
   }
 
   /**
-   * Whether disk damage makes it unsafe to propose a value for this slot (paxos-M28). That is so if an acceptor has
-   * lost a value whose ballot is higher than all reported ones, and that value may have been chosen.
+   * Whether disk damage makes it unsafe to propose a value for this slot (paxos-M28). It is unsafe if both of these
+   * hold:
+   * - An acceptor has lost a value that it accepted in a higher ballot than any value reported for the slot.
+   * - The lost value may have been chosen.
    */
   protected isOpen(slot: Index, configuration: Configuration, quorums: QuorumSizes): boolean {
     const reported = this.values.get(slot)?.ballot ?? NO_BALLOT;
@@ -205,8 +207,8 @@ export class Promises {
 }
 
 /**
- * Yields the reported values that this node can learn at once: those after its own commit index, `chosen`, and up to
- * the reporting acceptor's commit index, `last`.
+ * Picks the values in an acceptor's promise that are already chosen, but that this node has not learned yet. They lie
+ * after this node's commit index, `chosen`, and up to the acceptor's commit index, `last`.
  */
 export function* chosenRuns(runs: readonly Run[], chosen: Index, last: Index): Generator<Run> {
   let next = chosen + 1;

@@ -191,8 +191,9 @@ export class Slots {
   }
 
   /**
-   * Marks these slots' values as lost from the disk. A slot is left alone if it is chosen, or already has a value of
-   * the same ballot (which is the same value, paxos-J5) or of a higher ballot.
+   * Records that the disk has lost the values that these slots accepted in `ballot`. A slot is left alone if it is
+   * chosen, or has a value from a higher ballot. So is a slot that still has a value from the same ballot, because that
+   * must be the same value (paxos-J5).
    */
   lose({ ballot, index, count }: LostRun, chosen: Index): void {
     for (let slot = Math.max(index, chosen + 1); slot < index + count; slot++) {
@@ -294,7 +295,10 @@ export class Slots {
     this.control.restore(meta, !isNew);
   }
 
-  /** A snapshot covers the slots up to `index`. Later accepted values are kept, as the promise requires (paxos-M19). */
+  /**
+   * Drops the slots up to `index`, which a snapshot covers. Values accepted in later slots are kept, because the
+   * acceptor must still report them to future proposers (paxos-M19).
+   */
   reset(index: Index, term: Term): void {
     invariant(index >= this.baseIndex, "the base never decreases");
     this.entries.splice(0, index - this.baseIndex);

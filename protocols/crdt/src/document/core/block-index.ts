@@ -40,9 +40,9 @@ export class BlockIndex {
   /** The cached attributes in `before` are known to be correct for this many blocks at the start of `order`. */
   private settled = 1;
   /**
-   * The position in `order` of the last block whose format marks have changed, or {@link NONE}. Later blocks, up to
-   * position `reach`, had valid cached attributes before that change. If the first of them is still valid, they all
-   * are.
+   * The position in `order` of the last block whose format marks have changed, or {@link NONE}. The later blocks, up to
+   * position `reach`, still have their cached attributes from before that change. If recomputing one of them gives the
+   * cached result, the change does not reach that far, and the caches of the rest are valid too.
    */
   private disturbed: number = NONE;
   private reach = 0;
@@ -243,8 +243,8 @@ export class BlockIndex {
   }
 
   /**
-   * Returns the number of visible units in the block at `place`, or {@link NONE} if the transaction `stamp` changed
-   * that block.
+   * Returns the number of visible characters or elements in the block at position `place` of the document. Returns
+   * {@link NONE} if the block was changed by the transaction with the number `stamp`.
    */
   unchangedUnits(place: number, stamp: number): number {
     const block = this.order[place]!;

@@ -100,8 +100,8 @@ export function cleanGap(
 }
 
 /**
- * Deletes redundant format marks before the first visible character of a text. This matches Yjs 13, which walks the
- * whole text but in effect deletes marks only there. Deleting more would cost a pass over the whole text.
+ * Deletes redundant format marks before the first visible character of a text. Yjs 13 walks the whole text, but in
+ * effect also deletes marks only there. Finding the other redundant marks would cost a pass over the whole text.
  */
 function cleanText(store: Store, sequence: Sequence): void {
   let item = sequence.first;

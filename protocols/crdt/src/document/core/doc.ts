@@ -59,8 +59,8 @@ export interface ViewClass<V extends object> {
 export interface Tracker {
   onTransaction(origin: unknown, isLocal: boolean): void;
   /**
-   * Called when an update changed nothing, but deleted content again that is already deleted and kept for undo. See
-   * `retention.ts`.
+   * Called when an update has changed nothing, but its deletions cover content that was already deleted and is being
+   * kept for undo. See `retention.ts`.
    */
   onErasedAgain?(spans: readonly Span[]): void;
 }
@@ -132,8 +132,8 @@ export class Doc {
   }
 
   /**
-   * Decodes the saved document. A failure is remembered, because a document that looked empty instead could be saved
-   * over the good one.
+   * Decodes the saved document. If that fails, the error is remembered and thrown at every later use. Otherwise the
+   * document would look empty, and the application might save it over the original.
    */
   private open(stored: StoredDoc): void {
     if (this.damage !== null) throw this.damage;
@@ -438,8 +438,8 @@ export class Doc {
   }
 
   /**
-   * Frees the content of buffered items that are already known to be deleted, which {@link apply} would keep. Earlier
-   * versions of the document can then no longer show that content.
+   * Items that arrive before their dependencies are buffered, and {@link apply} keeps their content even if they are
+   * already known to be deleted. This frees that content, so earlier versions of the document can no longer show it.
    */
   freeWaiting(): void {
     this.begin(null);

@@ -37,10 +37,12 @@ class Search {
   /** The items that the current scan has passed, each with its position in the scan. */
   readonly ordinals: Map<number, number> = new Map();
   /**
-   * The item whose position the last conflict scan determined. It is reset when something is inserted before it.
+   * The item that the last scan among concurrent insertions has placed. It is reset when something is inserted before
+   * it.
    *
-   * This is a shortcut: if a new item has the same client and origin, and has this item as its right origin, it goes
-   * directly before this item without another scan.
+   * It allows a shortcut when a client inserts repeatedly at one position. The new item then has the same client and
+   * origin as this one, and has this one as its right origin. So it goes directly before this item, without another
+   * scan.
    */
   last: number = NONE;
 }
@@ -269,8 +271,9 @@ function scan(
     const sameOrigin =
       originClient[other] === fromClient &&
       (fromClient === NONE || originClock[other] === fromClock);
-    // If both items have the same origin, the lower client id goes first. Otherwise `other` stays with its own origin:
-    // it precedes the new item if that origin does. If that origin lies before the new item's origin, the scan ends.
+    // Decide whether `other` goes before the new item. If both have the same origin, the lower client id goes first.
+    // Otherwise `other` goes on the same side of the new item as its own origin. If its origin lies before the new
+    // item's origin, the scan ends.
     if (sameOrigin) {
       if (logs[client[other]!]!.id < id) {
         left = other;

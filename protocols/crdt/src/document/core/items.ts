@@ -22,8 +22,8 @@ export const UNCOUNTED = 0x20;
 export const KEPT = 0x40;
 
 /**
- * Flag of items inside a shared type that another replica deleted before it had received them. Their content is kept,
- * because that replica needs it if it undoes the deletion. See `retention.ts`.
+ * Flags an item inside a shared type that another replica has deleted without having received this item. The item's
+ * content is kept, because that replica will need it if it undoes the deletion. See `retention.ts`.
  */
 export const UNSEEN = 0x80;
 

@@ -29,8 +29,8 @@ interface Waiting {
 }
 
 /**
- * The buffered updates are merged to remove duplicates once they have doubled in size since the last merge, and have
- * grown by this many bytes on top.
+ * Buffered updates may contain duplicates, so they are merged from time to time. The next merge is due when their size
+ * exceeds twice the size after the last merge, plus this many bytes.
  */
 const UNMERGED_BYTES = 256;
 
@@ -265,8 +265,8 @@ function placeMany(store: Store, placement: Placement, sections: Section[]): rea
   const byClient = new Map<number, Section>();
   const rests: Rest[] = [];
   for (const section of sections) {
-    // An update may have several sections, or runs of items, for one client. Only the first is used to resolve
-    // dependencies, but the loop below processes all of them.
+    // An update may have several sections (runs of items) for one client. When an item depends on that client, only
+    // the first of them is consulted. The loop below still integrates all of them.
     if (!byClient.has(section.log.index)) byClient.set(section.log.index, section);
   }
   const stack: Section[] = [];

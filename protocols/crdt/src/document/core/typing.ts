@@ -193,8 +193,8 @@ export function deleteRange(doc: Doc, sequence: Sequence, position: number, coun
 }
 
 /**
- * Splits an item where text is inserted, or at one end of a deleted range. The two parts can never be merged again, so
- * this removes the split from those that the transaction retries at its end.
+ * Splits an item where text is inserted, or at one end of a deleted range. Normally the end of a transaction tries to
+ * join split items again. These two parts can never be joined, so this takes the split off that list.
  */
 function cutForGood(store: Store, item: number, offset: number): number {
   const tail = store.split(item, offset);

@@ -166,8 +166,9 @@ export class Reversal {
   }
 
   /**
-   * Finds where to restore a deleted item whose parent was replaced by a copy. `target` is that copy's list. Returns
-   * the counterpart in `target` of the nearest preceding item that has one.
+   * Finds the position at which to restore a deleted item, when undo has replaced the item's parent by a copy. `target`
+   * is the copy's list. This walks left from the item until it finds one that was copied into `target`, and returns
+   * that item's copy.
    */
   private anchor(item: number, target: Sequence): number {
     const { store } = this;
@@ -177,8 +178,8 @@ export class Reversal {
       const { client, clock, length } = store.spanOf(at);
       const last = { client, clock: clock + length - 1, length: 1 };
       const next = replacements.next(last);
-      // Skip an item whose copy is in the old list instead of in `target`, because later edits may have moved that
-      // copy.
+      // Skip an item that was restored within the old list, instead of being copied into `target` with its parent.
+      // Later edits may have moved it, so it does not mark the right position.
       if (next === null || this.listOf(next) === list) continue;
       const now = replacements.current(last)[0]!;
       if (this.listOf(now) === target) return store.endingAt(now.client, now.clock);
@@ -333,7 +334,7 @@ export class Reversal {
     }
   }
 
-  /** Whether a map key that has no value now was emptied by this step, and not by another replica. */
+  /** Whether this undo step is what deleted a map key's value. Returns false if another replica deleted it. */
   private isStillAbsent(list: Sequence, former: number): boolean {
     const { store, step } = this;
     const source = store.sequenceOf(former);

@@ -170,9 +170,10 @@ export class UndoManager implements Tracker {
   }
 
   /**
-   * Handles remote insertions into a shared type that this replica has deleted. If an undo step can restore the type,
-   * the insertions are added to that step, unless their authors delete them again. If undo has already restored the
-   * type as a copy, they are forwarded to the copy.
+   * Handles content that other replicas insert into a shared type after this replica has deleted the type. If an undo
+   * step can restore the type, the content is added to that step, so that undo restores it too. That does not apply to
+   * content that its author deletes again. If undo has already restored the type as a copy, the content is forwarded to
+   * the copy.
    */
   private adopt(): void {
     const { store } = this.doc;
@@ -230,9 +231,9 @@ export class UndoManager implements Tracker {
   }
 
   /**
-   * Called when a remote update deletes content that is already deleted and kept for undo. If the update also deletes
-   * the containing shared type, nothing changes. Otherwise another user deleted the content on purpose, so undo must no
-   * longer restore it.
+   * Called when a remote update deletes content that is already deleted and is being kept for undo. If the update
+   * deletes the whole shared type around that content, nothing changes. Otherwise another user has deleted this very
+   * content on purpose, so undo must no longer restore it.
    */
   onErasedAgain(spans: readonly Span[]): void {
     const { store } = this.doc;

@@ -155,8 +155,9 @@ export class Awareness {
   }
 
   /**
-   * Marks other clients as offline, as a server does when their connection closes. This leaves their clocks unchanged.
-   * With a higher clock, a client's next state would be ignored as outdated.
+   * Marks other clients as offline, as a server does when their connection closes. Their clocks are not incremented,
+   * because a client does not know about this call: its next state would carry the incremented clock, and be ignored as
+   * not newer.
    */
   remove(clients: readonly number[], now: number): AwarenessChange {
     const removed = clients.filter((client) => this.known.has(client));

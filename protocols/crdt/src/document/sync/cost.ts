@@ -14,9 +14,12 @@ import { idsIn } from "../wire/updates.ts";
 const STRUCT_BYTES = 4;
 
 /**
- * Checks that merging an update is not too expensive, without changing the document. The merge may step over at most
- * `passes` concurrent insertions, including the work for buffered updates that it unblocks. If the sizes alone do not
- * prove that, the update is tried on a copy.
+ * Checks that merging an update is not too expensive, without changing the document. A merge steps over concurrent
+ * insertions to place each new item, and `passes` limits the number of those steps. The limit includes the work for
+ * buffered updates that this one unblocks.
+ *
+ * If the document and the update are too small to exceed the limit, the check ends there. Otherwise the update is tried
+ * on a copy.
  * @throws DocumentError `too-large` if the merge takes more steps, or any error of {@link Doc.apply}.
  */
 export function checkCost(doc: Doc, update: Bytes, passes: number): void {

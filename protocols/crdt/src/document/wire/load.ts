@@ -143,9 +143,9 @@ class ColumnReader {
   private readonly hidden: number[] = [];
   private readonly indexed: Sequence[] = [];
   /**
-   * An item's origin may lie in the middle of another item. For each such item, `behindOrigin` has the distance from
-   * the origin to the end of that other item. `beforeRight` has the distance from the other item's start to a right
-   * origin.
+   * Offsets for origins that lie in the middle of another item. Both maps are keyed by the item that has such an
+   * origin. `behindOrigin` has the distance from its origin to the end of the other item. `beforeRight` has the
+   * distance from the start of the other item to its right origin.
    */
   private readonly behindOrigin = new Map<number, number>();
   private readonly beforeRight = new Map<number, number>();

@@ -20,8 +20,9 @@ function edited(seed: number, collects: boolean): OurPeer {
       if (other !== peer) other.apply(peer.encode(other.stateVector()));
     }
   }
-  // Apply the document to itself, so that its delete set lists all deleted content. This frees the content that was
-  // kept for another replica's undo, which `save` would leave out.
+  // A document may keep deleted content for another replica's undo, but `save` leaves that content out. Free it now, so
+  // that the saved document can be compared with the original. Applying the document to itself does that, because its
+  // delete set lists all deleted content.
   peers[0]!.apply(peers[0]!.encode());
   return peers[0]!;
 }
