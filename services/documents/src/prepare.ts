@@ -21,8 +21,8 @@ import { DocumentStore } from "./state/document-store.ts";
  */
 const OPEN_SHARE = 1 / 3;
 /**
- * The share of `--checkpoint-bytes` that applies to the documents' log. It is small, because a restart needs up to a
- * second for each megabyte of that log.
+ * The documents service takes a checkpoint after only this fraction of `--checkpoint-bytes`. Its log must stay short,
+ * because a restart needs up to a second to replay each megabyte.
  */
 const LOG_SHARE = 1 / 16;
 

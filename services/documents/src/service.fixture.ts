@@ -104,8 +104,8 @@ export function openWithYWebsocket(
 }
 
 /**
- * Waits until a condition on awareness states holds, for at most 15 s. Waiting longer would hide a lost message,
- * because the states are then renewed or expire anyway.
+ * Waits for at most 15 s until a condition on awareness states holds. After 15 s, clients renew their states anyway, so
+ * a longer wait would hide a lost message.
  */
 export async function beforeRenewal(holds: () => boolean): Promise<void> {
   await until(holds.toString(), holds, 15_000);

@@ -46,8 +46,8 @@ export class Administration {
     for (const { name } of this.directory.databases) {
       if (Object.hasOwn(listing.problems, name)) continue;
       try {
-        // Run a query that fails if no application has ever used this database. It must come before `check`, which
-        // would create our tables there.
+        // Make sure that an application has used this database: the query fails if our tables are missing. Do this
+        // before `check`, which would create the tables.
         await answerOf(name, (await participants.get(name))!.committed(["q"]));
         const { ledger } = await this.directory.check(name);
         listing = await perform(withLosses(listing, ledger, CLOCK, participants));

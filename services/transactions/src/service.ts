@@ -12,8 +12,8 @@ export const transactions: Service<TransactionsSettings> = {
   // spaces can be appended.
   fixedSettings: ({ keyspaces }) =>
     Object.fromEntries(keyspaces.map((name, i) => [`name ${i + 1} of --keyspaces`, name])),
-  // A backup saves the commit decisions last, so that they cover every transaction that has ended in the saved key
-  // spaces.
+  // A backup saves the commit decisions after the key spaces. So if a transaction has ended in a saved key space, its
+  // decision is in the backup too.
   isSavedLast: true,
   engines: ["raft", "paxos", "zab"],
   ports: [

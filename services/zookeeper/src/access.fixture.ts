@@ -209,8 +209,8 @@ async function admits(address: string, name: string, role: Role): Promise<boolea
   // A check is valid only within a multi.
   const op = name === "check" ? Op.multi : OPCODES[name]!;
   const replies = [connection.request({ ...requestOf(name), op })];
-  // Replies to `ping` and `auth` have fixed xids, which the connection ignores. So send a further request, which fails
-  // if they were refused.
+  // The client ignores replies to `ping` and `auth`, because they have special xids. To find out whether they were
+  // refused, send a further request, which then fails.
   if (op === Read.ping || op === Read.auth) replies.push(connection.request(read("exists", "/")));
   const { code, body } = await Promise.race(replies).finally(() => connection.close());
   if (op !== Op.multi && op !== Read.multiRead)

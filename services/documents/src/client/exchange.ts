@@ -18,8 +18,8 @@ export class Exchange {
   /** Edits that were sent, or will be, and that the cluster has not acknowledged. */
   private unstored = 0;
   /**
-   * Whether the cluster has sent a SyncStep1 on this connection. Our reply to the first one is not added to `unstored`,
-   * because `begin` has already counted that reply.
+   * Whether the cluster has sent a SyncStep1 on this connection. Our reply to its first SyncStep1 does not increase the
+   * count of unacknowledged edits, because `begin` has counted that reply in advance.
    */
   private hasSyncStep1 = false;
 

@@ -122,8 +122,8 @@ export class NodeLink {
     });
     socket.addEventListener("message", ({ data }) => {
       if (!isCurrent()) return;
-      // A message right after connecting does not prove that the node works. A node whose storage is full answers too,
-      // and then closes the connection.
+      // Count the node as working only if it still sends messages a while after we connected. An early message proves
+      // nothing, because a node whose storage is full also answers before it closes the connection.
       if (Date.now() - openedMs > MOST_RETRY_MS) hasServed = true;
       this.watch(SILENT_MS);
       // The server sends binary messages only.

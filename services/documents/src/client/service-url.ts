@@ -4,6 +4,7 @@
  */
 export function serviceUrl(endpoint: string): string {
   const url = endpoint.includes("://") ? endpoint.replace(/^ws/, "http") : `http://${endpoint}`;
-  // The lookbehind keeps a host that is named `documents`, as in `http://documents`, from being taken for the path.
+  // Do not append `/documents` a second time. The lookbehind is for a URL such as `http://documents`, where that word
+  // is the host and not the path.
   return url.replace(/((?<!\/)\/documents)?\/*$/, "/documents");
 }

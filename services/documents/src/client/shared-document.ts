@@ -71,8 +71,8 @@ export class SharedDocument {
   /** The last error from the local storage, or "" if there was none. */
   private storageFault = "";
   /**
-   * Number of connections that have closed so far. The `begin` method compares it before and after waiting for the
-   * token, to notice a connection that has closed meanwhile.
+   * Number of connections that have closed so far. `begin` reads this number before and after it waits for the token.
+   * If the number has changed, the connection has closed during the wait.
    */
   private ended = 0;
   /**

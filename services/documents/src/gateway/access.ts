@@ -28,8 +28,8 @@ export type Permission =
       readonly untilMs: number;
       readonly user?: string | undefined;
       /**
-       * When the permission was issued, such as a token's issue time. It is absent for a permission that was granted
-       * just now. If the user was revoked after this time, the permission does not count.
+       * When the permission was issued, such as a token's issue time. The permission is invalid if the user was revoked
+       * after this time. The field is absent if the permission was granted just now.
        */
       readonly issuedMs?: number;
     }

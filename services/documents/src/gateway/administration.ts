@@ -30,8 +30,8 @@ export type Answer<T> =
   | { readonly type: "unknown" };
 
 /**
- * Maximum number of attempts to restore a version, when concurrent restores keep winning the race. Keep it low, because
- * each attempt copies the document and blocks the node meanwhile.
+ * Maximum number of attempts to restore a version. An attempt fails if another restore commits first. Keep the number
+ * low, because each attempt blocks the node while it copies the document.
  */
 const RESTORE_ATTEMPTS = 3;
 

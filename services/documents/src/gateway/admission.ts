@@ -107,8 +107,8 @@ export class Admission {
   }
 
   /**
-   * Returns the author for an edit that the application itself makes in a user's name. Such an edit counts as later
-   * than all revocations, so revoking the user does not block it.
+   * Returns the author to record when the application itself edits in a user's name. Such an edit is accepted even if
+   * that user's access was revoked.
    */
   authorOf(user: string): Author {
     return { user, epoch: Number.MAX_SAFE_INTEGER };
@@ -123,8 +123,8 @@ export class Admission {
       this.options.documents.check(name);
     } catch (error) {
       if (!(error instanceof ValueLost)) throw error;
-      // After the repair, start over with `load`. Its read goes through the replicated group, which never replies in
-      // the middle of a command, and catches errors from `reply`.
+      // After the repair, call `load` again instead of replying from here. `load` reads through the replicated group,
+      // so `reply` is never called while a command is half applied, and its errors are caught.
       if (error.whenFetched !== undefined) return error.whenFetched(() => this.load(name, reply));
       return reply({ type: error.isFinal ? "damaged" : "unavailable", reason: error.message });
     }

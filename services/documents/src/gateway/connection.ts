@@ -47,8 +47,8 @@ const DOCUMENTS = 100_000;
 /** Maximum number of documents that one connection may be opening at the same time. */
 const OPENINGS = 64;
 /**
- * Memory limit for remembering the addresses (document names) for which a connection has no valid token. Each address
- * counts as `ADDRESS_BYTES` plus its length.
+ * A connection remembers the documents that it was refused, in order to ignore their messages. This is the memory limit
+ * for that list. Each entry counts as `ADDRESS_BYTES` plus the length of the document's name.
  */
 const REFUSED_BYTES = 2 << 20;
 const ADDRESS_BYTES = 64;
@@ -86,7 +86,8 @@ export class Connection {
   private readonly early = new EarlyMessages();
   private readonly inbox: Inbox;
   /**
-   * The timers for retrying to open a document. It maps the document's address to a function that cancels the timer.
+   * The documents that failed to open and are waiting for a retry, by address. Each value is a function that cancels
+   * the retry's timer.
    */
   private readonly retries = new Map<string, () => void>();
   private readonly pace: Pace;
@@ -139,8 +140,8 @@ export class Connection {
     if (clock.now() - socket.wroteMs <= QUIET_MS) return;
     const [session] = this.sessions.values();
     if (session !== undefined) session.keepAlive();
-    // Send a keep-alive even if no document is open, using the empty document name. Otherwise the client would close
-    // the silent connection, reconnect and send everything again.
+    // Send a keep-alive even though all of the client's documents were refused, and address it to the empty document
+    // name. Otherwise the client would close the silent connection, reconnect and send everything again.
     else if (this.refused.size > 0) socket.send([QUERY_AWARENESS], addressOf(""));
   }
 
@@ -182,8 +183,8 @@ export class Connection {
   }
 
   /**
-   * Starts to ignore the messages for an address (a document on this connection). A client without any permission can
-   * make this list grow, so the connection is closed if the list gets too large.
+   * Adds an address (a document on this connection) to the list of addresses whose messages are ignored. Even a client
+   * without any permission can make that list grow, so the connection is closed if the list gets too large.
    */
   private ignore(address: string): void {
     if (this.refused.has(address)) return;
@@ -226,7 +227,8 @@ export class Connection {
     let failures = 0;
     const attempt = (): void => admission.admit(name, { token, headers, parameters }, onAdmitted);
     const onAdmitted = (admitted: Admitted): void => {
-      // Resume even if the socket is closing, because it must still be read.
+      // If the socket is closing, do not open the document. Still release its buffered messages, because reading from
+      // the socket must go on.
       if (!socket.isOpen) return this.inbox.resume(address);
       if (admitted.type === "failed") {
         const giveUp = (): void => onAdmitted({ ...admitted, type: "unavailable" });
@@ -256,10 +258,10 @@ export class Connection {
    * its current token.
    */
   private mayRetry(address: string, failures: number): boolean {
-    // Do not retry if that would block all other messages, or would let an existing session go on reading with its old
-    // token.
+    // Do not retry if the inbox is full, because messages for all other documents would be blocked meanwhile. Nor if
+    // the document is already open, because the client could go on reading with its old token.
     if (this.inbox.isFull || this.sessions.has(address)) return false;
-    // Keep retrying as long as other documents are open, so that they are not interrupted.
+    // If other documents are open, retry without limit, because closing the connection would interrupt them.
     return failures < ATTEMPTS || this.sessions.size > 0;
   }
 
@@ -299,8 +301,8 @@ export class Connection {
 
   /**
    * Ends a session because its token was refused, or because an edit cannot be stored. A Hocuspocus client gets a
-   * "denied" message instead of a close code. It would ignore the code, reconnect at once, and send the same data
-   * again.
+   * "denied" message instead of a WebSocket close code. After a close code it would reconnect at once and send the same
+   * data again.
    */
   private refuse(address: string, reason: string, code: number): void {
     const { socket } = this.options;

@@ -54,9 +54,9 @@ const IDLE_MS = 30_000;
 /** Time budget for one pass of writing and closing idle documents, so that the event loop is not blocked for long. */
 const UNLOADING_MS = 10;
 /**
- * The gateway asks for a checkpoint after this many bytes of idle documents were written to disk. That limits how much
- * of the log a restart has to replay. If the in-memory index of all documents is larger, its size is the threshold
- * instead.
+ * The gateway asks for a checkpoint each time this many bytes of idle documents have been written to disk, so that a
+ * restart has less of the log to replay. If the in-memory index of all documents is larger than this, the gateway uses
+ * the index's size instead.
  */
 const REREAD_BYTES = 8 << 20;
 
@@ -222,8 +222,8 @@ export class DocumentGateway {
   }
 
   /**
-   * Asks for a checkpoint once enough idle documents have been written to disk. If nobody edits, no regular checkpoint
-   * becomes due, so the log would keep the edits of those documents forever.
+   * Asks for a checkpoint once enough idle documents have been written to disk. Only a checkpoint lets the log drop
+   * their edits, and while nobody edits, no regular checkpoint becomes due.
    */
   private shortenLog(): void {
     const { documents, group } = this.options;

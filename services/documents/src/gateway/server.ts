@@ -49,7 +49,8 @@ const PATH = "/documents";
 /** Maximum length of a message. Other Yjs servers have the same limit, which is the default of the `ws` package. */
 const MESSAGE_BYTES = 100 << 20;
 /**
- * The memory quota that this member proposes for the in-memory index of documents and versions: a quarter of the heap.
+ * The memory quota for the index of documents and versions: a quarter of the heap. This member proposes it to the
+ * cluster.
  */
 export const LIST_BYTES: number = Math.floor(getHeapStatistics().heap_size_limit / 4);
 /** Interval between pings. A client that sends nothing between two pings is considered gone. */

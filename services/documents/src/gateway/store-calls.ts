@@ -26,8 +26,8 @@ export interface StoreCallsOptions {
 
 const PART_BYTES = 1 << 20;
 /**
- * How long a call waits for a leader. It is long, because after a timeout the client has to reconnect, which costs more
- * than waiting. It stays below 30 s, because clients reconnect anyway after that much silence.
+ * How long a call waits for a leader. Waiting is cheaper than a timeout, which forces the client to reconnect. But
+ * waiting more than 30 s would be useless, because clients reconnect by themselves after that much silence.
  */
 const TIMEOUT_MS = 20_000;
 const NOT_EXECUTED = { type: "refused", reason: "unavailable" } as const;

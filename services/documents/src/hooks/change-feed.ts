@@ -24,7 +24,10 @@ export interface ChangeFeedOptions extends Pick<HookCallsOptions, "clock" | "onE
 /** The progress of reporting one changed document to the `change` hook. */
 interface Delivery {
   readonly name: string;
-  /** Arrival times of the first and the last edit that have not been passed to the hook yet. */
+  /**
+   * When the oldest and the newest unreported edit arrived. An edit is unreported until it has been passed to the
+   * `change` hook.
+   */
   firstMs: number | undefined;
   lastMs: number;
   failures: number;
@@ -37,8 +40,8 @@ const MOST_DELAY = 5;
 /** Maximum number of concurrent calls of the `change` hook. */
 const CALLS = 8;
 /**
- * A failed call of the hook still counts as running for this long. So an application that is down gets few calls,
- * however many documents are waiting.
+ * After a call of the hook has failed, it keeps occupying one of the slots for concurrent calls for this long. That
+ * limits the rate of calls to an application that is down.
  */
 const FAILED_MS = 250;
 /**

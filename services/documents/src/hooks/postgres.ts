@@ -90,7 +90,8 @@ export function postgresHooks(
 
 function merged(update: Uint8Array, stored: Uint8Array): Uint8Array {
   if (includes(copyOf(update), stored)) return update;
-  // Apply the update on top of the stored state, so that a late call does not bring back the bytes of deleted content.
+  // Load the stored document first, and merge the update into it. An outdated update may still contain content that was
+  // deleted since, and this order keeps that content out of the row.
   const doc = copyOf(stored);
   doc.apply(update);
   return doc.encode();

@@ -28,8 +28,8 @@ export function copyOf(update: Uint8Array): Doc {
 }
 
 /**
- * Adds the `json` and `text` properties to a change. They are computed on access, and from the change's own update,
- * because the live document may have changed by then.
+ * Adds the `json` and `text` properties to a change. They are computed only when they are read. The live document may
+ * have changed by then, so they are computed from the change's own `update`.
  */
 export function withContent<T extends { readonly update: Uint8Array }>(
   change: T,

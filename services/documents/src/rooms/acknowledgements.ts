@@ -1,10 +1,12 @@
 /**
  * Decides when to acknowledge a Hocuspocus client's edits.
  *
- * An acknowledgement does not name an edit. The client just counts down, and reports everything as stored at zero. When
- * it synchronises, it resets the count to one and then sends all edits that it queued while offline, so the first
- * acknowledgement would seem to cover them all. To prevent that, this node withholds acknowledgements from its
- * SyncStep1 until the client has answered with SyncStep2 and none of its edits is still being stored.
+ * An acknowledgement does not name an edit. The client just counts its unacknowledged edits, and reports everything as
+ * stored at zero. When it synchronises, it resets the count to one, and then sends all edits that it queued while
+ * offline. So the first acknowledgement would seem to cover them all.
+ *
+ * To prevent that, this node starts to withhold acknowledgements when it sends its SyncStep1. It releases them once the
+ * client has answered with a SyncStep2 and none of the client's edits is still being stored.
  */
 
 /** Maximum number of acknowledgements to withhold, because a client may never answer the SyncStep1. */

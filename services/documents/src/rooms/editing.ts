@@ -33,15 +33,18 @@ export type Unrefused = Exclude<EditOutcome, { type: "refused" }>;
 
 /** An update up to this length is always decoded and examined, even if it is longer than the storage quota. */
 const SHORT_BYTES = 8 << 20;
-/** A document that a client sends back as one update is assumed to be at most this many times its size on disk. */
+/**
+ * A client may send its whole copy of a document as one update. We assume that such an update is at most this many
+ * times as large as the document on disk.
+ */
 const COPY_RATIO = 8;
 const TOO_LARGE =
   "the document would not fit into the memory of the server: split it, or give the nodes more memory";
 const UNKNOWN: EditOutcome = { type: "unknown", reason: "the edits could not be stored in time" };
 /**
- * Limits the cost of merging one edit, counted in comparisons with concurrent insertions. An edit that might exceed the
- * limit is first tried on a copy of the document. Copying a large document takes over a second, so the limit must be
- * well above what ordinary edits reach.
+ * The most work that merging one edit may take, counted in comparisons with concurrent insertions. An edit that might
+ * need more is first tried on a copy of the document. That takes over a second for a large document, so the limit is
+ * far above the cost of ordinary edits.
  */
 const PASSES = 200_000_000;
 
@@ -177,8 +180,7 @@ export class Editing {
     let bytes = bytesOf(edits);
     this.calls.execute(command, (outcome) => {
       this.quota.release(bytes);
-      // Reset `bytes`, because this callback is called a second time if it throws, and must not release the quota
-      // twice.
+      // Reset `bytes` so that the quota is released only once. This callback is called a second time if it throws.
       bytes = 0;
       const results = resultsOf(outcome);
       let at = 0;

@@ -66,8 +66,8 @@ export function readStates(update: Uint8Array): readonly ClientState[] {
 }
 
 /**
- * Encodes the removal of a client's state at the client's current clock. A client that receives this sends its state
- * again with a higher clock.
+ * Encodes an awareness update that removes a client's state, using that client's current clock. If the client itself
+ * receives this update, it sends its state again with a higher clock.
  */
 export function removalOf({ client, clock }: Pick<ClientState, "client" | "clock">): Uint8Array {
   return encode(updateCodec, [{ client, clock, state: ABSENT }]);
@@ -102,9 +102,10 @@ export class Presence<Owner> {
   }
 
   /**
-   * Merges received states, and returns the clients whose state is new. A client stays invisible if its state is too
-   * long or the document's limits are reached, but it can still edit.
-   * @param own - The id of the client on the `owner` connection. Any other state from that connection is just a repeat.
+   * Merges received awareness states, and returns the clients whose state is new. A state is dropped if it is too long
+   * or the document's limits are reached. Its client is then invisible to others, but can still edit.
+   * @param own - The id of the client on the `owner` connection. For any other id, that connection only echoes a state
+   *   that it has received.
    * @throws MalformedInput for a state that is not JSON.
    */
   apply(
@@ -118,8 +119,8 @@ export class Presence<Owner> {
       const known = this.entries.get(client);
       const isRemoved = known?.clock === clock && isAbsent(state) && !isAbsent(known.state);
       if (known !== undefined && clock <= known.clock && !isRemoved) {
-        // Record the client's own connection as the source of this state. Clients also repeat each other's states, and
-        // such a repeat may have arrived first.
+        // The state is not new, but record that it belongs to this connection. Clients echo each other's states, so we
+        // may have received it from another connection first.
         if (client === own && known.owner !== owner) this.set({ ...known, owner });
         continue;
       }

@@ -34,9 +34,9 @@ export interface Member {
 export type Owner = Member | string;
 
 /**
- * When a client reconnects, the others are asked to resend their awareness states, unless the room has more sessions
- * than this. The limit exists because every session receives all the resent states. In a larger room, clients see each
- * other again after their regular renewal, within 15 s.
+ * When a client reconnects, all clients of the document are asked to resend their awareness states. That is skipped if
+ * this node has more sessions of the document than this, because every session would receive every state. Clients then
+ * see each other again after their regular renewal, within 15 s.
  */
 const REPEATING = 100;
 /**
@@ -47,9 +47,9 @@ const FEW_USERS = 20;
 const REFRESH_MS = 50;
 
 /**
- * Edits are sent to a document's clients in batches. The pause between two batches is this long for each client, but at
- * most `MAX_WRITE_MS`. A batch costs one socket write per client, so below that maximum a document causes at most 50
- * writes a second.
+ * Edits are sent to a document's clients in batches, and a batch costs one socket write per client. The pause between
+ * two batches is this time multiplied by the number of clients, which gives at most 50 writes a second. The pause never
+ * exceeds `MAX_WRITE_MS`, though.
  */
 const WRITE_MS = 20;
 const MAX_WRITE_MS = 200;
@@ -136,17 +136,18 @@ export class Room {
   }
 
   /**
-   * Whether a newly connected client may have been connected before. With few users the answer is always yes, because
-   * this node cannot tell if it had no other client of the document at the time.
+   * Whether a newly connected client may have had this document open before. This node remembers past clients only
+   * while it has the document open for someone, so it cannot be sure. If the document has few users, we therefore
+   * assume yes.
    */
   mayHaveReturned(client: number): boolean {
     return this.presence.knows(client) || this.presence.count < FEW_USERS;
   }
 
   /**
-   * Asks all clients to resend their awareness states with higher clocks. After a short disconnect, a client has
-   * removed the others' states and they have removed its state. Without higher clocks, all would ignore each other
-   * until the next renewal.
+   * Asks all clients to resend their awareness states with higher clocks. During a short disconnect, a client and the
+   * others remove each other's states but remember the clocks. They would ignore states with those same clocks, and so
+   * not see each other until the next renewal.
    */
   refresh(): void {
     this.cancelRefresh ??= this.options.clock.after(REFRESH_MS, () => {
@@ -169,8 +170,8 @@ export class Room {
   }
 
   /**
-   * Asks clients to resend their awareness states if they are in `removed` but still connected. That happens when a
-   * client has reconnected, and its old connection closes only afterwards.
+   * Asks clients to resend their awareness states if those were just removed although the clients are still connected.
+   * That happens when a client reconnects before its old connection has closed.
    */
   private recall(removed: readonly number[]): void {
     if (removed.length === 0) return;

@@ -23,8 +23,8 @@ export class Rooms {
   private readonly options: RoomsOptions;
   private readonly rooms = new Map<string, Room>();
   /**
-   * The rooms whose clients are about to get the whole document from `resend`. Single updates are not sent to them
-   * meanwhile, because the whole document will include those.
+   * The rooms (open documents) whose clients are about to get the whole document from `resend`. These clients get no
+   * single updates meanwhile, because the whole document will include them.
    */
   private readonly outdated = new Set<Room>();
 

@@ -58,8 +58,8 @@ export interface SessionOptions extends Pick<Member, "address" | "prefix"> {
 
 const READ_ONLY = "this token allows only reading";
 /**
- * An update up to this size is assumed to be newly typed. A longer update is first compared with the document, because
- * it may be nothing new: a page sends its locally saved copy each time it opens.
+ * An update up to this size is assumed to be newly typed. A longer update is first compared with the document, and
+ * often contains nothing new. That is because a web page sends its locally saved copy each time it opens.
  */
 const TYPED_BYTES = 256;
 /** Maximum size of a state vector. To exceed it, more than 400,000 clients must have written to the document. */
@@ -124,8 +124,8 @@ export class Session implements Member {
   checkToken(): boolean {
     const { untilMs } = this.permission;
     if (untilMs === Infinity || this.options.clock.wallMs() < untilMs) return true;
-    // A Hocuspocus client can reconnect with a new token. A y-websocket client has the token in its URL, so it must not
-    // retry.
+    // Choose the close code by the kind of client. A Hocuspocus client can reconnect with a new token. A y-websocket
+    // client would reuse the expired token in its URL, so it must not retry.
     this.socket.close(
       this.isAcknowledged ? CLOSE.tryLater : CLOSE.unauthorized,
       "the token has expired",
@@ -134,8 +134,8 @@ export class Session implements Member {
   }
 
   /**
-   * Ends the session, which then ignores further messages and the outcomes of its pending edits. If it still
-   * acknowledged those edits, the client would credit the acknowledgements to a later session on the same connection.
+   * Ends the session. It then ignores further messages, and no longer acknowledges its pending edits. The client may
+   * open a new session on the same connection, and would take late acknowledgements for those of its new edits.
    */
   end(): void {
     this.hasEnded = true;
@@ -241,8 +241,8 @@ export class Session implements Member {
   }
 
   /**
-   * Returns a SyncStep1 message. The caller must send it, because acknowledgements are withheld from now until the
-   * client has answered it.
+   * Returns a SyncStep1 message, and starts to withhold acknowledgements until the client has answered it. So the
+   * caller must really send the message.
    */
   private nextSyncStep1(): Uint8Array {
     this.acknowledgements.onSyncStep1Sent();
@@ -302,9 +302,9 @@ export class Session implements Member {
   }
 
   /**
-   * Tells the client that its update was not stored. A read-only client must be able to keep reading afterwards,
-   * because such clients send updates too: Yjs deletes redundant format marks, and editors put a paragraph into an
-   * empty document.
+   * Tells the client that its update was not stored. A read-only client must be able to keep reading afterwards. Even
+   * such clients send updates, because Yjs deletes redundant format marks and editors put a paragraph into an empty
+   * document.
    */
   private refuse(update: Uint8Array, reason: string): void {
     const effect = this.options.editing.effectOf(this.room.name, update);
@@ -313,8 +313,8 @@ export class Session implements Member {
     this.hasGap ||= !canWrite;
     this.acknowledgements.onRefused();
     if (this.isAcknowledged) this.send([syncStatus(false)]);
-    // A y-websocket application notices a refusal only if the connection closes. So close it if a user with write
-    // access has really changed content, or that user would keep editing in vain.
+    // A y-websocket application notices a refusal only if the connection closes. Close it if the user has write access
+    // and has really changed content. Otherwise that user would keep editing in vain.
     else if (canWrite && effect === "content") this.socket.close(CLOSE.forbidden, reason);
     else this.send([authMessage(PERMISSION_DENIED, reason)]);
   }

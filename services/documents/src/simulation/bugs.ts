@@ -1,6 +1,6 @@
 /**
- * Planted bugs that the simulation must find. The service really had the first seven. Each bug replaces a method on the
- * objects of one run, so the production code needs no switches for them.
+ * Planted bugs that the simulation must find. The service really had the first seven. Each bug is planted by replacing
+ * a method at runtime, so the production code needs no switches for them.
  */
 
 import { Doc, erasureOf, mergeUpdates } from "@quorate/crdt/document";

@@ -60,8 +60,8 @@ export class Checker {
   /** Letters that earlier restores may have removed. */
   private readonly reverted = new Set<string>();
   /**
-   * For each set of received and deleted Yjs item ids, the content that a replica with that set had. All replicas with
-   * the same set must have the same content.
+   * Replicas that have received the same updates must have the same content. To check that, this map remembers the
+   * content that we saw for each set of received and deleted Yjs item ids.
    */
   private readonly contents = new Map<string, string>();
 
@@ -94,8 +94,8 @@ export class Checker {
   /**
    * Records that a node begins to restore a version. `before` is the node's current text.
    *
-   * Returns a function to call when the restore ends. Its argument is the node's text at that time, or undefined unless
-   * exactly this one restore was executed.
+   * Returns a function to call with the node's new text when the restore ends. Pass undefined instead if this restore
+   * was not executed, or if another one was executed too.
    */
   onRestore(version: string, before: string): (after: string | undefined) => void {
     const restore = { version };
@@ -167,8 +167,9 @@ export class Checker {
   }
 
   /**
-   * Whether only this edit can have caused its effect. It is false for the deletion of a letter that another client or
-   * a restore may also have deleted, because Yjs does not record who deleted something.
+   * Whether seeing this edit's effect in a replica proves that the replica has the edit. That is not so for the
+   * deletion of a letter that another client or a restore may also have deleted, because Yjs does not record who
+   * deleted something.
    */
   private isUnique({ deleted: letter }: ClientEdit): boolean {
     if (letter === "") return true;

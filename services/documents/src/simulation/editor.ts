@@ -19,7 +19,7 @@ interface Visit {
   readonly node: NodeId;
   readonly link: Link<Up>;
   readonly store: DocumentStore | undefined;
-  /** Number of edits of all clients that were acknowledged before the connection began. */
+  /** How many edits, from all clients together, had been acknowledged when this connection began. */
   readonly acknowledged: number;
   /** Number of the client's unacknowledged edits at the moment when it sent its first SyncStep2 on this connection. */
   answered?: number;
@@ -167,8 +167,8 @@ export class Editor {
     const { run, provider, unacknowledged } = this;
     provider.onAnswer();
     if (!provider.isAnswered) return;
-    // For Hocuspocus, treat only the edits from before its SyncStep2 as acknowledged. The provider may wrongly credit
-    // the acknowledgement of an offline edit to a later edit.
+    // Hocuspocus may wrongly take the acknowledgement of an offline edit for that of a later edit. So for this
+    // provider, count only the edits that it made before it sent its SyncStep2.
     const edits = unacknowledged.splice(
       0,
       this.kind === "hocuspocus" ? (visit.answered ?? Infinity) : Infinity,

@@ -91,7 +91,8 @@ export class DocumentsWorkload implements ServiceWorkload<DocumentStore, Up, Dow
     if (this.nextMs === 0) {
       for (const [i, each] of editors.entries()) each.connect(run.nodes[i % run.nodes.length]!);
     }
-    // Act in bursts of three actions on average, so that few actions cause many races.
+    // Act in bursts of three actions on average. Actions that are close in time race with each other, so fewer are
+    // needed to find bugs.
     this.nextMs =
       run.now + 1 + random.below(random.chance(2, 3) ? BURST_MS : 6 * run.settings["pauseMs"]!);
     const editor = editors[random.below(editors.length)]!;

@@ -23,8 +23,8 @@ export function withAuthor(
 ): readonly Authorship[] {
   const sinceMs = versions.at(-1)?.timeMs ?? -1;
   if (authors.some(({ user, timeMs }) => timeMs > sinceMs && user === edit.user)) return authors;
-  // Keep only one record per user between two consecutive versions. There may be two if a version between them was
-  // removed.
+  // Between two consecutive versions, keep only one record per user. Duplicates arise when a version is removed and the
+  // periods before and after it merge.
   const kept = new Map<string, Authorship>();
   for (const each of [...authors, edit]) {
     kept.set(`${versions.findIndex(({ timeMs }) => timeMs >= each.timeMs)} ${each.user}`, each);

@@ -32,8 +32,8 @@ export class Changes {
    * @param user - The author, or "" if there is none.
    */
   add(name: string, user: string, timeMs: number): void {
-    // Base the version on the time in microseconds. A receiver then sees versions grow even if the cluster is restored
-    // from a backup or set up anew.
+    // Base the version number on the time in microseconds. The application's `change` hook then sees the numbers grow
+    // even if the cluster is restored from a backup or set up anew.
     const version = (this.version = Math.max(this.version + 1, timeMs * 1000));
     const users = this.pending.get(name)?.users.filter((each) => each.user !== user) ?? [];
     if (user !== "") users.push({ user, version });

@@ -49,8 +49,8 @@ export interface Restore {
   /** The time that identifies the version to restore. */
   readonly versionMs: number;
   /**
-   * The document's number of restores at the time when `update` was computed. The command is refused if another restore
-   * has happened since.
+   * How often the document had been restored when `update` was computed. The command is refused if another restore has
+   * happened since.
    */
   readonly restores: number;
   /**
@@ -95,7 +95,10 @@ export type DocumentCommand =
 const edit = { name: text, schema: uint, isFirst: bool, update: bytes } as const;
 const author = option(struct<Author>({ user: text, epoch: uint }));
 
-/** The tags are stored in logs, so never renumber them. Tag 4 is retired: a member halts before such a command. */
+/**
+ * The tags are stored in logs, so never renumber them. Tag 4 is no longer supported: a member that finds it in the log
+ * halts instead of applying the command.
+ */
 const COMMANDS = {
   edit: [1, edit],
   delete: [2, { name: text }],

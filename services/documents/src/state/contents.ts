@@ -1,6 +1,7 @@
 /**
- * The data of the document store that lives on disk: each document's _stored form_, which is the output of `save` in
- * `@quorate/crdt/document`, and the reverse deltas of its versions.
+ * The data that the document store keeps on disk. For each document, that is the output of `save` in
+ * `@quorate/crdt/document`, called its _stored form_. For each old version, it is a delta that leads back to that
+ * version from a later state.
  */
 
 import { type ValueRef, Values } from "@quorate/consensus";

@@ -223,8 +223,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /**
-   * Writes a changed document to disk, unless it is damaged. The delta of its newest version then starts at the current
-   * state, which other members know too, so they can repair that delta.
+   * Writes a changed document to disk, unless it is damaged. This helps with repairs. The document's newest version is
+   * stored as a delta from the state on disk, and other members can supply that delta only if that state is the current
+   * one.
    */
   private storeIfIntact(document: StoredDocument): void {
     const { storedRef, isOpen, isStored } = document;
@@ -325,9 +326,9 @@ export class DocumentStore implements StateMachine<DocumentResult> {
   }
 
   /**
-   * Applies a restore, unless another restore came first. A restore's update inserts the content that was missing when
-   * the update was computed. After another restore, that content would appear twice. Ordinary edits do not count as a
-   * conflict, because a busy document could then never be restored.
+   * Applies a restore, unless another restore has been applied since its update was computed. Both updates may insert
+   * the same missing content, which would then appear twice. Ordinary edits do not count as a conflict, because a busy
+   * document could then never be restored.
    */
   private restore(document: StoredDocument, restore: Restore, timeMs: number): EditResult {
     const { name, versionMs, restores, update } = restore;

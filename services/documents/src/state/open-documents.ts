@@ -51,8 +51,8 @@ export class OpenDocuments {
   }
 
   /**
-   * Closes the least recently used documents, but no more than necessary. Each closed document is buffered in memory
-   * until it is on disk, and the allocator does not return that memory to the system.
+   * Closes the least recently used documents until the cache is within its limit. Closing more would waste memory: each
+   * closed document needs a buffer until it is on disk, and the allocator does not return such buffers to the system.
    */
   private closeOthers(current: StoredDocument): void {
     for (const document of this.uses.keys()) {

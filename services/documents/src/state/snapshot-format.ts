@@ -1,8 +1,9 @@
 /**
- * The snapshot format of the document store. Opening a snapshot copies no content. Each document is encoded when its
- * row is written, or earlier if it is about to change or be stored (copy on write). A row normally has only a reference
- * to the document's stored form on disk. It has the bytes themselves only for an open document with changes that are
- * not on disk yet.
+ * The snapshot format of the document store. Starting a snapshot copies no content. Each document is encoded when its
+ * row is written, or earlier if the document is about to change or be stored (copy on write).
+ *
+ * Normally the document is already on disk, and its row holds only a reference. If it has changes that are not on disk
+ * yet, the row holds the whole serialized document.
  */
 
 import { type RowSink, type RowSource, unknownRow, type Values } from "@quorate/consensus";
@@ -62,7 +63,10 @@ const partCodec = struct<StoredPart>({ id: uint, index: uint, timeMs: uint, byte
 
 const contentCodec = struct<Content>({ ref: uint, length: uint });
 
-/** The fields that come before the content in a document's row. `versionCodec` has those of a version's row. */
+/**
+ * Encodes the fields at the start of a document's row, which precede its content. `versionCodec` does the same for a
+ * version's row.
+ */
 const documentCodec = struct<Omit<DocumentState, "content">>({
   name: text,
   schema: uint,
@@ -98,7 +102,10 @@ export class DocumentRows implements RowSource {
   private restores = 0;
   /** The authors of the document being written. The list is emptied once they are in the snapshot. */
   private authors: readonly Authorship[] = [];
-  /** The `StoredDocument.base` of the document being written. It is reset to undefined once it is in the snapshot. */
+  /**
+   * The older state from which the versions of the document being written are rebuilt (`StoredDocument.base`). It is
+   * reset to undefined once it is in the snapshot.
+   */
   private base: Content | undefined;
   private readonly parts: StoredPart[];
   private readonly changes: PendingChange[];

@@ -24,8 +24,8 @@ import type { Content, Contents } from "./contents.ts";
 import { surplusOf, type Version } from "./versions.ts";
 
 /**
- * Before a connection's first edit, the document's state is saved as a version, unless the last version is younger than
- * this.
+ * The first edit from a new connection saves the document's previous state as a version, unless the last version is
+ * younger than this.
  */
 const FIRST_EDIT_MS = 60_000;
 /** Time between versions while clients edit. */
@@ -70,8 +70,8 @@ export class StoredDocument {
    */
   base: Content | undefined;
   /**
-   * The serialized document from before the latest edits, which stays on disk until the next checkpoint. A member whose
-   * own copy is damaged asks for this one, because it needs that state to apply the edits.
+   * The copy on disk that was current before the latest edits. It stays there until the next checkpoint. Another member
+   * may ask for it to repair its own damaged copy, because that member has yet to apply those edits.
    */
   former: { readonly stamp: string; readonly ref: ValueRef } | undefined;
   private readonly contents: Contents;
@@ -168,8 +168,9 @@ export class StoredDocument {
     this.resize(this.size + update.length);
     this.edits++;
     this.checksum = crc32c(update, 0, update.length, this.checksum);
-    // A version is identified by its time, so give this edit a later time than the last version. The log's timestamps
-    // are not enough: all entries of a batch share one, and they stand still after a clock was ahead.
+    // A version is identified by the time of its last edit, so this edit must get a later time than the last version.
+    // The log's timestamp alone may not be later. All entries of a batch share one timestamp, and after a clock was
+    // ahead, timestamps stop advancing for a while.
     this.changedMs = Math.max(timeMs, (this.versions.at(-1)?.timeMs ?? -1) + 1);
   }
 
@@ -216,8 +217,8 @@ export class StoredDocument {
     this.store();
     const content = this.contents.add(reverseDelta(this.open(), this.open()));
     this.addVersion({ timeMs: this.changedMs, label, content });
-    // Remove surplus versions oldest first. Removing a version replaces the object of the next older version. In
-    // another order, `surplus` could refer to objects that were already replaced.
+    // Remove surplus versions oldest first. Removing a version replaces the object for the next older one. So if we
+    // went newest first, `surplus` could still refer to an object that is no longer in the list.
     const surplus = surplusOf(this.versions);
     for (const version of this.versions.filter((each) => surplus.includes(each))) {
       const at = this.versions.indexOf(version);
@@ -255,8 +256,8 @@ export class StoredDocument {
   }
 
   /**
-   * Returns the document's state for a snapshot. It writes nothing to disk, because a snapshot can refer only to values
-   * that existed when it was opened.
+   * Returns the document's state for a snapshot. Unsaved changes are returned as bytes and not written to disk, because
+   * a snapshot can refer only to disk values that existed when the snapshot began.
    */
   state(): DocumentState {
     const { name, schema, edits, checksum, changedMs } = this;

@@ -1,9 +1,9 @@
 /**
- * Names for the values of documents, by which members repair them (replica-S22).
+ * Names by which a member asks other members for document data that is damaged on its disk (replica-S22).
  *
- * Each member stores a document when it suits that member, so there is no value that all of them have. A name therefore says
- * what a value stands for: a document after a certain edit, or the delta between two of its states. The member that is asked
- * produces an equivalent value, which need not have the same bytes.
+ * Each member writes a document to disk at a time of its own choosing, so members do not hold the same bytes. A name
+ * therefore describes the data: a document after a certain edit, or the delta between two of its states. The member
+ * that is asked produces equivalent data.
  */
 
 import type { ValueName, ValueRef } from "@quorate/consensus";
@@ -11,8 +11,9 @@ import type { ValueName, ValueRef } from "@quorate/consensus";
 import type { StoredDocument } from "./stored-document.ts";
 
 /**
- * Identifies a document's value on disk to other members. `state` is normally a {@link StoredDocument.stamp}. For the
- * delta of any version but the newest, it is the time of the next newer version.
+ * Identifies a document's data on disk to other members. For the document itself, `state` is its {@link
+ * StoredDocument.stamp}. For a version's delta, `state` says where the delta starts: at the time of the next newer
+ * version, or for the newest version at the document's stamp.
  */
 type Id = readonly [document: string, state: string | number, versionMs: number | null];
 

@@ -31,8 +31,8 @@ export function surplusOf(versions: readonly Version[]): readonly Version[] {
 }
 
 /**
- * Returns the version that is least missed: removing it leaves the shortest gap in time, relative to the version's age.
- * The oldest and the newest version are never chosen.
+ * Chooses the version that would be missed least. Removing a version leaves a gap in time between its neighbours, and
+ * we choose the one whose gap is smallest relative to its age. The oldest and the newest version are never chosen.
  */
 function mostDispensable(versions: readonly Version[]): Version {
   const newest = versions.at(-1)!.timeMs;

@@ -23,8 +23,8 @@ export class Pace {
 
   /**
    * Counts a message, and returns for how many milliseconds reading should pause.
-   * @param documents - The number of open documents. Each one after the first raises the rate by one message a second,
-   *   because a client renews its awareness state in each.
+   * @param documents - The number of documents that the client has open. The client renews its awareness state in each
+   *   of them, so each additional document allows one more message a second.
    */
   count(bytes: number, nowMs: number, documents: number = 1): number {
     const perSecond = this.perSecond + Math.max(0, documents - 1);

@@ -1,6 +1,6 @@
 /**
- * Parses the URLs of y-websocket clients, which append the room's name without encoding it, followed by the encoded
- * parameters.
+ * Parses the URLs of y-websocket clients. These clients append the room's name to the URL without percent-encoding it.
+ * The query parameters that follow are encoded.
  */
 
 /** Matches the percent-encoded UTF-8 bytes of one character. */

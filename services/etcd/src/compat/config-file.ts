@@ -18,8 +18,8 @@ const SECTIONS: Readonly<Record<string, string>> = {
 const DURATION = /^grpc-keepalive-|watch-progress-notify-interval$/;
 
 /**
- * Most settings in a section of the file correspond to the flag with the section's prefix and the setting's name. This
- * table has the flag names of the exceptions.
+ * The flag for a setting in the file is usually named by the section's prefix plus the setting's name. This table lists
+ * the flags that are named differently.
  */
 const FLAGS: Readonly<Record<string, string>> = {
   "allowed-cn": "client-cert-allowed-cn",

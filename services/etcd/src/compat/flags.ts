@@ -8,10 +8,7 @@ export type Treatment =
   | { readonly type: "followed" }
   /** The flag is refused, unless its value is empty, `false` or `off`. */
   | { readonly type: "refused"; readonly remedy: string }
-  /**
-   * The flag has no effect. `actual` is the value of the flag that would describe Quorate's fixed behaviour, if there
-   * is such a value.
-   */
+  /** The flag has no effect. If Quorate always behaves as if the flag had a certain value, `actual` is that value. */
   | { readonly type: "internal"; readonly reason: string; readonly actual: string | undefined };
 
 /** The boolean flags, which take no separate argument. As in Go, a value can only be given after `=`. */

@@ -41,8 +41,9 @@ export function memberDirectory(
 }
 
 /**
- * Returns the member that `etcdutl snapshot restore` has prepared in a directory, or undefined if the directory holds
- * something else. As in etcd, the name and the founders come from that command's flags, not from the flags at startup.
+ * Reads a directory that `etcdutl snapshot restore` has prepared, and returns the member that it describes. Returns
+ * undefined for any other directory. As in etcd, the member's name and the founding members are those that were given
+ * to etcdutl, not those given at startup.
  */
 export function restoredMember(
   directory: string,

@@ -114,8 +114,8 @@ function allowedNames(
 }
 
 /**
- * Checks that a peer's certificate covers the address from which the peer connects, or a host name of that address.
- * Returns the reason for a refusal, or undefined. A certificate without alternative names always passes.
+ * Checks that a peer's certificate names the IP address from which the peer connects, or a host name of that address.
+ * Returns the reason for a refusal, or undefined. A certificate without Subject Alternative Names always passes.
  */
 async function addressFault(
   certificate: X509Certificate,

@@ -85,8 +85,8 @@ export function translate(
     const value = options.get(flag);
     if (value !== undefined) flags[setting] = value;
   }
-  // The user has chosen the heartbeat interval to suit etcd's default election timeout. So use that timeout, instead of
-  // Quorate's shorter default.
+  // The user has set a heartbeat interval, and presumably chose it for etcd's default election timeout. So unless a
+  // timeout is given too, use etcd's default instead of Quorate's shorter one.
   if ("heartbeatMs" in flags) flags["electionMs"] ??= "1000";
   const listed = options.list("advertise-client-urls");
   const advertised =

@@ -1,7 +1,7 @@
 /**
  * Makes the store a participant in atomic transactions (two-phase commit) across key spaces and databases. Every node
- * has its own instance for its replica. Any instance can commit or abort a transaction that another instance has
- * prepared.
+ * has its own instance of this class. A transaction that was prepared through one node can be committed or aborted
+ * through any other.
  */
 
 import { Slices } from "@quorate/consensus";

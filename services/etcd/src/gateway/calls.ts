@@ -152,8 +152,9 @@ export class Calls {
   }
 
   /**
-   * Whether users or roles have changed since we identified the caller of a rejected command. If so, the rejection may
-   * be due only to this member's stale list of users. A rejected command has no effect, so it is then retried.
+   * Whether a rejected command should be retried because users or roles have changed since we identified its caller.
+   * The only cause of the rejection may then be that this member's list of users was stale. Retrying is safe, because a
+   * rejected command has no effect.
    */
   private isOutdated(call: ServerCall, caller: Caller, isRenewal: boolean): boolean {
     const now = this.callers.of(call, isRenewal);

@@ -1,7 +1,7 @@
 /**
- * Holds back the calls that reach a member before it has caught up after a start. Until then, its store may be older
- * than a state that it has shown before, including users, permissions and the revision from which a watch begins. So no
- * handler may see a call yet. The calls wait instead of failing, because catching up usually takes only a moment.
+ * Holds back the calls that reach a restarted member before it has caught up. Until then, its store may be older than
+ * what clients saw before the restart. That affects users, permissions and the revision at which a watch begins, so no
+ * call may be handled yet. The calls wait instead of failing, because catching up usually takes only a moment.
  */
 
 import { type ServerCall, Status } from "@quorate/grpc";

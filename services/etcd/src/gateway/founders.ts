@@ -1,10 +1,10 @@
 /**
  * Provides the input from which the ids of the cluster and of its founding members are computed. All members must
- * compute the same ids at every start. They are only certain to share the founders' names and the cluster token,
- * because the peer handshake compares these, but no addresses.
+ * compute the same ids at every start. When members connect, they compare the founders' names and the cluster token,
+ * but no addresses. So only the names and the token are certain to be the same everywhere.
  *
- * etcd computes ids from peer URLs. To get the same ids, a cluster that `quorate etcd` founds has a token that ends
- * with the scheme of the founders' URLs and a hash of those URLs. Founders with different URLs therefore refuse each
+ * etcd computes ids from peer URLs. For `quorate etcd` to get the same ids, all members must agree on those URLs too.
+ * So it appends their scheme and a hash of them to the cluster token, and founders with different URLs refuse each
  * other, as in etcd. The ids of other clusters are computed from names.
  */
 

@@ -162,7 +162,7 @@ export class MaintenanceService {
   /** Streams a snapshot of the store. It contains every acknowledged write, unless the cluster has no majority. */
   private async snapshot(call: ServerCall): Promise<void> {
     await this.group.read("linearizable", READ_MS).catch(() => undefined);
-    // Use a local read, because it waits until any large command that is only partly applied has finished.
+    // Make a local read as well, only to wait for any large command that is half applied.
     this.group.whenReadable("local", ({ type }) => {
       if (type !== "readable") return call.finish(Status.unavailable, "etcdserver: server stopped");
       // Check the permission again, because the linearizable read may have brought changes to users or roles.

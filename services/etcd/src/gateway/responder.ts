@@ -35,7 +35,8 @@ const ROUND_MS = 5;
 const UNSENT_BYTES = 256 << 10;
 const CHECK_MS = 1000;
 /**
- * A response is aborted if its client has read nothing for this long and it keeps compacted history from being removed.
+ * A response is aborted if its client has read nothing for this long, but only if the response still needs history that
+ * compaction wants to remove.
  */
 const STALLED_MS = 60_000;
 /** The largest message that etcd sends. */

@@ -57,8 +57,8 @@ export interface EtcdServerOptions {
   /** Distinguishes clusters with the same members. */
   readonly clusterToken?: string;
   /**
-   * The election timeout. If it is above etcd's default of 1 s, the defaults of `requestTimeoutMs` and `leaderlessMs`
-   * and the minimum lease TTL grow with it.
+   * The election timeout. If it is above etcd's default of 1 s, three other values grow with it: the minimum lease TTL,
+   * and the defaults of `requestTimeoutMs` and `leaderlessMs`.
    */
   readonly electionMs?: number | undefined;
   /** Timeout for calls that wait for the replicated group. Default: 5 s plus two election timeouts, as in etcd. */

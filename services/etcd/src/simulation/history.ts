@@ -1,5 +1,5 @@
 /**
- * The revisions of a simulated run, recorded when the first replica applies each.
+ * Records every revision of the store during a simulation, as soon as the first replica applies it.
  *
  * Every etcd response names a revision, so checking linearizability needs no search for an order. Two checks are
  * enough. This file checks that each revision is the model's result of one request. `kv-client.ts` checks that each

@@ -1,7 +1,7 @@
 /**
- * Checks that no lease expires early. Clocks drift and jump, so each node's own clock is used, and it counts only while
- * the node knows a leader. A lease may expire once some leader has counted a full TTL since the client sent its last
- * acknowledged renewal.
+ * Checks that no lease expires early. A lease may expire once a full TTL has passed on some leader's clock, counted
+ * from when the client sent its last acknowledged renewal. Clocks drift and jump, so time is measured separately for
+ * each node. Only the time during which that node knows a leader counts.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -17,7 +17,10 @@ export const TTL_SECONDS = 3;
  */
 const SAMPLE_MS = 60;
 
-/** A point in time, as one number for each node: the milliseconds during which that node has had a leader so far. */
+/**
+ * A point in time, as the clocks of all nodes see it. For each node, it holds the total milliseconds during which that
+ * node has known a leader.
+ */
 type Moment = readonly number[];
 
 class NodeTime {
@@ -33,7 +36,8 @@ class NodeTime {
 
   onStep(nowMs: number, hasLeader: boolean): void {
     if (this.lastMs === undefined) this.untilMs = nowMs;
-    // A pause of the node or a jump of its clock stretches the sampling interval.
+    // Remember a long gap since the last step, which a pause or a clock jump causes. The gateway could not check for a
+    // leader during the gap.
     else if (nowMs - this.lastMs > SAMPLE_MS) this.gapMs = [this.lastMs, nowMs];
     this.lastMs = nowMs;
     if (hasLeader && !this.hadLeader) {

@@ -25,8 +25,8 @@ const RELEASE = { path: "/v3lockpb.Lock/Unlock", request: unlockRequest, respons
 
 export class LockClient {
   /**
-   * The client's lease, or "" if it has none. Each lease holds the lock at most once, so that a late release cannot
-   * affect a later holder.
+   * The client's lease, or "" if it has none. The client uses a new lease each time it takes the lock, so that a
+   * delayed release cannot free a later acquisition.
    */
   lease = "";
   private readonly parts: ClientParts;

@@ -1,7 +1,7 @@
 /**
  * A simulated watch client. After losing its connection, it resumes after the last revision that any response has
- * named. So each response, including confirmations and progress notifications, must contain exactly the events since
- * the previous one.
+ * named, even a confirmation or a progress notification. So if a response names a revision before all events up to it
+ * were sent, the client misses events.
  */
 
 import type { Random } from "@quorate/kernel";
@@ -38,8 +38,8 @@ export class WatchClient {
   private readonly confirmed = new Set<Watch>();
   private stream: ClientCall<WatchRequest> | undefined;
   /**
-   * Whether watches that were up to date are allowed to fall behind. They are once the stream was paused, or its node
-   * has installed a snapshot.
+   * Whether it is acceptable for a watch to fall behind after it was up to date. That is the case once the stream has
+   * been paused, or its node has installed a snapshot.
    */
   private mayLag = false;
 

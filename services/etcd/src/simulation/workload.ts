@@ -1,4 +1,4 @@
-/** The gateways and the clients of one run. */
+/** The gateways and the clients of one simulation. */
 
 import { Slices } from "@quorate/consensus";
 import type { NodeId, Random } from "@quorate/kernel";

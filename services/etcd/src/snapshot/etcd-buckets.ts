@@ -96,8 +96,8 @@ function* keyRows(
 }
 
 /**
- * Builds a placeholder row for a compacted revision that has no change. etcdutl needs it, because it takes a snapshot's
- * revision from the last row. Its own `--bump-revision` adds the same kind of row.
+ * Builds a placeholder row for a revision whose changes were all compacted away. etcdutl takes a snapshot's revision
+ * from its last row, and would otherwise get an older one. etcdutl's own `--bump-revision` adds the same kind of row.
  *
  * The row deletes the empty key, which no watch covers. etcd's HashKV ignores the row, although 3.4.23 does so only if
  * some key exists.

@@ -42,7 +42,7 @@ export function importSnapshot(path: string): ImportedSnapshot | undefined {
     throw new Error("wrong checksum, or not made by etcdctl snapshot save");
   }
   // Derive the key for signing users' tokens from the snapshot's hash, so that all members that restore the file get
-  // the same key. The key cannot be computed from the snapshot's id.
+  // the same key. The snapshot's id reveals only six bytes of that hash, too few to compute the key.
   const secret = createHash("sha256").update("tokens").update(hash).digest("hex");
   const store = new EtcdStore();
   store.load(database, secret, file.disk);

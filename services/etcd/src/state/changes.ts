@@ -10,8 +10,8 @@ import { STEP_COST } from "./segment.ts";
 import { lengthAt, type Pages, pagesOf } from "./selection.ts";
 
 /**
- * The fixed cost of reading and encoding one event, on top of its keys and values. The unit is that of
- * `Segment.readCostAt`.
+ * The fixed cost of reading and encoding one event, in addition to its keys and values. Costs are measured in bytes
+ * read, as in `Segment.readCostAt`.
  */
 const EVENT_COST = STEP_COST / 1000;
 
@@ -19,7 +19,9 @@ export class Events {
   /** Revisions of the first and the last event. */
   first = 0;
   last = 0;
-  /** The cost of reading all events of the list, in the unit of `Segment.readCostAt`. */
+  /**
+   * The estimated cost of reading all events of the list. Costs are measured in bytes read, as in `Segment.readCostAt`.
+   */
   cost = 0;
   /** Total size of the events' keys and values, without previous values. */
   bytes = 0;

@@ -100,7 +100,8 @@ function checkOp(op: RequestOp, maxTxnOps: number): Failure | undefined {
 }
 
 function checkBranch(ops: readonly RequestOp[]): Failure | undefined {
-  // A branch with one operation, or without puts, cannot contain a conflict.
+  // The conflicts to look for are a key that is put twice, or both put and deleted. A single operation cannot do that,
+  // unless it is a nested transaction.
   if (ops.length === 1 && ops[0]!.type !== "txn") return undefined;
   return touchedBy(ops) === undefined ? FAILURES.duplicateKey : undefined;
 }

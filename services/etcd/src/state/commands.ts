@@ -167,8 +167,8 @@ function command<T>(tag: number, codec: Codec<T>, value: T): Uint8Array {
 }
 
 function tagged(tag: number, body: Uint8Array): Uint8Array {
-  // Allocate from Node's buffer pool, which is ten times as fast as a separate allocation. The command keeps the pool's
-  // block alive only briefly, because it is soon copied into a batch.
+  // Allocate from Node's buffer pool, which is ten times as fast as a separate allocation. A pooled buffer keeps a
+  // whole block of memory alive. That is harmless here, because the command is soon copied into a batch and dropped.
   const bytes = Buffer.allocUnsafe(body.length + 1);
   bytes[0] = tag;
   bytes.set(body, 1);

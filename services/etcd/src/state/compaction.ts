@@ -13,8 +13,9 @@ import { type LogPosition } from "./log.ts";
 import { Segment, SEGMENT_BYTES, SEGMENT_SLOTS } from "./segment.ts";
 
 /**
- * Rewriting a segment of the history must free enough to be worthwhile. Either a quarter of its changes are superseded,
- * or its superseded large values are at least a quarter as big as the segment's memory.
+ * A segment of the history is rewritten only if that frees at least a quarter of it. This holds if a quarter of its
+ * changes are superseded. It also holds if the superseded values on disk add up to a quarter of the segment's size in
+ * memory.
  */
 const WORTHWHILE = 4;
 
@@ -83,8 +84,8 @@ export class Sweeper {
       const { slot } = place;
       if (isReadable(segment, slot, compactRevision)) kept.push(place);
       else if (segment.refAt(slot) !== 0) keyspace.values.release(segment.refAt(slot));
-      // If a key's newest change is compacted away, that change must be a deletion. So the key can be removed from the
-      // indexes too.
+      // Compaction removes a key's newest change only if that change is a deletion. Nothing of the key is left then, so
+      // remove it from the indexes too.
       else if (segment.isNewestAt(slot, Infinity)) keyspace.forget(segment.keyAt(slot));
     }
     if (kept.length === 0) return log.replace(this.next, 1, undefined);

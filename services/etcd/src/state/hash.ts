@@ -37,8 +37,8 @@ export function* hashInSteps(
   const writer = new Writer();
   writeBinary(writer, "key");
   let hash = crc32c(writer.view());
-  // etcd hashes only the changes that would survive a compaction at the hashed revision, so we do the same. The
-  // exception is when no key would survive.
+  // Match etcd: of the versions that the last compaction kept, it hashes only those that are still current at the
+  // hashed revision. If no key exists at that revision, it hashes all of them.
   const keptAt = anyLiving(keyspace, hashRevision) ? hashRevision : compactRevision;
   const isHashed = (segment: Segment, slot: number): boolean =>
     segment.modAt(slot) > compactRevision ||

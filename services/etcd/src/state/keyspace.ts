@@ -23,8 +23,8 @@ import { KeyTree } from "./tree.ts";
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 /**
- * Long work pauses after examining this many keys, which takes about 10 ms for deletions. With more frequent pauses,
- * such work would get too little time on a busy member.
+ * Long work pauses after examining this many keys, which takes about 10 ms for deletions. Other requests run during
+ * each pause, so with more pauses the long work would progress too slowly on a busy member.
  */
 const SLICE_KEYS = 5000;
 
@@ -55,8 +55,8 @@ export class Keyspace {
   /** Number of open snapshots and of unreleased {@link hold} calls. While there are any, no history is removed. */
   pins = 0;
   /**
-   * The readers that take many steps and need their history to stay (see `Pin`). Such a reader delays the removal of
-   * history only if a compaction came after the reader began.
+   * The long reads that are in progress (see `Pin`). If a compaction comes after such a read began, the compacted
+   * history is not removed until the read has ended.
    */
   readonly readers: Set<{ readonly isInTheWay: boolean; isLost: boolean }> = new Set();
   /** Number of keys that any command or reader has examined since work last paused. */
@@ -67,7 +67,7 @@ export class Keyspace {
     return this.pins > 0 || [...this.readers].some((reader) => reader.isInTheWay);
   }
 
-  /** Like {@link spend}, but counts the cost of reading a change's value. */
+  /** Counts the work of reading a change's value, and returns whether the caller must pause now. See {@link spend}. */
   spendOnValue({ segment, slot }: LogPosition): boolean {
     return this.spend((segment.readCostAt(slot) / STEP_COST) * SLICE_KEYS);
   }

@@ -19,21 +19,27 @@ import type { Lease } from "./leases.ts";
 import type { EtcdResult } from "./results.ts";
 
 /**
- * The predicted state of a lease after the queued commands that were examined so far. `uncertain` means that the lease
- * may have ended, or that its number of renewals is not known.
+ * What a lease will look like once the queued commands that we have examined so far are applied. `uncertain` means that
+ * the lease may have ended by then, or that its number of renewals is not known.
  */
 type Expected = Pick<Lease, "ttl" | "renewals"> | "uncertain";
 
 export class LeasePreview implements Preview<EtcdResult> {
   private readonly keyspace: Keyspace;
-  /** The predicted state of each lease that is affected by the queued commands examined so far. */
+  /**
+   * The predicted state of each lease that a queued command will change. Only the commands examined so far are
+   * included.
+   */
   private readonly leases = new Map<string, Expected>();
   /**
-   * For each lease, the users whose queued commands attach keys to it. Renewing a lease needs permission for all its
-   * keys, so another user's renewal may then be refused.
+   * For each lease, the users who attach keys to it in commands that are committed but not applied yet. Renewing a
+   * lease needs permission for all its keys, so the new keys may cause another user's renewal to be refused.
    */
   private readonly writers = new Map<string, Set<string>>();
-  /** Whether we have stopped predicting results, because from here on any queued command might be rejected. */
+  /**
+   * Whether we have stopped predicting the results of queued commands. We stop at an alarm or a change of permissions,
+   * for example, after which any command might be rejected.
+   */
   private hasEnded: boolean;
 
   constructor(keyspace: Keyspace) {

@@ -32,8 +32,8 @@ export class ChangeLog {
   /** Total size in bytes of the large values of all changes. */
   storedBytes = 0;
   /**
-   * The segments by `floor(sequence / SEGMENT_SLOTS)`, to find a change by its sequence number. A segment that was
-   * merged from several has several entries.
+   * An index for finding a change's segment from its sequence number. The key is `floor(sequence / SEGMENT_SLOTS)`. A
+   * segment that was merged from several appears under several keys.
    */
   private readonly directory: Map<number, Segment> = new Map();
   /** The segment to which changes are appended. */
@@ -131,8 +131,8 @@ export class ChangeLog {
   }
 
   /**
-   * Computes the jump pointer for the key's next change after `place`. A jump pointer leads to a much earlier change of
-   * the same key, to speed up searches.
+   * Computes the jump pointer for a new change, given the previous change of the same key at `place`. A jump pointer
+   * leads to a much earlier change of that key, to speed up searches.
    */
   private jumpFrom(place: LogPosition): number {
     const { segment, slot } = place;

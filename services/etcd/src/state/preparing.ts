@@ -28,8 +28,9 @@ export function prepare(keyspace: Keyspace, work: PreparedWork): boolean {
 }
 
 /**
- * Whether a key or range has changed since it was read. A read from before the compacted revision always counts as
- * changed, because replicas remove compacted deletions at different times and could otherwise disagree.
+ * Whether a key or range has changed since a transaction read it. If the read is older than the compacted revision, the
+ * answer is always yes. A deletion since the read may already be gone from one replica's history but not from
+ * another's, and all replicas must answer alike.
  */
 function hasChanged(keyspace: Keyspace, { key, rangeEnd, revision }: PreparedRead): boolean {
   if (revision < keyspace.compactRevision) return true;

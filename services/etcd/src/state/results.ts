@@ -138,9 +138,9 @@ const results: Codec<EtcdResult> = union<EtcdResult>({
 });
 
 /**
- * The encoding in which results are stored, for example in snapshots. A large result is replaced by the `resultLost`
- * error, because its key-value pairs may be compacted by the time it is encoded. A member that gets that error from a
- * snapshot reports the outcome as unknown.
+ * Encodes a command's result for storage, for example in snapshots. A large result only refers to its key-value pairs,
+ * and those may have been compacted by now. So it is stored as the error `resultLost`. A member that finds this error
+ * in a snapshot reports the command's outcome as unknown.
  */
 export const resultCodec: Codec<EtcdResult> = {
   write: (writer, result) => results.write(writer, isLarge(result) ? FAILURES.resultLost : result),

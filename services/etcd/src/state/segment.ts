@@ -21,9 +21,12 @@ import { type Binary, binaryOf, copyBinary } from "../wire/binary.ts";
 export const SEGMENT_SLOTS = 1024;
 /** A segment is full when its keys and values have this many bytes. */
 export const SEGMENT_BYTES = 262_144;
-/** A long read pauses each time the {@link Segment.readCostAt} of the changes that it has read adds up to this. */
+/**
+ * A long read adds up the cost of the changes that it reads ({@link Segment.readCostAt}), and pauses each time the sum
+ * reaches this value.
+ */
 export const STEP_COST: number = 1 << 20;
-/** The cost of one disk access, in the unit of {@link Segment.readCostAt}. */
+/** One disk access counts as much as reading this many bytes from memory. See {@link Segment.readCostAt}. */
 const DISK_COST = STEP_COST / 16;
 
 /**
@@ -256,8 +259,8 @@ export class Segment {
   }
 
   /**
-   * Whether a slot's change was still the newest of its key at `revision`. The change must not be later than
-   * `revision`.
+   * Whether the change in this slot was still its key's latest change at `revision`. `revision` must not be earlier
+   * than the change itself.
    */
   isNewestAt(slot: number, revision: number): boolean {
     const until = this.history === undefined ? 0 : this.history[slot * HISTORY + UNTIL]!;

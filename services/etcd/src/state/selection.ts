@@ -61,8 +61,8 @@ export interface Source {
 }
 
 /**
- * A large result whose key-value pairs have not been copied out of the store. It is readable only until the next
- * command is applied, unless a `Pin` that was taken before that command is still held.
+ * A large result whose key-value pairs are read from the store only on demand. The next command may compact them away.
+ * To read them after that, the caller must take a `Pin` before that command is applied.
  */
 export class Selection {
   readonly length: number;

@@ -157,8 +157,8 @@ export class KeyspaceRows implements RowSource {
       if (place !== undefined) sequences[count++] = place.segment.sequenceAt(place.slot);
       return true;
     });
-    // All examined keys were created after the snapshot's revision. Write a padding row, so that skipping many such
-    // keys is still spread over several steps.
+    // All keys that we examined were created after the snapshot began, so there is nothing to write. Return a padding
+    // row instead of searching on, so that a long stretch of such keys does not block the event loop.
     if (count === 0) return PADDING;
     float64s.write(writer, sequences.subarray(0, count));
     return KIND.keys;

@@ -301,8 +301,8 @@ export class EtcdStore implements StateMachine<EtcdResult> {
       readNeededValues(this.keyspace, splitCaller(command)[1]);
     } catch (error) {
       if (error instanceof MalformedInput) return;
-      // If the user may not run the command, do not report the damaged value. The error would reveal the key's name,
-      // and the command will be rejected without reading anything.
+      // The command needs a damaged value. Do not report that if the user lacks permission for the command, because the
+      // error would reveal the key's name. Such a command is rejected anyway, without reading anything.
       const [caller, request] = splitCaller(command);
       const isChecked = error instanceof ValueLost && this.keyspace.auth.enabled;
       if (!isChecked || refuseCommand(this.accessOf(caller), request) === undefined) throw error;

@@ -127,7 +127,8 @@ export class KeyTree {
   }
 
   /**
-   * Returns the put of the first existing key that is not less than `from`. Nodes with only deleted keys are skipped.
+   * Finds the first existing key at or after `from`, and returns the position of its latest put. Subtrees with only
+   * deleted keys are skipped.
    */
   firstLive(from: Binary, node: Node = this.root): LogPosition | undefined {
     if (node.live === 0) return undefined;

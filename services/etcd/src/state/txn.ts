@@ -35,11 +35,11 @@ interface Path {
 }
 
 /**
- * The lowest key from which the transaction has deleted everything so far, with an open-ended range.
+ * Tracks a transaction's open-ended deletions: every key from this one on has been deleted so far.
  *
- * etcd's check for keys that are both put and deleted ignores such ranges, and so does ours. A later put could
- * therefore ask to keep a value that no longer exists. We reject that put. (etcd 3.4 panics instead, on every member
- * and again at every restart.)
+ * etcd rejects a transaction that both puts and deletes a key, but that check ignores open-ended ranges, and so does
+ * ours. A later put could therefore ask to keep a value that no longer exists. We reject that put. (etcd 3.4 panics
+ * instead, on every member and again at every restart.)
  */
 interface Emptied {
   from: Binary | undefined;
@@ -107,8 +107,8 @@ function refuseRanges(view: View, path: Path): Failure | undefined {
 }
 
 /**
- * Returns the error for a range read inside a transaction, if any. Unlike in a standalone read, a negative revision
- * does not simply mean the current one: it can count as compacted.
+ * Returns the error for a range read inside a transaction, if any. A standalone read treats a negative revision as the
+ * current one. Inside a transaction, such a revision may instead be rejected as compacted.
  */
 function refuseRange(view: View, revision: number): Failure | undefined {
   if (revision < 0 && revision < view.keyspace.compactRevision) return FAILURES.compacted;

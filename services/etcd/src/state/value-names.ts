@@ -16,11 +16,12 @@ import type { LogPosition } from "./log.ts";
 import { type KeyRange, View } from "./view.ts";
 
 /**
- * Before a command is applied, this many keys and bytes of each range are read from disk to check them for damage. The
- * limit exists because the check cannot pause. It covers everything that a plain range copies into its result.
+ * Before a command is applied, the values in each of its ranges are read from disk to check them for damage. The check
+ * cannot pause, so it stops after this many keys and bytes. That is as much as a plain range read copies into its
+ * result.
  *
- * A command that compares, sorts or filters a larger range can still meet new damage halfway. The member then needs a
- * snapshot.
+ * A command that compares, sorts or filters a larger range can still meet new damage when it is half applied. The
+ * member then needs a snapshot.
  */
 const CHECKED_KEYS = 2048;
 const CHECKED_BYTES = 512 << 10;
@@ -94,8 +95,11 @@ function readForTxn(keyspace: Keyspace, { compare, success, failure }: TxnReques
 }
 
 /**
- * Reads the first values of a range, and any later ones that are known to be lost. A value without a good copy is lost
- * on all members, so a command that met it halfway would make them all discard their states at once.
+ * Checks a range for damage by reading its first values. Later values are read only if they are already known to be
+ * lost.
+ *
+ * A lost value may be missing on all members. If a command found that out only when it was half applied, all members
+ * would discard their states at once.
  * @param revision - The revision at which to read, or 0 for the current one.
  */
 function readRange(keyspace: Keyspace, range: KeyRange, revision: number = 0): void {

@@ -39,8 +39,8 @@ interface Gap {
 export class ResponseWriter extends Writer {
   readonly gaps: Gap[] = [];
   /**
-   * Total encoded length of the key-value pairs that were left out, to be inserted while sending. The length prefixes
-   * of the enclosing messages must already include it.
+   * Total encoded length of the key-value pairs that were left out of this buffer and will be inserted while sending.
+   * The length prefixes that we write now must already count these bytes.
    */
   gapBytes = 0;
 }

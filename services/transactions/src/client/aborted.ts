@@ -53,8 +53,9 @@ export class TransactionAborted extends QuorateError {
 }
 
 /**
- * Adds the outcome and a remedy to the message of the error that ends a run. The error keeps its class and code, so the
- * application can still recognise it. Errors from the application and its queries stay unchanged.
+ * Extends the message of an error that `Transactions.run` is about to throw with the outcome and a remedy. The error
+ * keeps its class and code, so the application can still recognise it. Errors from the application and its queries stay
+ * unchanged.
  * @param participant - The participant that failed, if known.
  * @param awaited - The participants that may have caused a timeout.
  */

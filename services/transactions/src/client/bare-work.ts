@@ -15,8 +15,8 @@ export function bareWork<Query extends (...values: never[]) => unknown>(
   };
   const checked = (...values: never[]) =>
     values.some((value) => typeof value === "function") ? refuse() : query(...values);
-  // A library that mistook this object for connection options would open its own connection and commit outside the
-  // transaction. So reading `database` throws.
+  // Reading the `database` property throws. That stops a library that mistakes this object for connection options. Such
+  // a library would open its own connection, and commit outside the transaction.
   const work = { query: checked as Query };
   return Object.defineProperty(work, "database", { enumerable: true, get: refuse });
 }

@@ -1,21 +1,25 @@
 /**
- * The state that a run keeps across its attempts to resolve deadlocks. An attempt "yields" when it rolls back to break
- * a possible deadlock (see waits.ts). Runs that have yielded then take turns to retry.
+ * The state that one call of `Transactions.run` keeps across its attempts in order to resolve deadlocks. An attempt
+ * "yields" when it rolls back to break a possible deadlock (see waits.ts). Transactions that have yielded then take
+ * turns to retry.
  */
 
 import { newTimestamp } from "../participants/labels.ts";
 import { within } from "../time.ts";
 
-/** Runs that rolled back to break a deadlock retry one at a time. Each holds up the next for at most this long. */
+/**
+ * Transactions that rolled back to break a deadlock retry one at a time. If a retry takes longer than this, the next
+ * one starts anyway.
+ */
 const TURN_MS = 500;
 
-/** Deadlock state that all runs of one client share. */
+/** The state for resolving deadlocks that all transactions of one client share. */
 export class Contention {
-  /** When a run last yielded (rolled back to break a deadlock), by `performance.now`. */
+  /** When any transaction of this client last rolled back to break a deadlock, by `performance.now`. */
   yieldedMs: number = -Infinity;
   /**
-   * The end of the queue of runs that wait to retry after a deadlock. It resolves when the last run in the queue has
-   * had its turn.
+   * Transactions that rolled back to break a deadlock queue up, and retry one at a time. This promise resolves when the
+   * last one in the queue has had its turn.
    */
   lastTurn: Promise<void> = Promise.resolve();
 }
@@ -26,12 +30,13 @@ export class Contender {
   readonly timestamp: string = newTimestamp();
   attempts = 0;
   /**
-   * The databases in which the next attempt begins its branches, in this order, before it calls the application's work.
+   * The databases in which the next attempt opens its branches before it calls the application's code, in this order.
    */
   inAdvance: readonly string[] = [];
   /**
-   * The waiting statements for which this run has already rolled back, on the suspicion that it was blocking them. If
-   * such a statement is still waiting afterwards, another session must be blocking it.
+   * Statements of other transactions that we suspected of waiting for our locks, and for which we have already rolled
+   * back. If such a statement is still waiting, another session must be blocking it, so we do not roll back for it
+   * again.
    */
   readonly guesses: Set<string> = new Set();
   private endTurn: (() => void) | undefined;
@@ -47,9 +52,9 @@ export class Contender {
   }
 
   /**
-   * Called after this run has rolled back to break a deadlock. It waits for the runs that rolled back earlier, but for
-   * at most half of the remaining time. If all runs retried at once, most would queue for the same locks and have to
-   * roll back again.
+   * Waits until it is this transaction's turn to retry, after it has rolled back to break a deadlock. If all such
+   * transactions retried at once, most would wait for the same locks and roll back again. The wait takes at most half
+   * of the time until the deadline.
    */
   async takeTurn(deadlineMs: number): Promise<void> {
     if (this.endTurn !== undefined) return;
@@ -60,7 +65,7 @@ export class Contender {
     this.turnTimer = setTimeout(() => this.end(), TURN_MS);
   }
 
-  /** Ends this run's turn, if it has one, so that the next waiting run can retry. */
+  /** Lets the next transaction in the queue retry, if it was this transaction's turn. */
   end(): void {
     clearTimeout(this.turnTimer);
     this.endTurn?.();

@@ -1,6 +1,6 @@
 /**
- * The interface that hides whether a run uses a cluster. Its two implementations differ in where a transaction is
- * named, decided and stored.
+ * The interface that hides whether a transaction uses a Quorate cluster or only its databases. The two implementations
+ * differ in how they name the transaction, and in where they store its commit decision.
  */
 
 import type { Outcome, TxId } from "@quorate/commit";
@@ -14,7 +14,7 @@ export interface Plan {
   /** The idempotency key; "" without one. */
   readonly key: string;
   readonly decidedBy: string | undefined;
-  /** Deadline of the run, by `performance.now`. */
+  /** The deadline for all attempts at the transaction together, by `performance.now`. */
   readonly deadlineMs: number;
 }
 

@@ -64,8 +64,9 @@ export class KeyTable {
   }
 
   /**
-   * Inserts the key as part of `tx`. If another open transaction has inserted it, waits for that transaction to end.
-   * @param result - The transaction name that later runs with this key will return.
+   * Inserts the idempotency key as part of `tx`. If another open transaction has inserted the same key, this waits for
+   * that transaction to end.
+   * @param result - The transaction name to report when the application later repeats the call with this key.
    * @throws the driver's error if the other transaction has committed
    */
   async insert(tx: Transaction, key: string, result: TxId): Promise<void> {

@@ -119,8 +119,8 @@ export class LedgerClient {
   /** Chooses the node for each request: the leader if it is known, otherwise the node that answered last. */
   private readonly failover: Failover;
   /**
-   * The id of the cluster's ledger (its record of commit decisions), from the last {@link ClusterView}. The client
-   * changes it only when all endpoints turn out to belong to other clusters.
+   * The id of the ledger (the record of commit decisions) that identifies our cluster, from the last {@link
+   * ClusterView}. The client adopts another id only if no endpoint belongs to this cluster any more.
    */
   private ledger: string | undefined;
   private readonly onlyLedger: string | undefined;
@@ -273,8 +273,8 @@ export class LedgerClient {
         throw new NodeFailure("rejected", error.message, { isFinal: true });
       }
     };
-    // Unlike other requests, this one also tries nodes that have timed out before, so that the loop over the nodes
-    // terminates.
+    // Try each node exactly once. Other requests skip nodes that have timed out before, but here that could keep the
+    // loop over the nodes from ending.
     const nodes = new Failover([...new Set([this.failover.current, ...endpoints])]);
     return nodes.run(attempt, {
       effect: "once",
@@ -388,7 +388,8 @@ export class LedgerClient {
     } catch (error) {
       if (error instanceof BadRequest) throw error;
       this.silent.onError(endpoint, error);
-      // Move on to another node here, so that requests that are never retried also cause a failover.
+      // Switch to another node right here, and not only when retrying. Some requests are never retried, and their
+      // failures should make us leave the node too.
       if (this.failover.current === endpoint) this.failover.leave();
       throw error;
     }

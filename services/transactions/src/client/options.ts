@@ -1,6 +1,6 @@
 /**
- * Rejects unknown options. A misspelled option would otherwise be ignored, so a run could lack its isolation or commit
- * twice.
+ * Rejects unknown options. Otherwise a misspelled `isolation` or `key` would be ignored, and a transaction could run
+ * without isolation or commit twice.
  */
 
 /** @throws TypeError if `options` has a key that is not in `names` */

@@ -1,7 +1,9 @@
 /**
  * The read-only vote (Mohan, Lindsay and Obermarck, _Transaction management in the R* distributed database management
- * system_, 1986): a branch that has written nothing takes no part in the commit. It still ends after the others, since its
- * locks must last until key spaces are validated, and its notifications must follow the outcome.
+ * system_, 1986): a branch that has written nothing takes no part in the commit.
+ *
+ * Such a branch still ends only after the others, for two reasons. It must hold its locks until the key spaces have
+ * validated their reads. And any notifications that it has queued must be sent only if the transaction commits.
  */
 
 import type { Outcome } from "@quorate/commit";
@@ -38,8 +40,8 @@ export async function removeReadOnly(
     const decides = needsDecider && name === decider;
     if (vote === "written" || (decides && vote === "unwritten")) continue;
     branches.delete(name);
-    // End the deciding database's read-only branch now. The commit opens a new branch there to store the decision, and
-    // may need this connection.
+    // The database that must store the commit decision has a `READ ONLY` branch, which cannot do that. The commit will
+    // open a second branch there, so end this one now to free its connection.
     if (decides) endReadOnly([branch], "aborted");
     else removed.push(branch);
   }

@@ -72,12 +72,12 @@ export class Run<T> {
   private readonly coordination: Coordination;
   private readonly contender: Contender;
   /**
-   * What the connection pools found out in earlier attempts, such as the isolation level that the application asks for.
-   * Later attempts use these settings from the start.
+   * What the pools for ORMs found out in earlier attempts at this transaction, such as the isolation level that the
+   * application asks for. Later attempts use these settings from the start.
    */
   private readonly needs: Needs = { levels: new Map(), isPatient: false };
   private plan: Plan;
-  /** The error that made this run choose another database to store its commit decision. */
+  /** The error that made us choose another database to store this transaction's commit decision. */
   private obstacle: unknown;
 
   /** @throws Error for invalid options */
@@ -116,8 +116,8 @@ export class Run<T> {
       try {
         return (await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
       } catch (error) {
-        // The error may come from the changes of another run with the same idempotency key, so check whether that run
-        // has committed.
+        // A concurrent call with the same idempotency key may have committed first, and its changes may have caused
+        // this error. If so, return that call's result.
         const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
         const other = progress.tx && (await this.earlierResult(endMs).catch(() => undefined));
         if (other !== undefined) return other;
@@ -131,7 +131,7 @@ export class Run<T> {
     }
   }
 
-  /** Returns the result of an earlier run that committed with the same idempotency key, if there is one. */
+  /** Returns the result of an earlier transaction that committed with the same idempotency key, if there is one. */
   private async earlierResult(deadlineMs: number): Promise<RunResult<T> | undefined> {
     const { key } = this.plan;
     const tx = key === "" ? undefined : await this.coordination.committedWith(key, deadlineMs);
@@ -217,8 +217,8 @@ export class Run<T> {
 
   private finalError(error: unknown, progress: Progress): unknown {
     const { obstacle } = this;
-    // Two databases cannot prepare, and only one can be exempt by storing the decision. Report the first error, because
-    // our first choice of deciding database was the better one.
+    // A database that cannot prepare can take part only by storing the commit decision, and now a second such database
+    // has turned up. Report the first error, because our first choice of deciding database was the better one.
     if (error instanceof CannotPrepare && obstacle instanceof CannotPrepare) {
       return explained(obstacle, obstacle.participant, []);
     }

@@ -22,7 +22,8 @@ export class SilentNodes {
 
   /**
    * Returns the index of the next node after `index` that has not timed out, wrapping around. If all nodes have timed
-   * out, it returns `index`: that node may be fine, and its request may just have had little time left.
+   * out, it returns `index` itself. That node may be healthy, because a request also times out if it is sent just
+   * before its deadline.
    */
   next(endpoints: readonly string[], index: number): number {
     const cycle = endpoints.map((_, step) => (index + 1 + step) % endpoints.length);

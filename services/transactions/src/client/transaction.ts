@@ -225,8 +225,8 @@ export class Transaction {
   }
 
   /**
-   * Calls the application's work and awaits its result. ORMs start a query only when it is awaited, so the `await` must
-   * happen here, while this transaction is still the current one.
+   * Calls the application's work and awaits its result. The result may be an ORM's query, which starts only when it is
+   * awaited. So the `await` must happen here, where the query still belongs to this transaction.
    * @internal
    */
   async perform<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
@@ -307,8 +307,8 @@ export class Transaction {
   }
 
   /**
-   * Sends a query that comes from `tx.postgres` or `tx.mariadb` rather than from a pool. It runs outside the savepoints
-   * that emulate the pools' transactions.
+   * Sends a query that comes from `tx.postgres` or `tx.mariadb` rather than from a pool. The pools emulate an ORM's
+   * transactions with savepoints, but this query belongs to none of them.
    */
   private bareQuery<T extends DatabaseType, Result>(
     name: string,

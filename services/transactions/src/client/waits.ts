@@ -24,15 +24,20 @@ import { Yielded } from "../participants/temporary.ts";
 import type { Contender } from "./contender.ts";
 
 /**
- * How long an attempt waits before it suspects a deadlock. After `probeMs` it first checks whether it blocks others,
- * and the interval then doubles. Deadlocks tend to come in series, so the times are shorter after a recent rollback for
- * one.
+ * How long an attempt waits before it suspects a deadlock. After `probeMs` of waiting for a statement, it checks
+ * whether it blocks others, and repeats that at doubling intervals. After `connectionMs` of waiting for a connection,
+ * it may roll back.
+ *
+ * Deadlocks tend to come in series, so the shorter times apply if there has just been one.
  */
 const PATIENCE = {
   usual: { probeMs: 20, connectionMs: 1000 },
   afterYield: { probeMs: 2, connectionMs: 100 },
 } as const;
-/** After a run has rolled back to break a deadlock, the shorter times in `PATIENCE.afterYield` apply for this long. */
+/**
+ * After a transaction has rolled back to break a deadlock, the client uses the shorter times in `PATIENCE.afterYield`
+ * for this long.
+ */
 const AFTER_YIELD_MS = 2000;
 const LONGEST_PROBE_MS = 250;
 
@@ -73,8 +78,8 @@ export class Waits {
   /** Waits until a branch in a database has begun. @throws Yielded */
   async connection(name: string, begun: Promise<Branch>): Promise<Branch> {
     const { run, databases } = this;
-    // A branch that begins after the application's work only stores the commit decision. Do not add it to the databases
-    // that a retry opens in advance, because the retry may store its decision elsewhere.
+    // Record the database, so that a retry can connect to it in advance. Skip that once the application's work has
+    // ended. A branch that begins then only stores the commit decision, and a retry may store its decision elsewhere.
     if (!this.isStopped) databases.add(name);
     const check = (): void => {
       if (this.connections === 0 || run.inAdvance.includes(name)) return;

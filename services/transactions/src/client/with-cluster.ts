@@ -195,8 +195,8 @@ export class WithCluster implements Coordination {
       return await this.requests.commit(request, deadlineMs);
     } catch (error) {
       if (!(error instanceof OtherCluster) || this.ledger.lostAnswers !== lostAnswers) throw error;
-      // Every request was definitely rejected or not delivered, so the transaction's own cluster never got the commit
-      // request and cannot commit it.
+      // We reached only nodes of other clusters, and no request went unanswered. So the transaction's own cluster never
+      // got the commit request, and it is safe to report an abort.
       return { outcome: "aborted", reason: "foreign", by: "" };
     }
   }

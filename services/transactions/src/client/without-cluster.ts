@@ -152,8 +152,8 @@ export class WithoutCluster implements Coordination {
 
   async outcome(tx: TxId, deadlineMs: number): Promise<Outcome | "forgotten"> {
     const { ledger, decider = "" } = parseTxId(tx)!;
-    // Refuse only if we know that our database of this name is not the one that decided the transaction. If the
-    // database does not answer yet, keep asking it below until the deadline.
+    // Check that our participant of this name is the database that decided the transaction, and refuse only if it
+    // definitely is not. If it does not answer yet, go on, because the code below keeps asking until the deadline.
     const found = within(deadlineMs, this.participants.get(decider, ledger));
     if (
       await found.then(
@@ -191,10 +191,11 @@ export class WithoutCluster implements Coordination {
   }
 
   /**
-   * Chooses the database that stores the commit decision, and therefore need not prepare. In order of preference:
-   * - a database without prepared transactions, which cannot take part in any other way;
-   * - PostgreSQL, which cannot prepare after `NOTIFY`;
-   * - on a tie, the database that the work uses first, which saves a branch.
+   * Chooses the database that stores the commit decision. That database is the only one that need not prepare, so we
+   * prefer, in this order:
+   * - a database that has prepared transactions turned off, because it cannot take part in any other way;
+   * - PostgreSQL, because it cannot prepare a transaction that has used `NOTIFY`;
+   * - on a tie, the database that the work uses first, because it has a branch anyway.
    */
   private chooseDecider(first: string | undefined): string {
     const { directory } = this;

@@ -55,8 +55,8 @@ const workSchema = v.strictObject({
 });
 
 /**
- * Validates a name in the list of participants, which must not be a key space. Nothing else would check that such a key
- * space exists, and a commit at an unknown one would stay pending forever.
+ * Validates the name of a registered participant, and rejects names of key spaces. A key space in this list would
+ * bypass the check that it exists. If it did not exist, its commit would stay pending forever.
  */
 const registered = v.pipe(
   text,

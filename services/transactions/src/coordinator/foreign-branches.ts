@@ -1,6 +1,7 @@
 /**
- * Branches in the key spaces of this cluster that belong to transactions of other clusters. Only the cluster of a
- * transaction knows its outcome, so these branches are stored under a prefix, and recovery here never sees them.
+ * Handles the branches that other clusters' transactions have in this cluster's key spaces. Only a transaction's own
+ * cluster knows its outcome, so our recovery must not end these branches. They are stored under a name prefix that
+ * hides them from it.
  */
 
 import type { Outcome, TxId } from "@quorate/commit";

@@ -21,8 +21,8 @@ import {
 import { withPassword } from "./participant.ts";
 
 /**
- * A very long timeout for runs. The lock timeout is half of it, so a test that relied on the lock timeout would time
- * out itself.
+ * A very long timeout for transactions. It makes the lock timeout, which is half as long, exceed the tests' own time
+ * limit. So a test passes only if its deadlock is resolved without the lock timeout.
  */
 const PATIENT = { timeoutMs: 600_000 };
 const BOUNDED = { timeout: 120_000 };
@@ -102,7 +102,8 @@ for (const mode of ["without a cluster", "with a cluster"]) {
             await Promise.all([holdsLock(), allHoldLocks()]);
             await query(tx, cycle[(i + 1) % cycle.length]!, ADD);
           };
-          // Open the client's connections first, so that a run does not roll back because it had to wait for one.
+          // Open the client's connections in advance, so that no transaction rolls back just because it had to wait for
+          // one.
           const client = newClient(t);
           await client.run(
             (tx) => Promise.all(cycle.map((each) => query(tx, each, READ))),

@@ -22,8 +22,8 @@ export interface ParticipantAddress {
 
 export interface Known extends Checked {
   /**
-   * An id of this database that is part of the name of every transaction that it decides. It takes the place of a
-   * cluster's ledger name.
+   * An id of this database. If the database stores a transaction's commit decision, this id becomes part of the
+   * transaction's name. With a cluster, the name of the cluster's ledger is used there instead.
    */
   readonly ledger: string;
 }

@@ -140,7 +140,8 @@ test("a deciding database without its standby does not delay the recovery of oth
   await requireStandby("s1");
   try {
     await until("a decision waits for the standby", async () => {
-      // Keep giving recovery a decision to write, because its writes succeed until the new setting takes effect.
+      // Keep giving recovery an in-doubt branch to decide. The new setting takes effect only after a delay, and until
+      // then recovery's writes do not wait for the standby.
       if (alice.prepared.size === 0) alice.prepared.set(branchId(manager.newTx(-1), "orders"), 0);
       const waiting = "SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
       return (await admin.query(waiting)).rowCount !== 0;

@@ -45,8 +45,8 @@ export class MariaDbBranch implements DatabaseBranch {
   /** Whether the application has made the branch `READ ONLY`. */
   private isUnwritable = false;
   /**
-   * Whether the branch must be prepared and cannot count as read-only. It is set after a write, and after an error that
-   * may have made the server roll the branch back. Preparing reveals such a rollback.
+   * Whether the branch must be prepared, and so cannot count as read-only. It is set after a write. It is also set
+   * after an error that may have made the server roll the branch back, because the prepare then fails and tells us so.
    */
   private mustPrepare = false;
   private readonly isSerializable: boolean;

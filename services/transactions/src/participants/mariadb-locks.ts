@@ -6,9 +6,9 @@ import type { BlockedStatement } from "./database-branch.ts";
 import { LABEL } from "./labels.ts";
 
 /**
- * Returns the statements of other Quorate transactions that may be waiting for this idle session's locks. The result is
- * a guess, because seeing who waits for whom needs the `PROCESS` privilege. If any session waits for a lock, all such
- * statements that are running in the database are returned.
+ * Returns the statements of other Quorate transactions that may be waiting for this idle session's locks. We cannot see
+ * who waits for whom without the `PROCESS` privilege, so we guess. If any session at all waits for a lock, we return
+ * all running statements of Quorate transactions in the database.
  */
 export async function blockedStatements(
   connection: Connection,

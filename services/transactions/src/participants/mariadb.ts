@@ -214,9 +214,9 @@ export class MariaDbParticipant implements Participant {
   }
 
   /**
-   * Checks whether MariaDB has lost a rollback: the branch is no longer listed, but its transaction is still prepared.
-   * If so, this prepares an empty branch of the same name. That branch is listed, and rolling it back also ends the
-   * lost transaction.
+   * Checks whether MariaDB has lost a rollback. In that case `XA RECOVER` no longer lists the branch, but InnoDB still
+   * holds its prepared transaction. To repair that, we prepare an empty branch of the same name. Recovery then finds
+   * the empty branch and rolls it back, which also ends the old transaction.
    *
    * The trick does not work for a lost commit, because `XA COMMIT` of an empty branch is a rollback.
    * @param wasEmpty - Whether the rollback just sent was for such an empty branch.
@@ -229,7 +229,8 @@ export class MariaDbParticipant implements Participant {
       ["SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"],
       [MARKER_NOW, [branchId(tx, this.name)]],
     ]).catch(() => undefined);
-    // If the marker row cannot be read, assume that the rollback was lost, unless it was already a repetition.
+    // If the branch's uncommitted marker row is gone, the rollback has worked. If we could not read the table, assume
+    // that the rollback was lost, unless we have already repeated it once.
     if (markers === undefined ? wasEmpty : markers.length === 0) return;
     const name = xid(tx, this.name);
     try {
@@ -292,8 +293,9 @@ export class MariaDbParticipant implements Participant {
 
   async decide(tx: TxId): Promise<Outcome> {
     const branch = branchId(tx, this.name);
-    // The insert waits for the row lock of a branch that is committing. The second, random row makes sure that the
-    // statement always writes something, so that it also waits for a replica's acknowledgement.
+    // Insert a `refused` marker row, so that the branch can no longer commit. If it is committing right now, the insert
+    // waits for it and is then ignored. The second, random row makes the statement write even then, so that it always
+    // waits for a replica's acknowledgement.
     const refuse = `INSERT IGNORE INTO quorate_branches (branch, state)
       VALUES (?, 'refused'), (?, 'refused')`;
     await this.rows(refuse, [branch, randomUUID()]);
@@ -395,9 +397,9 @@ export class MariaDbParticipant implements Participant {
   }
 
   /**
-   * Refuses an address that would stop working when MySQL restarts. MySQL accepts a hash of the password only while it
-   * has an earlier login cached. Without this check, a participant could work until its server crashes, and then be
-   * unreachable for recovery.
+   * Refuses an address that would stop working when MySQL restarts. After a restart, MySQL needs the password itself
+   * instead of a hash, and the driver sends that only with certain options. Without them, recovery could not log in
+   * after a crash of the server.
    */
   private async checkLogin(): Promise<void> {
     const { password, searchParams } = this.url;
@@ -453,8 +455,8 @@ export class MariaDbParticipant implements Participant {
         [rows] = await connection.query<Row[]>(text, [...values]);
         timer.refresh();
       }
-      // Do not reuse a connection to a read-only server. Reads succeed on a replica, so recovery would stay there even
-      // after the address leads to the primary again.
+      // Do not reuse a connection to a read-only server, which is a replica. Recovery's reads would keep succeeding
+      // there, so it would never reconnect, even after the address leads to the primary again.
       if (isReadOnly(mode)) connection.destroy();
       else void giveBack(connection, limitMs);
       return rows;

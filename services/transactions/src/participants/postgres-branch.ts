@@ -85,8 +85,8 @@ export class PostgresBranch implements DatabaseBranch {
     if (commit !== undefined) {
       throw this.explain(new Error(`${commit} is refused: run() commits all participants`));
     }
-    // The check above sees only the first statement. That is enough, because in the extended protocol the server
-    // refuses a query with several.
+    // The check above sees only the first statement of the text. So if a later one might end the transaction, use the
+    // extended protocol, in which the server refuses a text with several statements.
     const checked = mayEnd ? { ...options, queryMode: "extended" } : options;
     const result = await client.query<Row>(
       { ...checked, text, ...this.labelled(text) },
@@ -105,8 +105,8 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   async blocked(): Promise<readonly BlockedStatement[]> {
-    // Do not query for blocked statements while the branch cannot hold any locks. That query takes a snapshot, after
-    // which the application could no longer set the isolation level.
+    // Skip the query if the branch cannot hold any locks yet. The query would take the transaction's snapshot, and
+    // after that the application could no longer set the isolation level.
     return this.mayHoldLocks ? blockedStatements(this.connection()) : [];
   }
 
@@ -131,9 +131,9 @@ export class PostgresBranch implements DatabaseBranch {
   }
 
   async prepare(): Promise<void> {
-    // Open an empty transaction right after the prepare, so that a pooler such as PgBouncer lets us keep the server
-    // connection. Otherwise the sessions that wait for this branch's locks could take all connections, and the branch
-    // could not commit.
+    // Open an empty transaction right after the prepare, so that a pooler such as PgBouncer does not take our server
+    // connection away. Otherwise, sessions that wait for this branch's locks could occupy all of the pooler's
+    // connections. None would be left for committing the branch.
     const keep = `BEGIN; SET LOCAL idle_in_transaction_session_timeout = ${this.resetMs}`;
     try {
       await this.end("follows", `PREPARE TRANSACTION '${this.branch}'; ${keep}`, [this.branch]);

@@ -231,8 +231,8 @@ export class PostgresParticipant implements Participant {
 
   async decide(tx: TxId): Promise<Outcome> {
     const branch = pg.escapeLiteral(branchId(tx, this.name));
-    // The insert waits for the row lock of a branch that is committing. The update changes nothing, and only serves to
-    // return an existing row.
+    // Insert a `refused` marker row, so that the branch can no longer commit. If it is committing right now, the insert
+    // waits for it. If a row exists already, the update changes nothing, and only makes the statement return that row.
     const [row] = await this.rows<{ state: string }>(
       `INSERT INTO quorate_branches AS known (branch, state) VALUES (${branch}, 'refused')
         ON CONFLICT (branch) DO UPDATE SET state = known.state RETURNING state`,
@@ -306,10 +306,10 @@ export class PostgresParticipant implements Participant {
   }
 
   /**
-   * Runs a statement in its own transaction. It is sent in one request with its lock timeout, so it cannot have
-   * parameters.
-   * @param lockMs - The lock timeout. Without it, the session of each destroyed connection would keep waiting for the
-   *   lock.
+   * Runs a statement in its own transaction. The statement cannot have parameters, because it is sent in one request
+   * with the setting of its lock timeout.
+   * @param lockMs - The lock timeout. It is needed because the server keeps waiting for a lock even after we have
+   *   destroyed the connection.
    */
   async rows<Row extends pg.QueryResultRow>(
     text: string,

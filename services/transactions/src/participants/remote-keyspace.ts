@@ -89,8 +89,8 @@ export class RemoteKeyspace implements Participant {
    */
   async read(range: KeyRange, deadlineMs: number): Promise<KeyAnswer> {
     const endMs = deadlineMs - EARLY_MS;
-    // Let the requests time out a little before the read does. The client then notes in time which node did not answer,
-    // and the next transaction starts with another.
+    // Let the HTTP requests time out a little before this method does. The client can then record the unresponsive node
+    // first, so that the next transaction starts with another node.
     const requestsMs = endMs - EARLY_MS;
     const failures = new Map<string, unknown>();
     try {
@@ -100,8 +100,8 @@ export class RemoteKeyspace implements Participant {
       );
     } catch (error) {
       if (performance.now() < requestsMs) throw this.explain(error);
-      // Give the error no `cause` on purpose. With a temporary cause, the run would retry in the little time left, and
-      // the retry's error would replace this more useful one.
+      // Give the error no `cause` on purpose. A timeout as the cause would make the transaction retry with almost no
+      // time left. The retry's error would then replace this more useful one.
       throw new ParticipantError(this.name, whyLate([...failures.values()]));
     }
   }

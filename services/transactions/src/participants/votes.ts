@@ -9,8 +9,9 @@ import type pg from "pg";
 import type { Vote } from "./database-branch.ts";
 
 /**
- * SQL that asks PostgreSQL whether the branch has written. A row lock counts as a write. If the application has ended
- * the transaction itself, the answer is also "written", so that a prepare follows and reports that mistake.
+ * SQL that asks PostgreSQL whether the branch has written. A row lock counts as a write. If the application has wrongly
+ * ended the transaction itself, the answer is also "written". We then try to prepare, which fails and reports the
+ * mistake.
  */
 const POSTGRES_VOTE = `SELECT CASE
   WHEN txid_current_if_assigned() IS NOT NULL OR current_setting('quorate.branch') = '' THEN 'written'

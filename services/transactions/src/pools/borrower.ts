@@ -1,10 +1,10 @@
 /**
- * The pools for ORMs hand out virtual connections, which have no socket. Outside `run`, a virtual connection borrows a
- * real one for each statement or transaction.
+ * Our pools for ORMs hand out virtual connections, which have no socket. Outside `Transactions.run`, a virtual
+ * connection borrows a real one for each statement or transaction.
  *
- * The reason is that an ORM's own pool must not limit the connections of runs. Runs that wait for a lock would fill the
- * pool, and the lock's holder could not send its next query. So the ORM's pool is unlimited and holds only virtual
- * connections, and the limit applies to the lender of real connections.
+ * Real connections in an ORM's own pool could deadlock. Transactions that wait for a lock could take all of them, and
+ * the lock's holder could then not send its next query. So the ORM's pool is unlimited and holds only virtual
+ * connections. The limit applies to the pool that lends the real ones.
  */
 
 import type { Settings } from "./settings.ts";

@@ -1,6 +1,6 @@
 /**
- * Tracks the virtual connections that a pool hands out inside `run`. They have no sockets, so they do not count towards
- * the pool's size.
+ * Tracks the virtual connections that a pool hands out to code inside `Transactions.run`. They have no sockets of their
+ * own, so they do not count towards the pool's size.
  */
 
 import type { Transaction } from "../client/transaction.ts";

@@ -1,4 +1,7 @@
-/** Routes the queries of a `mysql2` connection to the branch of the run that they belong to. */
+/**
+ * Routes the queries of a `mysql2` connection. A query that is made inside `Transactions.run` goes to that
+ * transaction's branch in the database.
+ */
 
 import { AsyncResource } from "node:async_hooks";
 import { EventEmitter } from "node:events";

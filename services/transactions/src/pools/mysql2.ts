@@ -1,4 +1,7 @@
-/** Drop-in replacements for `mysql2`'s pool and module, through which ORMs take part in a run. */
+/**
+ * Drop-in replacements for `mysql2`'s pool and module. With them, an ORM's queries inside `Transactions.run` become
+ * part of that transaction.
+ */
 
 import { AsyncResource } from "node:async_hooks";
 import { promisify } from "node:util";
@@ -115,7 +118,8 @@ function plainPool(database: Database, options: mysql.PoolOptions): mysql.Pool {
   const own = Object.entries(options).filter(([option]) => !ADDRESS.has(option));
   const pool = mysql.createPool({ ...Object.fromEntries(own), uri });
   const config = configOf(pool);
-  // This pool never connects. It only tells us which options result from the URL alone, which is how branches connect.
+  // This pool never connects. We create it only to see which options the driver derives from the URL alone, because a
+  // transaction's own connections get no other options.
   const branches = configOf(mysql.createPool({ uri }));
   for (const [flag, parameter] of LOGIN_FLAGS) {
     if (((Number(config["clientFlags"]) ^ Number(branches["clientFlags"])) & flag) === 0) continue;

@@ -1,4 +1,7 @@
-/** A `pg` client that sends a run's queries to the run's branch. */
+/**
+ * A `pg` client for ORMs. A query that is made inside `Transactions.run` goes to that transaction's branch in the
+ * database.
+ */
 
 import { AsyncResource } from "node:async_hooks";
 
@@ -10,8 +13,8 @@ import { type Database, Session } from "./session.ts";
 import { classify, type Statement, withoutTransaction } from "./statements.ts";
 
 /**
- * Where a client sends queries that are made outside `run`. It uses its own socket, or a borrowed client. A client that
- * a run has checked out serves only that run, and has neither.
+ * Where a client sends queries that are made outside `Transactions.run`: to its own socket, to a borrowed client, or
+ * nowhere. The last case is a client that was taken from the pool inside `run`, and serves only that transaction.
  */
 export type Outside =
   | { readonly type: "socket" }
@@ -135,8 +138,8 @@ export class RoutedClient extends pg.Client {
     statement: Statement,
     send: (client: pg.PoolClient) => Promise<Result>,
   ): Promise<Result> {
-    // The cast is safe. The only other kind of client that has no socket belongs to a run, and all its statements are
-    // routed to that run's transaction instead of coming here.
+    // The cast is safe, because only a client that borrows connections gets here. The other clients without a socket
+    // send all their statements to the transaction that owns them.
     const { borrower } = this.outside as Extract<Outside, { type: "borrowed" }>;
     return borrower.run(statement, this.session.settings, send);
   }

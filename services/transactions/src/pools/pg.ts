@@ -1,4 +1,7 @@
-/** Drop-in replacements for `pg`'s pool and module, through which ORMs take part in a run. */
+/**
+ * Drop-in replacements for `pg`'s pool and module. With them, an ORM's queries inside `Transactions.run` become part of
+ * that transaction.
+ */
 
 import { AsyncResource } from "node:async_hooks";
 import { setImmediate } from "node:timers/promises";
@@ -85,9 +88,10 @@ export function pgDriver(
 }
 
 /**
- * Keeps Prisma from mixing the queries of different runs. Prisma batches the `findUnique` and `$transaction([…])` calls
- * of all callers until the next tick, and then sends them in the first caller's async context. With this extension,
- * each operation of a run gets its own tick.
+ * Keeps Prisma from mixing the queries of different transactions. Prisma batches the `findUnique` and
+ * `$transaction([…])` calls of all callers until the next tick. It sends the batch in the first caller's async context,
+ * so all of it would join that caller's transaction. With this extension, each operation inside `Transactions.run` gets
+ * its own tick.
  * @example
  * const prisma = new PrismaClient({ adapter }).$extends(prismaExtension(transactions));
  */
@@ -103,8 +107,9 @@ export function prismaExtension(transactions: Transactions): PrismaExtension {
 }
 
 /**
- * A `pg.Pool` that hands out clients without sockets within a run. The class name must contain `Pool`, because Drizzle
- * recognises a pool by that.
+ * A `pg.Pool` that knows about `Transactions.run`. Inside that call, it hands out virtual clients, which send their
+ * queries over the transaction's connection. The class name must contain `Pool`, because Drizzle recognises a pool by
+ * its name.
  */
 class RoutedPool extends pg.Pool {
   private readonly participant: Database;

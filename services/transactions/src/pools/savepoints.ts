@@ -1,11 +1,13 @@
 /**
- * Emulates the transactions that an application or its ORM begins within a run, as savepoints in the branch.
+ * An application or its ORM may begin transactions of its own inside `Transactions.run`. This file emulates them as
+ * savepoints in the database's branch.
  *
  * The application sees many connections, but the branch has only one, and a rollback to a savepoint undoes all later
- * statements. So while a savepoint is open, statements from the other connections wait. But the savepoint's transaction
- * may itself be waiting for one of those statements, for example when its callback uses the ORM's outer handle. We
- * cannot detect that, so after some idle time the other statements go ahead, and the savepoint becomes _shared_. A
- * shared savepoint can still commit, but rolling it back fails the attempt.
+ * statements. So while a savepoint is open, statements from the other connections wait.
+ *
+ * But the savepoint's transaction may itself be waiting for one of those statements, for example when its callback uses
+ * the ORM's outer handle. We cannot detect that, so after some idle time the other statements go ahead, and the
+ * savepoint becomes _shared_. A shared savepoint can still commit, but rolling it back fails the attempt.
  */
 
 import { setImmediate } from "node:timers/promises";
@@ -15,7 +17,7 @@ import { ParticipantError } from "../participants/participant.ts";
 import type { Settings } from "./settings.ts";
 import { type DatabaseType, LEVELS, type Modes } from "./statements.ts";
 
-/** Settings for a run's next attempt, learned from the failures of earlier attempts. */
+/** Settings for the next attempt at a transaction, learned from the failures of earlier attempts. */
 export interface Needs {
   /** Isolation levels by participant, if the default is too weak. */
   readonly levels: Map<string, NonNullable<Modes["level"]>>;
@@ -26,7 +28,7 @@ export interface Needs {
   isPatient: boolean;
 }
 
-/** Fails the attempt so that the run starts again with updated {@link Needs}. */
+/** Fails the current attempt, so that the transaction starts again with the settings in {@link Needs} updated. */
 export class Restart extends ParticipantError {}
 
 export class Savepoint {
@@ -69,8 +71,8 @@ const OVERLAP =
 
 export class Savepoints {
   /**
-   * The value of {@link error} once it has been thrown to the application. It can stay undefined although there is an
-   * error: after a failed rollback, the application may throw its own error first.
+   * The error that this class has thrown to the application to keep the attempt from committing. It stays undefined if
+   * the application throws an error of its own first, as it may after a failed rollback.
    */
   reported: Error | undefined;
   /** Why the attempt must not commit. */
@@ -186,8 +188,8 @@ export class Savepoints {
    * @throws Error if the attempt has failed, or a query or transaction is still open
    */
   async end(): Promise<void> {
-    // Let pending statements finish first, because neither releasing a connection nor ending a stream waits for its
-    // statement.
+    // Let pending statements finish first. An application can release a connection or end a stream without waiting for
+    // the statement that this sends.
     await this.rollbacks;
     if (this.isRunning) await setImmediate();
     if (this.error !== undefined) throw (this.reported = this.error);
@@ -228,8 +230,8 @@ export class Savepoints {
   }
 
   /**
-   * Checks that the branch has at least the requested isolation level. If not, the run must start again, because a
-   * branch's level cannot be changed.
+   * Checks that the branch has at least the requested isolation level. If not, the whole transaction must start again,
+   * because a branch's level cannot be changed.
    * @throws Restart if the level is too weak
    */
   private async demand({ level }: Modes): Promise<void> {

@@ -1,7 +1,9 @@
 /**
- * One connection as the application sees it. It decides where each statement runs: in the branch of the `run` that sent
- * it, or outside any run. An open transaction stays where it began, because ORMs send some of its statements from
- * another caller's async context.
+ * One connection as the application sees it. It decides for each statement whether it joins the caller's
+ * `Transactions.run` or goes directly to the database.
+ *
+ * After a `BEGIN`, all statements go to the same place as that `BEGIN` until its transaction ends. We cannot ask the
+ * async context each time, because ORMs send some statements from another caller's context.
  */
 
 import { unreachable } from "@quorate/kernel";
@@ -68,7 +70,10 @@ export class Session {
   private readonly database: Database;
   /** The transaction in which the connection was taken from its pool. */
   private readonly owner: Transaction | undefined;
-  /** The transaction that the application has begun on this connection within a run, emulated as a savepoint. */
+  /**
+   * The transaction that the application has begun on this connection inside `Transactions.run`. It is emulated as a
+   * savepoint.
+   */
   private open: { readonly tx: Transaction; readonly savepoint: Savepoint } | undefined;
   /** Modes from `SET TRANSACTION` for the next transaction. In MariaDB, that statement comes before `BEGIN`. */
   private nextModes: Modes = {};
@@ -88,8 +93,8 @@ export class Session {
     if (isInTransaction) return undefined;
     const tx = this.owner ?? this.database.transactions.current;
     if (statement.type !== "setting" || (tx !== undefined && statement.name === "ALL")) return tx;
-    // Remember the setting on the session, because a connection outlives the run in which an ORM opened and configured
-    // it.
+    // Remember the setting for later queries. An ORM may open and configure a connection during one transaction, and
+    // keep using it after that transaction has ended.
     this.settings.record(statement.name, statement.sql);
     return this.owner;
   }
@@ -111,8 +116,8 @@ export class Session {
         "a branch cannot reset all settings: reset each by its name",
       );
     }
-    // Do not send the setting now, but with the next query. A pool's hooks do not await their `SET` statements, so
-    // these must not fail here.
+    // Report success now, and send the setting together with the next query. A pool's hooks do not await their `SET`
+    // statements, so nobody would handle an error here.
     if (statement.type === "setting" && savepoint === undefined) return "SET";
     if (!tx.isWorking && statement.type !== "rollback") throw new ParticipantError(name, LATE);
     const savepoints = tx.savepointsOf(name, type);

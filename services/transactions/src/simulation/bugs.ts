@@ -29,7 +29,7 @@ import {
 } from "@quorate/commit/ledger";
 import type { Bug } from "@quorate/simulation";
 
-/** The classes and functions that a simulated run uses. A planted bug replaces one of them. */
+/** The classes and functions that a simulation uses. A planted bug replaces one of them. */
 export interface Code {
   readonly Ledger: typeof Ledger;
   readonly Coordinator: typeof Coordinator<unknown>;
@@ -109,8 +109,8 @@ class SweepsDecisions extends Recovery {
 }
 
 /**
- * Treats every error as temporary, so one failing branch keeps recovery from the participant's other branches (fixed in
- * 990db6d9).
+ * Treats every error as temporary. After one branch fails, recovery then skips the participant's other branches (fixed
+ * in 990db6d9).
  */
 class StopsAtFirstError extends Recovery {
   constructor(options: RecoveryOptions) {

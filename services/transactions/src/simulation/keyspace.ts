@@ -43,8 +43,8 @@ export class ModelKeyspace {
   }
 
   /**
-   * Commits or rolls back a branch. If a different commit request prepared the branch than the one that succeeded, the
-   * branch is dropped instead of committed.
+   * Commits or rolls back a branch. A client may send several commit requests, and `attempt` is the one that succeeded.
+   * If another request prepared the branch, the branch is dropped instead of committed.
    */
   settle(tx: TxId, outcome: Outcome, attempt?: string): void {
     const prepared = this.attempts.get(tx);

@@ -8,8 +8,8 @@ export const DATABASES: readonly string[] = ["orders", "stock"];
 export const KEYS = "keys";
 
 /**
- * Returns the id that stands for a database in the names of the transactions that it decides, in runs without a
- * cluster.
+ * Returns a database's id. In simulations without a cluster, a transaction's name contains the id of the database that
+ * stores its commit decision.
  */
 export function ledgerOf(database: string): string {
   return database.padEnd(DATABASE_LEDGERS.length, "0");

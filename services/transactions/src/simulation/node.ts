@@ -1,6 +1,6 @@
 /**
- * The transaction manager of a simulated node: the production coordinator and recovery, connected to the models. In
- * runs without a cluster, the node stands for an application instance, and its ledger stays empty.
+ * The transaction manager of a simulated node: the production coordinator and recovery, connected to model databases.
+ * In simulations without a cluster, the node stands for an application instance, and its ledger stays empty.
  */
 
 import type { TxId } from "@quorate/commit";
@@ -193,8 +193,8 @@ export function connectAll({ databases, code, hasCluster }: Models, deliver: Del
 }
 
 /**
- * Reports a violation for any error that is not an injected fault or a timeout. Tasks catch participants' errors, so
- * they would otherwise hide errors caused by bugs.
+ * Reports a violation for any error that is not an injected fault or a timeout. The code under test catches all errors
+ * from participants, so an error that a bug causes would otherwise go unnoticed.
  */
 export function checkError(world: World, error: unknown): void {
   const cause = error instanceof Error ? (error.cause ?? error) : error;

@@ -44,8 +44,8 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   private readonly names: TxId[] = [];
   private readonly clients: SimulatedClient[] = [];
   /**
-   * What the clients know of the cluster. `originMs` is the ledger's time at the start of the run, according to the
-   * last answer from a node.
+   * What the clients know of the cluster. `originMs` is the time that the cluster's clock showed when the simulation
+   * began, as computed from the last answer of a node.
    */
   private cluster: { readonly ledger: string; readonly originMs: number } | undefined;
   private nextMs = 0;
@@ -230,8 +230,8 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   }
 
   /**
-   * Describes a branch that has not ended yet, or returns undefined. It also plays the operator, and ends by hand those
-   * branches that the guide says recovery cannot end.
+   * Describes a branch that has not ended yet, or returns undefined if all have ended. The guide lists some cases in
+   * which recovery cannot end a branch. In those, this method acts as the operator and ends the branch by hand.
    */
   private openBranch(ledger: Ledger): string | undefined {
     const databases = [...this.models.databases.values()];
@@ -246,8 +246,8 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
         open.push(`${tx} is prepared at ${participant.name}`);
         const { decider, deadlineMs } = parseTxId(tx)!;
         const outcome = this.checker.get(tx).first?.outcome ?? "aborted";
-        // A failover can make a branch prepared again after it had ended. Its decision may be gone by then, because the
-        // branch looked finished when the decision was removed.
+        // A failover can turn a branch that had ended back into a prepared one. Its commit decision may be gone by
+        // then, because decisions are removed once all their branches have ended.
         const hasReturned = participant instanceof ModelDatabase && participant.ended.has(tx);
         const isForgotten =
           decider === undefined
@@ -265,8 +265,8 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   }
 
   /**
-   * Checks, after all branches have ended, that the ledger reports as lost exactly those branches that a database has
-   * really lost.
+   * Checks the ledger's report of lost branches, once all branches have ended. It must list exactly the branches that
+   * the model databases have really lost.
    */
   private wrongReport(ledger: Ledger): string | undefined {
     for (const { tx, participant } of this.checker.missingBranches()) {

@@ -32,7 +32,7 @@ export class World {
     this.run = run;
   }
 
-  /** Wall-clock milliseconds since the start of the run, including suspensions. */
+  /** Wall-clock milliseconds since the simulation began, including the time for which machines were suspended. */
   get timeMs(): number {
     return this.run.now + this.suspendedMs;
   }

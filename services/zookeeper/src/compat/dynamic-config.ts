@@ -25,7 +25,7 @@ const CLIENT_PORT = /^clientPort(Address)?$/;
 
 /**
  * Writes the dynamic configuration file and updates `zoo.cfg`. Nothing is written if this server has been removed from
- * the configuration. Its old files then still list the members that can add it again.
+ * the ensemble. It keeps its old files, so that it still knows which members to ask if it is to join again.
  * @param file - The `zoo.cfg`. At the first change, a copy of it remains in `zoo.cfg.bak`.
  * @param id - The number of this server.
  * @param config - The data of `/zookeeper/config`.

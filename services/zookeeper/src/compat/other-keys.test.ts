@@ -98,8 +98,8 @@ function casesOf(table: string): readonly string[] {
 }
 
 /**
- * Returns a function that reads a basic configuration with extra entries added. Among those, the first takes
- * precedence.
+ * Returns a function that reads a basic configuration with extra entries added. If a key occurs twice in the extra
+ * entries, the first occurrence wins.
  */
 function prepare(t: TestContext): (entries: string) => ZooConfig {
   const directory = temporaryDirectory(t);

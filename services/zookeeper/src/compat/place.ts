@@ -63,8 +63,8 @@ export interface Retained {
   /** Servers to query besides those in `zoo.cfg`, which may all have been removed. */
   readonly servers: readonly ConfiguredServer[];
   /**
-   * The status report from which the server learned of its ensemble before the restart. It is considered again with the
-   * new reports, so that the server does not go on to found a second ensemble.
+   * Another server's status report, from which this server learned of its ensemble before it restarted. It counts as
+   * one of the new reports too. Otherwise, if no server answers now, this one might found a second ensemble.
    */
   readonly source: Found | undefined;
 }
@@ -82,8 +82,9 @@ interface Status {
 }
 
 /**
- * Matches the name of a node's data directory: `quorate` for a founder, and `quorate-NAME` for a server that joined.
- * The names differ so that a server that wrongly assumed it was a founder can join with an empty directory.
+ * Matches the name of a node's data directory: `quorate` for a founder, and `quorate-NAME` for a server that joined. A
+ * server may first assume that it is a founder and then find that it has to join. The different names give it an empty
+ * directory for that.
  */
 const DIRECTORY = /^quorate(-\d+(\+\d+)?)?$/;
 const FIXED_GROUPS =
@@ -146,8 +147,8 @@ export async function queryPlace(
   const answers = await Promise.all(others.map((server) => ask(config, server)));
   const reports = [...answers, retained?.source].filter((each) => typeof each === "object");
   const converts = unconvertedFiles(config).length > 0;
-  // During a migration from ZooKeeper, trust only a report of a cluster that has a leader. Otherwise servers with empty
-  // logs could outvote the only server that has converted ZooKeeper's files.
+  // While an ensemble migrates from ZooKeeper, join a reported cluster only if it has a leader. Otherwise, several
+  // servers could join with empty logs, and outvote the only server that has converted ZooKeeper's data.
   const isSettled = ({ hasLeader, clusterToken }: Found): boolean =>
     hasLeader || !(converts || clusterToken.startsWith(CONVERTED));
   const source = latestOf(reports.filter(isSettled));
@@ -260,8 +261,8 @@ async function ask(
 }
 
 function latestOf(reports: readonly Found[]): Found | undefined {
-  // Rank the reports by how many membership changes they reflect. Adding a member raises this number by one, and
-  // removing it again raises it by one more.
+  // Find the most recent reports by counting the membership changes that each one reflects. A current member stands for
+  // one change. A removed member stands for two, because it was first added.
   const changes = ({ members, removed }: Found): number => members.length + 2 * removed.length;
   const sorted = reports.toSorted((a, b) => changes(b) - changes(a));
   // Take the list of founders from a server that has the log. An observer without a log may only have guessed the

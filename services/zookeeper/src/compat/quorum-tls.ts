@@ -21,8 +21,8 @@ const VERIFICATION = "ssl.quorum.hostnameVerification";
 export function readQuorumTls(settings: Settings): HostTls | undefined {
   if (!settings.isTrue("sslQuorum")) return undefined;
   const options = readTlsOptions(settings, "ssl.quorum", "sslQuorum=true", true);
-  // By default, do not check host names in FIPS mode. ZooKeeper does not either, so a working ensemble's certificates
-  // may lack them.
+  // In FIPS mode, ZooKeeper does not check host names by default, so an existing ensemble's certificates may not
+  // contain them. Use the same default.
   const checksHosts = settings.isTrue(VERIFICATION, !settings.isTrue("fips-mode", true));
   if (!checksHosts && !settings.has(VERIFICATION)) {
     settings.note(

@@ -164,7 +164,8 @@ export class Ensemble {
     const { servers, groupLines } = this.options;
     await group.read("linearizable");
     const { learners } = group.log.configuration;
-    // Remove any former observers, because a standalone server has no port for them to connect to.
+    // If `zoo.cfg` now describes a standalone server, remove the observers that it had before. It no longer opens a
+    // port to which they could connect.
     if (servers?.length === 0 && learners.length > 0)
       await group.reconfigure(learners.map((node) => ({ type: "remove", node })));
     if (store.isConfigured === isListing) return;

@@ -30,8 +30,8 @@ export function listingOf(servers: readonly ConfiguredServer[]): string {
 /**
  * Computes the next list of servers for `/zookeeper/config`. Only the leader changes addresses and removes servers.
  *
- * A server that is missing from our `zoo.cfg` stays as an observer for as long as it runs. It may be a new server,
- * which the other files will list after the rolling restart.
+ * A server that is missing from our `zoo.cfg` stays as an observer for as long as it runs. It may be a new server that
+ * the operator is adding in a rolling restart, which has not reached us yet.
  */
 export function nextServers(
   present: readonly ConfiguredServer[],

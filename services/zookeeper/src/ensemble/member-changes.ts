@@ -49,8 +49,9 @@ export function nextChanges(
 }
 
 /**
- * A founder's address is at first only in `zoo.cfg`, not in the replicated log. For each such founder that moves in
- * `next`, this returns a change that records its present address in the log.
+ * Returns the changes that write the current address of a founding member to the replicated log, for each founder that
+ * gets a new address in `next`. Until then, a founder's address is only in `zoo.cfg`, where the leader cannot update
+ * it.
  */
 export function addressesToLog(
   present: readonly ConfiguredServer[],

@@ -34,8 +34,8 @@ export function serversWith(
     const isObserver = change.as === "learner";
     return sorted({ ...moved(servers[0]!, change.address), id, isObserver, client: undefined });
   }
-  // Require the exact member name, not just the server's number. The node's check that the change keeps a quorum was
-  // made for that name.
+  // Require the exact member name, not just the server's number. The node has checked that a quorum remains after this
+  // change, and that check holds only for the name that was given.
   if (present === undefined || !members.includes(node)) throw refusal("unknownMember");
   if (type === "remove") return others;
   if (change.type === "describe") return sorted(moved(present, change.address));

@@ -14,8 +14,8 @@ import { missingChanges, nextChanges } from "./member-changes.ts";
 
 const FIRST_RETRY_MS = 50;
 /**
- * The longest pause between retries. We are not told when an unreachable member answers again, so this is also how late
- * we may notice that.
+ * The longest pause between retries. Only a retry tells us that an unreachable member is back, so we may notice that up
+ * to this much later.
  */
 const MAX_RETRY_MS = 1000;
 

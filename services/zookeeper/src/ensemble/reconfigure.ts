@@ -85,8 +85,8 @@ export async function writeServers(
 }
 
 /**
- * Returns the numbers of the servers that are running. If a member is to get a new address, its current address is
- * tried first, because it listens there until it restarts.
+ * Returns the numbers of the servers that are running. A member that is to get a new address keeps listening at its old
+ * one until it restarts, so the old address is tried first.
  */
 async function runningOf(
   { id: self, store, tls, peers }: LocalServer,
@@ -139,8 +139,8 @@ async function changed(
     const missing = missingChanges(serversIn(store.configuration), configuration);
     const isCommitted =
       configurationIndex <= group.appliedIndex && configuration.outgoing.length === 0;
-    // An observer does not wait for its own removal: it may be stopped at any time, and with Zab it never receives that
-    // change.
+    // If this server is an observer that is being removed, do not wait for its own removal. It is safe to stop an
+    // observer at any time, and with Zab it would never receive that change.
     const observers = configuration.learners.filter(
       (node) => !configuration.promotable.includes(node),
     );

@@ -41,8 +41,8 @@ function itemsOf(list: string): readonly string[] {
 
 function isValid(server: ConfiguredServer, present: readonly ConfiguredServer[]): boolean {
   const { id, peerPort, electionPort, client } = server;
-  // Refuse to drop the client address from a member's `server.N` line. That member's `zoo.cfg` no longer has a
-  // `clientPort` to fall back on.
+  // Refuse to drop the client address from a member's `server.N` line. The member would be left without a client port,
+  // because `clientPort` was removed from its `zoo.cfg` when the line got an address.
   const hadClient = present.some((member) => member.id === id && member.client !== undefined);
   if (hadClient && client === undefined) return false;
   return Number.isSafeInteger(id) && peerPort !== electionPort && hasValidAddresses(server);

@@ -156,8 +156,8 @@ export class Routines {
   }
 
   /**
-   * Starts to use the address that a server has announced, if that server has really moved. A server behind a proxy
-   * also announces a different address, so we first check that the old address no longer answers.
+   * Starts to use the address that a server has announced, but only if its known address no longer answers. A different
+   * address alone does not prove that the server has moved, because we may be reaching it through a proxy.
    */
   private async locate(line: ConfiguredServer): Promise<void> {
     const { lines } = this.options;
@@ -190,8 +190,8 @@ export class Routines {
 
   /**
    * Stops this server if most participants in its `zoo.cfg` belong to a different ensemble. That can happen when
-   * several new servers start and reach no existing member: if they are a majority of their own list, they found a
-   * second ensemble.
+   * several new servers start and reach no existing member. If they form a majority of the servers in their `zoo.cfg`,
+   * they create a second ensemble.
    */
   private checkStrangers(listed: readonly ConfiguredServer[]): void {
     const participants = listed.filter(({ isObserver }) => !isObserver);

@@ -1,8 +1,9 @@
 /**
- * Corrects the ids in a request's access control lists before it enters the log. The replicas accept some ids that
- * ZooKeeper rejects, and their rules cannot change because existing logs must replay the same way. So the gateway
- * replaces such an id with the empty one. The replicas reject that (-114) in the usual order of checks, also within a
- * `multi`.
+ * Corrects the ids in a request's access control lists before the request enters the log.
+ *
+ * Our state machine accepts some ids that ZooKeeper rejects. We cannot make it stricter, because existing logs must
+ * replay the same way. So the gateway replaces such an id with the empty string, which the state machine does reject
+ * (error -114). That way the error comes at the same point among the checks as in ZooKeeper, also within a `multi`.
  */
 
 import { JuteReader } from "../wire/reader.ts";

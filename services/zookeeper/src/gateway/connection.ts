@@ -316,7 +316,8 @@ export class Connection {
   /** Cleans up after the connection has closed. */
   onClose(): void {
     this.isClosed = true;
-    // Drop the pending requests, because reads among them would add watches after the cleanup.
+    // Drop the pending requests. Otherwise a pending read could still add a watch after this connection's watches have
+    // been removed.
     this.order.clear();
     this.tree.detach(this);
     this.tree.watches.removeAll(this);

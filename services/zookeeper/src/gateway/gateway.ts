@@ -17,8 +17,8 @@ import { ServerTraffic } from "./traffic.ts";
 
 export interface GatewaySettings extends ConnectionSettings, IdentitySettings, CallLimits {
   /**
-   * Time until an empty container node is deleted. It is much longer than in ZooKeeper. There, the parent node of an
-   * idle lock soon disappears, so clients that use the lock again fail, and its sequence numbers restart.
+   * Time until an empty container node is deleted. It is much longer than in ZooKeeper, where the container of an idle
+   * lock soon disappears. That makes the lock's next client fail, and restarts the lock's sequence numbers.
    */
   readonly containerMs: number;
 }
@@ -56,8 +56,8 @@ export class Gateway {
    */
   start(): void {
     const { server, clock } = this.settings;
-    // Submit this command without a timeout, because it must precede all requests from this server's clients in the
-    // log.
+    // Announce this server's start in the log. The command must come before all requests from this server's clients, so
+    // it has no timeout and waits as long as necessary.
     this.group.submit(encodeServerCommand({ type: "start", server }), () => {});
     this.timers = [
       clock.every(RENEW_MS, () => this.renew()),

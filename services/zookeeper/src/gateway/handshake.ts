@@ -96,11 +96,11 @@ export function openSession(
     if (result === undefined) return onOpened(undefined);
     const { session: opened } = result;
     if (opened === undefined) return onOpened({ isReadOnly: false });
-    // The command has succeeded, so a leader may have been elected meanwhile. Leave read-only mode now: doing so closes
-    // all established connections, and must not hit this new one later.
+    // Our command has succeeded, so this server may have a leader again. Leaving read-only mode closes all established
+    // connections. So leave it now, before this new connection is established too.
     if (tree.isCutOff) tree.checkLeader();
-    // If the result came with an installed snapshot, the tree may be newer than the result. So check that the session
-    // has not moved or ended since.
+    // We may have learned the command's result from an installed snapshot, which can include later commands too. So
+    // check that the session has not moved or ended since.
     const isCurrent = tree.store.sessions.get(opened.id)?.connection === opened.connection;
     onOpened(isCurrent ? { session: opened, isReadOnly: false } : undefined);
   };

@@ -7,8 +7,8 @@ import type { DataTree } from "../state/data-tree.ts";
 import { Int, Long } from "../state/node-table.ts";
 
 /**
- * Maximum number of nodes that one call of `due` returns for deletion. It is called once a second, so this exceeds
- * ZooKeeper's rate of 10,000 per minute.
+ * Maximum number of nodes that one call of `due` returns for deletion. With one call a second, we delete faster than
+ * ZooKeeper, whose limit is 10,000 nodes per minute.
  */
 const BATCH = 2000;
 /**

@@ -68,8 +68,8 @@ export interface CallLimits {
 /** Allowance for the header that precedes a client's request in the log, including the client's identities. */
 const ORIGIN_BYTES = 65_536;
 /**
- * Clients are throttled while pending commands exceed this many bytes. At twice as much the replica would reject
- * commands, which would close their connections.
+ * Clients are throttled while pending commands exceed this many bytes. It is half of the amount at which the replica
+ * rejects commands. A rejection would be worse, because it closes the clients' connections.
  */
 const PENDING_BYTES = 32 << 20;
 
@@ -149,8 +149,9 @@ export class ReplicatedTree {
       this.quota.release(length);
       // Avoid releasing the quota twice, because this function is called again if it throws.
       length = 0;
-      // If one command times out or is rejected for overload, give up all pending commands. A client's later writes
-      // must not be executed without its earlier ones, and they are stuck behind that command anyway.
+      // If one command times out or is rejected for overload, give up all pending commands. Otherwise a client's later
+      // write could be executed without its earlier one. Little is lost, because the later commands are stuck behind
+      // the failed one anyway.
       const isOverloaded = outcome.type === "refused" && outcome.reason === "tooManyPending";
       if (outcome.type === "timeout" || isOverloaded) this.calls.expireAll();
       this.notify();

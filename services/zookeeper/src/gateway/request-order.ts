@@ -2,12 +2,12 @@
  * FIFO client order: a connection's requests take effect, and are answered, in the order of their arrival.
  *
  * Writes go to the log at once, many at a time, and the log keeps their order. A read is served as soon as the request
- * before it is answered. If that request is a write, the tree contains no later command at that moment, because the
- * replica delivers each result before it applies the next command (replica-S13).
+ * before it is answered. It cannot see a later write, because the replica delivers each write's result before it
+ * applies the next command (replica-S13).
  *
- * A _barrier_ is a request that does not complete at a position in the log, so later writes are held back until it is
- * ready. `sync` and `reconfig` are barriers. So is a read that arrives while a large command is being applied, or whose
- * data must first be loaded from disk.
+ * Some requests wait for something other than the log, so a later write could overtake them. We call them _barriers_,
+ * and hold back later writes until they are ready. `sync` and `reconfig` are barriers. So is a read that arrives while
+ * a large command is being applied, or whose data must first be loaded from disk.
  */
 
 import { Code } from "../state/errors.ts";
@@ -48,8 +48,8 @@ export class RequestOrder {
   /** All unanswered requests, in the order of their arrival. */
   private readonly pending: PendingRequest[] = [];
   /**
-   * The writes that must not be submitted yet, and the requests that hold them back (barriers, such as `sync`). The
-   * list starts with the oldest barrier that is not ready.
+   * The requests that are queued behind a barrier, which is a request such as `sync` that later writes must not
+   * overtake. The list starts with the oldest unfinished barrier, followed by the later writes and barriers.
    */
   private readonly held: { readonly request: PendingRequest; readonly command?: Uint8Array }[] = [];
 
@@ -92,8 +92,9 @@ export class RequestOrder {
     if (this.tree.store.isUnfinished) {
       const retry = (isOver: boolean): void =>
         isOver ? this.finish(request) : this.replier.abort();
-      // A `stale` read is enough, because we only wait for the running command. The handshake has already checked that
-      // the tree is new enough for this client, and in read-only mode there is no leader to ask.
+      // Wait until the half-applied command has finished. The `stale` level does just that, and also works in read-only
+      // mode, where there is no leader to ask. No more is needed, because the handshake has checked that the tree is
+      // new enough for this client.
       return this.tree.synchronize(retry, "stale");
     }
     request.isReady = true;

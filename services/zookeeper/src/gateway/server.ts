@@ -50,8 +50,8 @@ export class ZooKeeperServer {
   private startedAt = 0;
   private address: Address = { host: "", port: 0 };
   /**
-   * A memory budget that all connections share for watch events that do not fit into their own send buffers. One change
-   * can cause any number of events, and they may have to queue behind a large reply.
+   * Memory for watch events that do not fit into their connection's send buffer. All connections share this budget. It
+   * is needed because one change can cause any number of events, and they may have to wait behind a large reply.
    */
   private readonly unsentEvents = new SharedBudget(budgetBytes(256 << 20));
   private readonly imports = new OneAtATime();

@@ -23,8 +23,8 @@ export interface Watcher {
 /** Approximate memory that a watch takes, not counting its path. */
 const WATCH_BYTES = 300;
 /**
- * The parameter of the `SharedBudget` for watches. With 8, a single connection can take at most eight ninths of that
- * memory.
+ * Limits how much of the memory for watches a single connection can take. The value 8 allows it eight ninths (see
+ * `SharedBudget`).
  */
 const SHARE = 8;
 

@@ -67,8 +67,9 @@ export async function convert<ServerPlacement extends Founder>(
       throw new ZooConfigError(`cannot convert ZooKeeper's data: ${reasonOf(error)}`);
     },
   );
-  // All servers with the same tree must get the same hash. So sort the nodes, and (below) continue in a new epoch,
-  // which hides zxids that only opened or closed sessions.
+  // All servers with the same tree must get the same hash, so sort the nodes. Their last zxids may still differ,
+  // because opening or closing a session takes a zxid without changing the tree. The code below therefore rounds the
+  // zxid up to a new epoch.
   const records = [...tree.records()]
     .filter((record) => record.path !== CONFIG_NODE)
     .toSorted((a, b) => (a.path < b.path ? -1 : 1));

@@ -96,8 +96,8 @@ export function* loadCommands(
   lastZxid: number,
 ): Iterable<Uint8Array> {
   let part: "first" | "next" = "first";
-  // Start with a placeholder root that carries `lastZxid`, because the store's zxid continues after the greatest one in
-  // any record. The real root replaces the placeholder later.
+  // Send a placeholder root that carries `lastZxid` first. After an import, the store continues from the highest zxid
+  // in any record, so this makes it continue above `lastZxid`. The real root replaces the placeholder later.
   const longs = [lastZxid, 0, 0, 0, 0];
   let batch: FullRecord[] = [
     { path: ROOT, data: "", acl: OPEN_ACL, lifetime: undefined, longs, ints: [0, 0, 0] },

@@ -36,8 +36,8 @@ export class Client {
   /** The session has ended, or the client has crashed. */
   isGone = false;
   /**
-   * A zxid that this client is guaranteed to see, because a `sync` was answered. It is the latest zxid that was
-   * committed when that `sync` was sent.
+   * The latest zxid that was committed when this client sent its last answered `sync`. From then on, its reads must be
+   * at least this new.
    */
   syncedZxid = 0;
   private readonly run: Run;
@@ -81,8 +81,8 @@ export class Client {
     this.timeoutMs = Math.max(this.timeoutMs, SETTLING_MS);
     if (this.mode === "readOnly") this.disconnect();
     if (!this.isReady(node, false)) return;
-    // Send no pings while requests are pending. If the server is cut off for good, the client then hears nothing from
-    // it, and moves to another server.
+    // Send no pings while requests are pending. A server that is cut off for good would answer the pings, and so keep
+    // the client. Without pings the connection falls silent, and the client moves to another server.
     if (this.pending.length > 0) return;
     if (random.chance(2, 3)) return this.ping();
     this.sync();

@@ -1,6 +1,6 @@
 /**
- * Replays the committed changes of a run on a model of the tree, which has a few nodes below the root. It keeps the
- * model's state after each zxid, so that replicas and replies can be compared with it.
+ * Replays all changes that a simulation commits on a model of the tree, which has a few nodes below the root. It keeps
+ * the model's state after each zxid, so that replicas and replies can be compared with it.
  */
 
 import { type Applied, LARGE_VALUE_BYTES, Slices } from "@quorate/consensus";
@@ -29,8 +29,8 @@ export type State = ReadonlyMap<string, ModelNode>;
 
 export interface Write {
   /**
-   * A number that identifies the write, and increases with each request of the run. The node's new data is made from
-   * it. It is also appended to the request, after the fields that servers read.
+   * A number that identifies the write, and increases with each request in the simulation. The data to write is derived
+   * from it. It is also appended to the request, where servers ignore it but the checker can read it.
    */
   readonly xid: number;
   readonly type: "create" | "createEphemeral" | "setData" | "delete";
@@ -98,8 +98,8 @@ export class History {
       const data = row === undefined ? undefined : store.tree.nodes.dataAt(row);
       const expected = this.at(store.zxid).get(path);
       if (typeof data === "object") stored++;
-      // Compare checksums instead of reading large data, so that injected disk faults hit the clients' requests and not
-      // this check.
+      // Compare checksums instead of reading large data from disk. Such a read could use up an injected disk fault that
+      // is meant for the clients' requests.
       if (data === expected?.data || dataChecksum(data) === dataChecksum(expected?.data)) continue;
       const owner = row === undefined ? expected!.owner : store.tree.stat(row).ephemeralOwner;
       this.run.violated(

@@ -1,6 +1,6 @@
 /**
- * The clients for runs with `recipes=1`. They take turns holding a lock, either at random or as scripted by a step such
- * as `ask.n1.1.A.lock`.
+ * The clients for simulations with `recipes=1`. They take turns holding a lock, either at random or as scripted by a
+ * step such as `ask.n1.1.A.lock`.
  */
 
 import type { Random } from "@quorate/kernel";

@@ -10,7 +10,7 @@ import type { LockClient } from "./lock-client.ts";
 interface Attached {
   /** The server's watches, or undefined until its gateway has started. */
   watches: Watches | undefined;
-  /** The run's lock clients, which are the same for all servers. The list is empty unless `recipes=1`. */
+  /** All lock clients of the simulation, not only this server's. The list is empty unless `recipes=1`. */
   readonly clients: readonly LockClient[];
 }
 

@@ -273,8 +273,8 @@ export class DataTree {
     nodes.setLong(row, Long.mtime, timeMs);
     nodes.setInt(row, Int.version, version + 1);
     this.undo?.push(() => {
-      // Look up the node's row in the table again. If the transaction deleted the node later on, undoing that deletion
-      // may have put it into another row.
+      // Look up the node's row again when undoing. The same transaction may have deleted the node after this change,
+      // and undoing that deletion may have put the node into another row.
       const now = this.rows.get(path)!;
       nodes.setLong(now, Long.mzxid, mzxid);
       nodes.setLong(now, Long.mtime, mtime);

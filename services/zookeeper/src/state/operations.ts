@@ -82,8 +82,8 @@ export class Operations {
     const { tree } = this;
     const { op, path: asked, data, acl } = creation;
     const kind = kindOf(creation, caller.session);
-    // A sequential create of the path `/` appends a number and so makes a child of the root. The root therefore counts
-    // as the parent of `/`.
+    // Treat the root as the parent of `/`. A client may create `/` as a sequential node, and the appended number then
+    // makes it a child of the root.
     const parentPath = asked === ROOT ? ROOT : parentIn(asked);
     if (kind === undefined || parentPath === undefined) return refused(Code.badArguments);
     const granted = resolveAcl(acl, caller);

@@ -159,8 +159,8 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
   }
 
   /**
-   * Gives damaged values on disk names by which other servers can supply a copy. No command reads these values, so the
-   * store needs no `checkCommand` to find damage before it applies one.
+   * Names damaged values on disk, so that other servers can be asked for a copy. Unlike other stores, this one needs no
+   * `checkCommand` to look for damage in advance, because applying a command never reads these values.
    */
   nameValues(refs: ReadonlySet<ValueRef>): ReadonlyMap<ValueRef, ValueName> {
     return new Map([...this.tree.nameValues(refs), ...(this.loading?.tree.nameValues(refs) ?? [])]);
@@ -317,8 +317,8 @@ export class ZooKeeperStore implements StateMachine<StoreResult> {
     timeMs: number,
   ): StoreResult {
     const times = { timeoutMs, renewals: 0, renewedMs: timeMs };
-    // Keep 0 as the session's connection number, which a local session has. The client's next requests may already be
-    // in flight with that number, and must not be rejected.
+    // The session was local until now, and local sessions have connection number 0. Keep that number, because the
+    // client's next requests may already be in flight with it and must not be rejected.
     this.sessions.put({ id, password, server, connection: 0, ...times });
     return { zxid: ++this.zxid, code: Code.ok };
   }

@@ -29,7 +29,8 @@ export class Callers {
   private readonly certificatesNameUsers: boolean;
   /**
    * The common name in each connection's client certificate. It is cached because a closed connection no longer
-   * provides its certificate. We still need the user then, to remove the client from the queues of locks.
+   * provides its certificate. After a client has disconnected, we still act as its user to remove it from the queues of
+   * locks.
    */
   private readonly names = new WeakMap<Socket, string>();
 

@@ -25,8 +25,8 @@ type Call = Pick<ServerCall, "done">;
 
 export class Passwords {
   /**
-   * Cache of passwords that have been verified, because etcdctl logs in again for every command. It holds only HMACs,
-   * with a key that only this process has.
+   * Cache of passwords that have been verified. It avoids repeating bcrypt for etcdctl, which logs in again for every
+   * command. The passwords are kept only as HMACs, under a key that only this process has.
    */
   private readonly proven = new BoundedMap<string, true>(1000);
   private readonly secret = randomBytes(32);

@@ -57,8 +57,8 @@ export class SimpleTokens implements Tokens {
     const now = this.wallMs();
     const { name, since, secret, usedMs } = login;
     const isCurrent = secret === accounts.secret && accounts.user(name)?.since === since;
-    // Compare the absolute difference. Otherwise a token that was issued by a clock far ahead would stay valid until
-    // that future time.
+    // Use the absolute difference, so that a token from the far future is rejected too. A member with a wrong clock may
+    // have issued it, and it would otherwise stay valid until that time.
     if (!isCurrent || Math.abs(now - usedMs) > this.ttlMs) {
       this.logins.delete(token);
       return isCurrent && mayBeOld ? { user: name, authRevision: accounts.revision } : undefined;

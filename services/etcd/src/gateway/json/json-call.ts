@@ -157,7 +157,8 @@ export class JsonCall implements ServerCall {
   }
 
   get isBackedUp(): boolean {
-    // The response has no socket yet if the client has not read earlier responses on the same connection.
+    // Node assigns the socket to this response only after earlier responses on the same connection are sent. So a
+    // missing socket means that the client is behind with reading.
     return this.response.socket === null || !this.memory.allows(0, 0);
   }
 

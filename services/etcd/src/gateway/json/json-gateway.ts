@@ -33,8 +33,9 @@ const STEP_REQUESTS = 1000;
  */
 const MOST_VALUES = 50_000;
 /**
- * A request may have this many JSON values for each operation that a transaction is allowed, even if the total exceeds
- * `MOST_VALUES`. That is enough for a comparison and a request in each branch, with all their fields.
+ * If transactions may have very many operations, the limit on JSON values per request rises above `MOST_VALUES`. It
+ * then allows this many values per operation. That is enough for one comparison and one request in each branch, with
+ * all their fields.
  */
 const VALUES_PER_OPERATION = 40;
 

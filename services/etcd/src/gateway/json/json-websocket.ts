@@ -46,8 +46,8 @@ function headersOf(upgrade: IncomingMessage): IncomingHttpHeaders {
   const { origin, ...headers } = upgrade.headers;
   // Clients that cannot set headers send their token as a subprotocol.
   const token = /^Bearer, *(\S+)$/.exec(headers["sec-websocket-protocol"] ?? "")?.[1];
-  // WebSocket libraries send the server's own address as the `Origin` header. This server hosts no web pages, so only a
-  // different origin means that the client is a web page.
+  // An `Origin` header alone does not mean that the client is a web page, because WebSocket libraries send the server's
+  // own address there. This server hosts no pages, so we treat only other origins as web pages.
   const isPage = foreignOrigin(upgrade, () => []) !== undefined;
   return { ...headers, ...(token && { authorization: token }), ...(isPage && { origin }) };
 }

@@ -108,8 +108,9 @@ export class Queue {
     const onResult = (result: EtcdResult): void => {
       if (result.type !== "txn") return;
       const place = placeOf(result);
-      // On cancellation, delete the participant's key only if this call created it or had to wait. Otherwise an earlier
-      // call with the same lease may already own the lock through that key.
+      // Decide what to do if the call is cancelled. If the participant's key already existed and was first in the
+      // queue, an earlier call with the same lease may own the lock through it, so keep the key. In all other cases,
+      // delete it.
       const leave = (isWaiting: boolean): void => {
         if (result.succeeded || isWaiting) this.leave(call, place);
       };
@@ -162,9 +163,9 @@ export class Queue {
   }
 
   /**
-   * Grants ownership to the call whose key is now the oldest. Another call with the same lease may have written the
-   * same key since, and then been cancelled. Its conditional delete could still be in flight. So in that case we write
-   * the key once more, which makes that delete fail.
+   * Grants ownership to a call whose key has reached the front of the queue. Meanwhile, another call with the same
+   * lease may have written the same key and then been cancelled. That call's delete could still be in flight, and
+   * applies only if the key is unchanged. So in this case we write the key once more, which makes the delete fail.
    */
   private grant(call: ServerCall, place: LockTicket, onOwner: (place: LockTicket) => void): void {
     const answer = (exists: boolean): void => {
@@ -217,8 +218,9 @@ export class Queue {
 }
 
 /**
- * Encodes the transaction that writes a participant's key. An existing key is written again. That changes its mod
- * revision, so cancelling an earlier call with the same lease no longer deletes the key.
+ * Encodes the transaction that writes a participant's key, even if the key exists already. Writing it again changes its
+ * mod revision. If an earlier call with the same lease is then cancelled, its conditional delete fails and the key
+ * stays.
  */
 function entryOf(key: Uint8Array, lease: string, value: Uint8Array): Uint8Array {
   const put = opOf("requestPut", putRequestMessage.create({ key, value, lease }));

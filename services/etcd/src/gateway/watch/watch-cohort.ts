@@ -23,13 +23,13 @@ export interface WatchTarget extends KeyRange {
 export interface Watcher {
   readonly target: WatchTarget;
   /**
-   * The first revision that this watcher may still need. It can be outdated: the watcher also has all events before the
-   * position of its cohort (the group of watchers that it is served with). Only `WatchHub` changes this field.
+   * The first revision that this watcher may still need. While the watcher is in a cohort (a group of watchers that are
+   * served together), the cohort tracks the position and this field may lag behind. Only `WatchHub` changes it.
    */
   next: number;
   /**
-   * Receives the events of whole revisions, up to `revision`. To read the events after this call has returned, the
-   * watcher must copy their pin, which keeps them from being compacted away.
+   * Receives the events of whole revisions, up to `revision`. After this call returns, compaction may remove the
+   * events. A watcher that wants to read them later must prevent that with `events.pin.copy()`.
    */
   deliver(events: Events, revision: number): void;
   /**
@@ -50,8 +50,8 @@ interface Audience extends Interval {
 }
 
 /**
- * Events are delivered in batches of whole revisions. A batch is closed once it has this many changes, or once the
- * events for one key range would cost `STEP_WORK` to send.
+ * Events are delivered in batches of whole revisions. A batch ends once it has this many changes. It also ends once
+ * sending the events for one key range would use up a whole step's budget (`STEP_WORK`).
  */
 const BATCH_CHANGES = 4096;
 /**
@@ -113,8 +113,9 @@ export class Cohort {
   }
 
   /**
-   * Whether the changes that these watchers need next are gone. Either a snapshot has replaced them, or the watchers
-   * have lagged behind through two compactions. They may hold back one compaction, but not keep history for ever.
+   * Whether the changes that these watchers need next are gone. That happens when an installed snapshot lacks them, or
+   * when the watchers stay behind through two compactions. After one compaction the history is still kept for them, but
+   * slow watchers must not keep it forever.
    */
   get isLost(): boolean {
     const { compactRevision } = this.store;

@@ -15,13 +15,14 @@ import { Cohort, type Watcher } from "./watch-cohort.ts";
 
 /**
  * Events are delivered in rounds, between which the event loop runs. A round ends after `ROUND_MS` or after
- * `ROUND_WORK` units of work. Time alone would not be enough, because the costly socket writes happen after the round.
+ * `ROUND_WORK` units of work. The second limit is needed because the costly socket writes happen after the round, where
+ * its timer does not see them.
  */
 const ROUND_MS = 5;
 const ROUND_WORK = 8192;
 /**
- * On a busy node, watchers that are behind get as much time as all other work took in this turn of the event loop. The
- * upper limit is this many times `ROUND_MS`.
+ * On a busy node, a round of event deliveries may take as long as it had to wait for other work. That keeps watchers
+ * from starving. But it never takes more than this many times `ROUND_MS`.
  */
 const MOST_ROUNDS = 8;
 /**
@@ -79,7 +80,7 @@ export class WatchHub {
 
   /** Whether a watcher has received all events up to the current revision. */
   hasSeenAll(watcher: Watcher): boolean {
-    // A watcher of a future revision is not up to date.
+    // A watcher whose start revision is still in the future does not count as up to date.
     const isFuture = watcher.next > this.store.revision + 1;
     return !isFuture && !this.synced.isBehind && this.synced.has(watcher);
   }

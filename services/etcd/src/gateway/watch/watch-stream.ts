@@ -187,8 +187,9 @@ export class WatchStream implements StreamHandler {
     const next = request.startRevision === 0 ? store.revision + 1 : request.startRevision;
     const watcher = new StreamWatcher(this, id, request, next);
     this.watchers.set(id, watcher);
-    // The npm client etcd3 resumes a broken watch after the revision in this confirmation. So report a revision before
-    // all events that are still to be sent. Revision 1 never has events, so it is a safe minimum.
+    // If its connection breaks, the npm client etcd3 resumes the watch after the revision in this confirmation. So that
+    // it misses nothing, report a revision that precedes all events still to be sent. Revision 1 never has events, so
+    // it is a safe minimum.
     const header = this.options.headers.at(Math.min(store.revision, Math.max(1, next - 1)));
     this.send({ header, watchId: id, created: true });
     hub.add(watcher);

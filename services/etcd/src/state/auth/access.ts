@@ -58,9 +58,9 @@ export class Access {
   }
 
   /**
-   * Checks that the caller has the root role, which is needed to change users, roles or the cluster. As in etcd, a
-   * token from before the last such change is accepted, so that an administrator can make several changes with one
-   * token.
+   * Checks that the caller has the root role, which is needed to change users, roles or the cluster. As in etcd, the
+   * caller's token is accepted here even if users or roles have changed since it was issued. So an administrator can
+   * make several changes with one token.
    */
   root(): Failure | undefined {
     if (this.caller.authRevision === 0) return FAILURES.emptyUser;
