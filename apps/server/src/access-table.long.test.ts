@@ -129,8 +129,8 @@ async function violationsOf(set: RouteSet): Promise<readonly string[]> {
 }
 
 async function walk(t: TestContext, running: string, declared: readonly Declared[]): Promise<void> {
-  // Run Ethereum in this thread, because its access table lists the dispatcher's methods and cannot see them in a
-  // worker thread.
+  // Run Ethereum in the main thread. Its access table finds the RPC methods by spying on the dispatcher, which does not
+  // work across threads.
   Object.assign(services.ethereum, { hasThread: false });
   atEnd(t, () => void Object.assign(services.ethereum, { hasThread: true }));
   const file = filesOf(t);

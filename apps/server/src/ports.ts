@@ -1,7 +1,7 @@
 /**
- * The ports of a node. By default they lie in one block of twenty, so all of them can be derived from the peer address
- * that the log records for each member. If a node uses a port outside its block, it announces that port to the other
- * members.
+ * The ports of a node. By default they lie in a block of twenty consecutive numbers. The log records each member's peer
+ * port, so the others can compute that member's remaining ports. If a node uses a port outside its block, it announces
+ * that port to the other members.
  */
 
 import { type NamedPort } from "@quorate/service";

@@ -71,11 +71,11 @@ export interface RunningNodeOptions {
   readonly beforeHandshake?: () => void;
   readonly onLeader?: (leadership: Leadership) => void;
   /**
-   * Called when the node has started its consensus groups and accepts connections from other members. The node's start
-   * can still fail after this call.
+   * Called with the node's addresses as soon as it accepts connections from other members. The node's start can still
+   * fail after this call.
    *
-   * Reporting the addresses only after the start would deadlock: unreplicated services wait for the replicated ones to
-   * elect leaders, and an election requires that the members know each other's addresses.
+   * Waiting for the end of the start would deadlock. The start waits for leaders to be elected, and no election can
+   * succeed until the members know each other's addresses.
    */
   readonly onListening?: (addresses: Addresses) => void;
   /** Called when the node has stopped because of an error. */
@@ -343,8 +343,9 @@ export class RunningNode {
   }
 
   /**
-   * Saves the settings that are stored with the data, and the description of a newly joined cluster. From then on the
-   * node restarts without `--join` and insists on the saved settings, even if this start fails.
+   * Writes to the data directory the settings that later starts must keep, and the description of a cluster that the
+   * node has just joined. Later starts then need no `--join` and are checked against these settings, even if this start
+   * fails.
    */
   private save(): void {
     const { dataDir, kept, joinedCluster } = this.options.settings;
@@ -494,8 +495,9 @@ export class RunningNode {
   /** Announces the ports that other members cannot derive from this node's peer address. */
   private announce(): void {
     const { cluster, name, portOf } = this.options.settings;
-    // Other members derive this node's ports from its peer port in `--cluster`. If that port is 0, they can derive
-    // nothing, even if the node reuses the port of an earlier start.
+    // Other members compute this node's ports from the peer port that `--cluster` lists for it. If `--cluster` lists
+    // port 0, they cannot, so all ports must be announced. That holds even if the node reuses the ports of an earlier
+    // start.
     const isListed = cluster.some((member) => member.name === name && member.port > 0);
     const peer = isListed ? portOf(PEER) : 0;
     const portBase = peer === 0 ? 0 : peer - PEER.offset;

@@ -28,8 +28,8 @@ export interface Certificates {
 }
 
 /**
- * Builds the TLS options for a client port. If there is a CA, the port always asks for a client certificate, because
- * operators identify themselves with one even where other clients need none.
+ * Builds the TLS options for a client port. If a CA is configured, the port asks every client for a certificate, even
+ * if certificates are optional. That is how it recognizes operators.
  */
 export function portTls(tls: ClientPortTls): RenewableOptions {
   const { cert, key, ca, revoked, requireClientCertificate: rejectUnauthorized } = tls;

@@ -9,7 +9,7 @@ import { Backoff, type PauseOptions } from "./time.ts";
 export interface FailoverOptions {
   /** Whether to begin at a random endpoint, which spreads clients over the nodes. Default: at the first. */
   readonly isRandom?: boolean;
-  /** The longest pause after all endpoints have been tried once. Default 1 s. */
+  /** Upper limit for the pause that follows each unsuccessful pass through all endpoints. Default 1 s. */
   readonly mostPauseMs?: number;
   /** Chooses the index of the endpoint that follows a failed one. Default: the next in the list. */
   readonly next?: (index: number) => number;

@@ -1,10 +1,10 @@
 /**
  * The time of day on which the members agree. It is the median of their clocks, so one wrong clock has no effect. With
- * an even number of clocks, the earlier of the two middle ones is used, because a log or a blockchain cannot take back
- * a timestamp that was too late.
+ * an even number of clocks, the earlier of the two middle ones is used. Erring early is safer, because the time in a
+ * log or a blockchain can never go back.
  *
  * A peer's time is known to within one round trip (Cristian 1989). It is stored relative to this node's monotonic
- * clock, so if this node's own wall clock jumps, the peers outvote it at once.
+ * clock. So if this node's own wall clock jumps, the stored times do not, and the median stays right.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -14,8 +14,8 @@ import type { TimeSource } from "./group/log-clock.ts";
 /** A clock that differs from the others by more than this counts as wrong. etcd warns at the same difference. */
 export const CLOCK_TOLERANCE_MS = 1000;
 /**
- * A reading of a peer's clock is dropped at this age, because monotonic clocks drift, and stand still while a machine
- * is suspended.
+ * A reading of a peer's clock is dropped at this age. Old readings are unreliable, because they are extrapolated with
+ * this node's monotonic clock, which drifts and also stands still while the machine is suspended.
  */
 const READING_MS = 60_000;
 
@@ -107,8 +107,8 @@ export class ClusterClock implements TimeSource {
 }
 
 /**
- * Returns bounds for the median of all members' clocks. They are computed from the peers' clocks alone, and hold
- * whatever this node's own clock says.
+ * Returns a lower and an upper bound for the median of all members' clocks. The bounds are computed from the peers'
+ * clocks alone, so they are valid even if this node's own clock is wrong.
  */
 function medianOf(peers: readonly Bounds[]): Bounds {
   const middle = Math.floor(peers.length / 2);

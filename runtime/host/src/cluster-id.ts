@@ -21,8 +21,8 @@ const FORMER_CLUSTERS = 6;
  * Creates the token for a recovered cluster, which replaces a cluster that has lost its majority. `former` and
  * `formerToken` are the old cluster's id and token.
  *
- * The new token lists the old cluster's id, and the ids of earlier clusters found in `formerToken`. Members of any of
- * those clusters may come back, and must be recognized.
+ * The new token lists the ids of the old cluster and of its own predecessors. If a member of one of those clusters
+ * comes back, the new cluster can then recognize it.
  */
 export function recoveredToken(former: string, formerToken: string | undefined): string {
   const ids = [former, ...formerClustersOf(formerToken)].slice(0, FORMER_CLUSTERS);

@@ -31,7 +31,10 @@ import { Timers } from "./timers.ts";
  */
 const MAX_HELD = 100_000;
 
-/** A process that is waiting to start queues at most this many requests, and at most this many messages. */
+/**
+ * While a process is waiting to start, its driver queues up to this many requests for it. The same limit applies to
+ * messages.
+ */
 const MAX_DEFERRED = 10_000;
 
 /** The methods of a write-ahead log that a driver needs. */
@@ -167,7 +170,8 @@ export class Driver<V extends Vocabulary> implements Context<V> {
    */
   start(self: NodeId = this.self): void {
     if (this.stopped) return;
-    // If the id has changed, drop the queued messages, because they were addressed to the old id.
+    // If the process starts under a different id than it was created with, drop the queued messages. They were
+    // addressed to the old id.
     const early = self === this.self ? (this.early ?? []) : [];
     this.early = undefined;
     this.self = self;

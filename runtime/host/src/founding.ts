@@ -80,7 +80,9 @@ export async function writeMember(
   disk.check();
 }
 
-/** Lets offline code await the writes to a log and its value files, and remembers if one of them has failed. */
+/**
+ * Lets restore and recovery wait for their writes to the log and the value files, and remembers if a write has failed.
+ */
 class WaitingDisk {
   private failure: Error | undefined;
   private readonly values: ValueDirectory[] = [];
@@ -130,7 +132,7 @@ class WaitingDisk {
 
 /** The state of a group on the disk of one member. */
 export interface SurvivingGroup extends GroupState {
-  /** Number of log entries that cannot be applied. The first of them was lost from the disk, which blocks the rest. */
+  /** Number of log entries that cannot be applied: the first entry that the disk has lost, and all entries after it. */
   readonly lost: number;
   /** The reason why the member had discarded this state, or "" if it had not. */
   readonly discarded: string;
@@ -229,7 +231,7 @@ export async function readSurvivor(
   };
 }
 
-/** Reads all values from the disk, which enters the damaged ones in `values.lost`. */
+/** Reads every stored value from the disk to check it. Damaged values are added to `values.lost`. */
 function verifyAll(values: Values | undefined): void {
   for (const ref of values?.live.after(0, Infinity) ?? []) values!.verify(ref);
 }
@@ -259,8 +261,9 @@ class StoredGroup {
     const discarded = replica.execution.stop?.reason ?? "";
     replica.execution.stop = undefined;
     const omitted: string[] = [];
-    // Find the damage before the log is replayed. A machine may check a large command only against known damage, and a
-    // command that meets new damage halfway can be neither skipped nor repeated.
+    // Find all damaged values before replaying the log. A state machine may start a large command without reading all
+    // the values that it needs. If one of them turns out to be damaged halfway, the command can be neither skipped nor
+    // repeated.
     if (damage.omitsDamaged === true || damage.donors?.length) verifyAll(machine.values);
     replica.execution.applyUnconfirmed(log.survivingEntries(), (ref) => {
       for (const label of this.repair(new Set([ref]), damage).values()) {

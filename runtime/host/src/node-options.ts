@@ -11,10 +11,10 @@ import type { SharedSetting } from "./transport/shared-settings.ts";
 export interface NodeOptions {
   readonly name: NodeId;
   /**
-   * Members and the addresses of their peer ports, this node included. Addresses in the log take
-   * precedence. A node that joins needs enough members to find the cluster.
+   * The members, this node included, and the addresses of their peer ports. Addresses in the log take precedence. A
+   * joining node only has to list enough members to find the cluster.
    *
-   * Port 0 stands for the port that the member announces (`Node.announce`).
+   * If a member's port is 0, the port that it announces is used (`Node.announce`).
    */
   readonly members: ReadonlyMap<NodeId, Address>;
   /** Returns an address for a member that overrides the one in the log. Called before each attempt to connect. */

@@ -20,7 +20,10 @@ export class ProcessTable {
    * member list.
    */
   readonly groups: Map<number, NodeGroup> = new Map();
-  /** Ids that cannot be used: those of closed groups, and of groups in the log that were not added before the start. */
+  /**
+   * Ids that no new process may use. They belong to groups that were closed, or to groups that have records in the log
+   * but were not added before the node started.
+   */
   private readonly taken = new Set<number>();
   private readonly suspended = new Set<number>();
   /** Resolves when all processes that were removed or suspended have closed their files. */
@@ -85,8 +88,8 @@ export class ProcessTable {
     const hosted = this.hosted.get(id);
     if (hosted === undefined || this.groups.has(id)) this.recordedGroups.add(id);
     if (hosted !== undefined) return hosted.recover(record);
-    // Drop the record if its process failed partway through recovery. The process has already consumed the earlier
-    // records, so the rest must not be saved as a checkpoint.
+    // Drop the record if its process failed partway through recovery. Records without a process are normally rewritten
+    // as a checkpoint, but this checkpoint would lack the records that the process has already consumed.
     if (this.suspended.has(id)) return;
     this.taken.add(id);
     this.unused.recover(id, record);

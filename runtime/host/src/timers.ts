@@ -7,8 +7,8 @@
 import { soon } from "@quorate/net/turn";
 
 /**
- * A timer that fires more than this late was delayed by a long task. Messages that would have reset the timer may have
- * been delayed too.
+ * If a timer fires more than this many milliseconds late, a long task has blocked the event loop. Messages that would
+ * have reset the timer may then still be waiting to be read.
  */
 const LATE_MS = 50;
 /**

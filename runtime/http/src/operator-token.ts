@@ -74,8 +74,8 @@ export function isOperatorToken(presented: string, file: string): boolean {
 /**
  * Returns the headers that authenticate an operator's request to the node at `host:port`.
  * @param file - The token file. Default: `QUORATE_OPERATOR_TOKEN_FILE`. If neither is set, this user's own token is
- *   used, but only for a node on this machine, because another machine could use that token against the clusters on
- *   this one.
+ *   sent, but only to a node on this machine. A remote node could otherwise use it to control the clusters on this
+ *   machine.
  * @throws Error as {@link readOperatorToken} does, if the file was named explicitly
  */
 export function operatorHeaders(endpoint: string, file?: string): Readonly<Record<string, string>> {

@@ -2,10 +2,10 @@
  * Detects requests that a browser sends on behalf of another site's page.
  *
  * A page can send requests to any address, including this machine, but the browser adds the page's origin, which we
- * check. That is not enough against DNS rebinding, where the page's own name resolves to this server and the origin
- * matches. A server therefore only accepts requests for its address, for `localhost`, and for the host names in its
- * configuration. With TLS it also accepts other names, except on loopback, since the browser has checked the name
- * against the certificate.
+ * check. That does not stop DNS rebinding, where an attacker makes the page's own host name resolve to this server. So
+ * we also check the `Host` header: it must be the server's address, `localhost`, or a configured name. With TLS, any
+ * name is accepted, because the browser has checked it against the certificate. That exception does not apply on
+ * loopback.
  */
 
 import type { IncomingMessage } from "node:http";

@@ -139,8 +139,8 @@ export class LocalMember {
   }
 
   private async recover(path: string): Promise<Wal> {
-    // Use a fixed owner id instead of the member's name. The name does not matter, because each start acts as a new
-    // CRDT actor.
+    // Give the data directory a fixed owner id instead of this member's name. A member with another name may safely
+    // reuse the directory, because every start writes to the CRDTs under a new actor id.
     this.directory = await DataDirectory.open({ path, clusterId: "mesh", nodeId: "member" });
     return this.directory.openWal(
       {

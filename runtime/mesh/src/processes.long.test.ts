@@ -73,8 +73,8 @@ async function partition(...sides: (readonly Member[])[]): Promise<void> {
 }
 
 /**
- * Waits until each member has reported the expected state. Members are checked separately, because under load the SWIM
- * failure detector may never be right on all of them at once.
+ * Waits until each member has reported the expected state at least once. They need not do so at the same moment,
+ * because under load the failure detector may always be wrong on some member.
  */
 async function converge(
   what: string,

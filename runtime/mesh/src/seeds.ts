@@ -1,7 +1,7 @@
 /**
- * Expands the configured seeds to the addresses that their names have now. One name often stands for all members, as with a
- * headless service in Kubernetes or a scaled service in Compose. Its first address is not enough, because the system puts
- * the machine's own address first, so every member would join only itself.
+ * Resolves each seed's host name to all of its current addresses. One name often stands for all members, as with a
+ * headless service in Kubernetes or a scaled service in Compose. Using only the first address would fail: the resolver
+ * lists the machine's own address first, so every member would join only itself.
  */
 
 import { isIPv6 } from "node:net";

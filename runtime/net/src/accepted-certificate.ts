@@ -28,9 +28,9 @@ export function watchExpiry(socket: Socket, onExpired: () => void): void {
 }
 
 /**
- * Returns a test for connections whose certificate may depend on a CA that is in `before` but not in `after`. The
- * certificate chain is not kept, so any certificate from an intermediate CA matches. If it is still valid, the client
- * can reconnect.
+ * Used when the trusted CAs change from `before` to `after`. Returns a function that tells whether a connection may
+ * rely on a CA that is no longer trusted. A connection's certificate chain is not kept, so every certificate from an
+ * intermediate CA is suspect. If such a certificate is still valid, its client can simply reconnect.
  */
 export function lostAuthority(before: TlsOptions, after: TlsOptions): (socket: Socket) => boolean {
   const trusted = authoritiesOf(after);

@@ -11,8 +11,8 @@ import { SharedBudget } from "./shared-budget.ts";
 /** Descriptors that are reserved for the log, checkpoints, outgoing connections and libraries. */
 const RESERVE = 128;
 /**
- * The `share` parameter of the `SharedBudget` for file descriptors. With 4, a single busy port can use four fifths of
- * them.
+ * Limits how much of the file descriptor budget a single port can take. `SharedBudget` turns this value, 4, into four
+ * fifths.
  */
 const SHARE = 4;
 

@@ -162,8 +162,8 @@ export class FramedConnection<Frame> {
   private onData(chunk: Uint8Array): void {
     if (this.isClosing) return;
     const { received } = this;
-    // Finish the incomplete message first, so that only its remainder is copied. The messages after it are then decoded
-    // in place.
+    // If a message is partly received, append only its missing bytes and deliver it first. The rest of the chunk can
+    // then be decoded without being copied.
     const missing = received.expected - received.length;
     const isSplit = missing > 0 && missing < chunk.length;
     if (isSplit) {
@@ -254,8 +254,8 @@ export class FramedConnection<Frame> {
       return;
     }
     const bytes = this.takeOutput();
-    // Pass a write callback only if reading is paused or about to be. Otherwise nothing is waiting for the output to
-    // drain.
+    // Ask the socket for a write callback only if reading is paused, or is about to be because the client is slow. The
+    // callback serves to resume reading, so it is not needed otherwise.
     const isSlow = this.isPaused || socket.writableLength + bytes.length > this.unsentLimit;
     socket.write(bytes, isSlow ? this.onWritten : undefined);
   };

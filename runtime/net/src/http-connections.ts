@@ -53,8 +53,9 @@ const STATUSES: Readonly<Record<string, string>> = {
 };
 
 /**
- * A request that counts as an upgrade only if it asks for WebSocket. Java's client and `curl --http2` offer `h2c` on
- * ordinary requests, which `node:http` would otherwise pass to the upgrade listener.
+ * Treats a request as a protocol upgrade only if it asks for WebSocket. Java's client and `curl --http2` offer an
+ * upgrade to `h2c` on ordinary requests. `node:http` would otherwise send those to the upgrade listener instead of the
+ * request handler.
  */
 class Request extends IncomingMessage {
   declare private offersUpgrade: boolean;

@@ -8,8 +8,8 @@ import path from "node:path";
 import { type Address, formatAddress, type ServerUrl, socketPath } from "./address.ts";
 
 /**
- * Length of the listen backlog. The system may lower it to its own limit. When a member fails, all its clients
- * reconnect at once, and with Node's default of 511 many would wait a second or more.
+ * Length of the listen backlog. The system may lower it to its own limit. It is large because all clients of a failed
+ * member reconnect to the others at once. With Node's default of 511, many would wait a second or more.
  */
 const BACKLOG = 65_535;
 

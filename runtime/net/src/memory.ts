@@ -28,9 +28,10 @@ export function budgetBytes(fullBytes: number, memory: number = memoryBytes()): 
 const BASE_BYTES = 512 * 2 ** 20;
 
 /**
- * The largest state that fits into the process's memory, rounded down to whole MiB. A node needs three times the size
- * of its state, plus 512 MiB (docs/operating/sizing.md). The result is at least an eighth of the memory, because a
- * small container also has smaller buffers.
+ * Returns the size of the largest state that fits into the process's memory, rounded down to whole MiB. A node needs
+ * three times the size of its state, plus 512 MiB (docs/operating/sizing.md). With little memory, that formula would
+ * leave nothing. So the result is at least an eighth of the memory, which is safe because the node's buffers shrink
+ * too.
  */
 export function stateMemoryBytes(memory: number = memoryBytes()): number {
   const bytes = Math.max((memory - BASE_BYTES) / 3, memory / 8);

@@ -41,8 +41,8 @@ export class PeerWarnings {
     this.logged.delete(key);
     const [oldest] = this.logged;
     if (this.logged.size >= REMEMBERED && oldest !== undefined) {
-      // Drop the warning if even the oldest entry is recent. This caps the log rate when addresses or texts keep
-      // changing.
+      // The table of recent warnings is full. Drop this warning unless the oldest entry has expired and can make room.
+      // This caps the log rate even if every warning has a different address or text.
       if (now - oldest[1] < INTERVAL_MS) return;
       this.logged.delete(oldest[0]);
     }

@@ -186,8 +186,8 @@ export class Port {
       else if (tls.refuses(socket)) this.refuse(connection, REVOKED);
       else {
         watchExpiry(socket, () => this.refuse(connection, "its certificate has expired"));
-        // `watchExpiry` may have refused the connection at once, because TLS does not check whether a resumed session's
-        // certificate has expired.
+        // The connection may already be destroyed. TLS accepts a resumed session even if its certificate has expired,
+        // and `watchExpiry` then closes the connection at once.
         if (!connection.tcp.destroyed) void this.admit(connection, socket, tls.options.checkClient);
       }
     });

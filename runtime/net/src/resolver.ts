@@ -188,7 +188,8 @@ export class Attempt {
 
   /**
    * Reports that the expected server has proved its identity at this IP address. Later attempts keep trying the address
-   * even if DNS no longer lists it. So call this only if your handshake would detect a wrong server.
+   * even if DNS no longer lists it, and by then it may belong to another machine. So call this only if your handshake
+   * would detect a wrong server.
    */
   confirm(ip: string | undefined): void {
     this.destination.confirmed = ip;

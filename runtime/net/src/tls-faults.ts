@@ -14,8 +14,8 @@ export const CLOSED_WITHOUT_ANSWER = {
 } as const;
 
 /**
- * The other end closed the connection before the handshake was complete. Any process that is killed at that moment does
- * the same.
+ * Explains that the other end closed the connection in the middle of the TLS handshake. That need not be a TLS problem,
+ * because the other process may simply have been killed.
  */
 export const LEFT_HANDSHAKE = "it closed the connection during the TLS handshake";
 
@@ -85,8 +85,8 @@ export function tlsFault(error: unknown, socket?: unknown): string | undefined {
 }
 
 /**
- * If a host abandons several TLS handshakes within this time, they count as one event, because a single killed process
- * may have owned them all.
+ * Handshakes that one host abandons within this time count as a single event. They probably belong to one killed
+ * process that had several connections.
  */
 const SAME_END_MS = 200;
 /** If a host abandons a second TLS handshake within this time, a client is retrying, which points to a real problem. */
@@ -97,8 +97,9 @@ const LEAVERS = 1000;
 /**
  * Calls `onFault` with the client's `host:port` for each failed TLS handshake on `server`.
  *
- * A Node client that rejects the server's certificate closes the connection without an alert, exactly like a client
- * that is killed. So the certificate is only suspected when the same host does it again.
+ * A Node client that rejects the server's certificate just closes the connection, without an alert. That looks exactly
+ * like a client that was killed. So the message blames the certificate only if the same host abandons a second
+ * handshake soon afterwards.
  */
 export function watchHandshakes(
   server: Server,

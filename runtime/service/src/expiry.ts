@@ -1,13 +1,14 @@
 /**
  * Expires replicated items with a time to live: etcd leases and ZooKeeper sessions.
  *
- * Renewals are commands in the log. Each member measures the time since it applied the last one with its own
- * monotonic clock, and the leader proposes to expire the items that are due. A change of leader neither shortens nor
- * restarts the time, since the new leader has measured it too. Time without a leader does not count, since nothing can
- * be renewed then: clients keep their items when the group gets its quorum back.
+ * Renewals are commands in the log. Each member uses its own monotonic clock to measure the time since it applied an
+ * item's last renewal. The leader proposes to expire the items that are due. A new leader has been measuring too, so a
+ * change of leader neither shortens nor restarts an item's life. Time without a leader does not count, because nothing
+ * can be renewed then.
  *
- * The expiry command must name the last renewal that the leader has applied, and have no effect if a later one
- * precedes it in the log. So no item expires after its renewal was acknowledged, whatever the leaders' clocks do.
+ * A renewal may be committed just ahead of the command that expires its item. So that command must name the last
+ * renewal that the leader had applied, and must do nothing if there has been a later one. An acknowledged renewal
+ * therefore always takes effect, whatever the leaders' clocks do.
  */
 
 import type { Clock } from "./clock.ts";
@@ -35,7 +36,10 @@ export interface ExpiringGroup {
 
 interface Reading<T> {
   item: T;
-  /** When the scan first saw this item's latest renewal, on the clock that pauses while there is no leader. */
+  /**
+   * When the periodic expiry scan first saw this item's latest renewal. The time is in milliseconds, and excludes
+   * periods without a leader.
+   */
   at: number;
 }
 

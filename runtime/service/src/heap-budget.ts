@@ -1,6 +1,7 @@
 /**
- * Protects the heap that the services without their own thread share, because the node crashes if it runs out. While
- * their states together exceed the budget, all of them reject writes that add data, whatever their quotas allow.
+ * Services without a worker thread share the main thread's heap, and the node crashes if that heap runs out. So their
+ * states have a common budget. While it is exceeded, all these services reject writes that add data, whatever their own
+ * quotas allow.
  */
 
 import { heapPart } from "@quorate/net";

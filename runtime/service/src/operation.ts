@@ -19,8 +19,8 @@ export interface Refused {
 export interface Operation {
   readonly path: string;
   /**
-   * For an operation that concerns a single node, extracts that node's name and host from the request body. The named
-   * node may then call the operation, as operators can. Returns an empty list if the body names no node.
+   * Lets a node call an operation that concerns only itself, although it is not an operator. Returns the name and host
+   * of the node that the request body is about, or an empty list if the body names no node.
    */
   readonly ownerIn?: (body: unknown) => readonly string[];
   /** Whether any client may call the operation, not just operators. Default: false. */

@@ -52,8 +52,8 @@ export class PendingCalls<Call extends PendingCall> {
     if (later === undefined) this.newest = earlier;
     else later.earlier = earlier;
     place.isPending = false;
-    // Clear the links. Otherwise an entry in the heap's old generation would keep newer entries alive until the next
-    // full garbage collection.
+    // Clear the links to the neighbouring entries. A dead entry in V8's old generation is only freed by a full garbage
+    // collection, and until then its links would keep newer entries alive.
     place.earlier = undefined;
     place.later = undefined;
     this.size--;

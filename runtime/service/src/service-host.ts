@@ -139,8 +139,8 @@ export interface PreparedService {
   /** Metrics of the service for the node's status. */
   readonly stats: () => Readonly<Record<string, number>>;
   /**
-   * For a service without a consensus group, returns the reason why the cluster is making no progress, or "" if all is
-   * well. A non-empty result makes `/health` fail, but does not block membership changes.
+   * Only for a service without a consensus group, such as a blockchain. Returns the reason why the service is making no
+   * progress, or "" if all is well. A non-empty result makes `/health` fail, but does not block membership changes.
    */
   readonly stall?: () => string;
   /**
@@ -153,7 +153,7 @@ export interface PreparedService {
    * @param group - The group's name. Default: the service's name.
    */
   readonly size?: (group?: string) => StateSize | undefined;
-  /** The views through which the status page shows the service's data. */
+  /** The read-only HTTP requests through which the status page fetches the service's data. */
   readonly views?: readonly View[];
   /** The members' states, if the service knows them: name → status. */
   readonly membership?: () => Readonly<Record<string, string>>;

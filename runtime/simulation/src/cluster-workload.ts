@@ -1,6 +1,6 @@
 /**
- * Connects a service's simulated clients to a run of the lab, and checks what every service guarantees: replicas are
- * equal, and never go back in time.
+ * Connects a service's simulated clients to the simulator. It also checks two guarantees that every service gives: all
+ * replicas have the same state at the same log index, and no node shows an older state than it has shown before.
  */
 
 import { SimulatedValueDisk } from "@quorate/consensus";
@@ -60,7 +60,10 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
    */
   private readonly digests = new BoundedMap<number, number>(1000);
   private readonly compared = new Map<NodeId, number>();
-  /** The highest index at which each node has offered local reads, across all of its restarts. */
+  /**
+   * For each node, the highest applied log index at which it has been ready to serve local reads. This survives the
+   * node's restarts, so that a step back in time is detected.
+   */
   private readonly shown = new Map<NodeId, number>();
   /** The highest index that any node applied while faults were still being injected. */
   private applied = 0;
@@ -142,13 +145,14 @@ export class ClusterWorkload implements Workload<NodeVocabulary, ServiceNode> {
   }
 
   stepped(node: NodeId, { host, replica: { applied, fault } }: ServiceNode): Broken | undefined {
-    // Skip a replica that has lost values, if injected damage or a restored disk explains the loss. An old copy of a
-    // log can refer to values that have since been deleted. Such a state is never served, and may contain half of a
-    // command.
+    // Do not check a replica that has lost stored values, provided that the simulator caused the loss. It does so by
+    // damaging values, or by restoring an old disk whose log refers to values that were deleted since. Such a replica
+    // may have applied half of a command, but it never serves clients.
     const hasLost = (host.machine.values?.damage ?? "") !== "" || LACKS_VALUE.test(fault);
     if (hasLost && (this.isDamaged || this.view.isRestored(node))) return undefined;
     this.service.stepped?.(host);
-    // Report the fault now. Otherwise the replica would hide the divergence by fetching a snapshot.
+    // Report a replica's fault as a violation at once. The replica would soon repair itself by fetching a snapshot,
+    // which would hide that it had diverged.
     if (fault !== "") return { invariant: EQUAL_REPLICAS.name, text: `${node}: ${fault}` };
     const regress = host.group.hasCaughtUp ? this.show(node, applied) : undefined;
     if (regress !== undefined) return regress;

@@ -40,8 +40,8 @@ export class Connections {
   private readonly open = new Map<number, Connection>();
   private random = new Random(0);
   /**
-   * Whether any randomly generated client operation has run. Connection faults are drawn from those operations' random
-   * numbers, so a run without them has no such faults.
+   * Whether any randomly generated client operation has run yet. Connection faults use those operations' random
+   * numbers, so a simulation with only scripted operations has no such faults.
    */
   private hasOperations = false;
   private count = 0;

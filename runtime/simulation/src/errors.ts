@@ -3,8 +3,9 @@
 import { ValueLost } from "@quorate/consensus";
 
 /**
- * The `onError` handler for a simulated gateway. It rethrows, so an error that production would only log ends the run
- * as a violation. A lost value is ignored, because it is a disk fault that the replica handles.
+ * The `onError` handler for a simulated gateway. Production would only log such an error. Here it is rethrown, so that
+ * the simulation fails. An error about a damaged value is ignored, because that is a disk fault which the replica
+ * repairs.
  */
 export function rethrow(error: unknown): void {
   if (!(error instanceof ValueLost)) throw error;

@@ -21,7 +21,10 @@ export type AnyMachine = StateMachine<unknown>;
 export interface SimulatedService<Machine extends AnyMachine, Up, Down> {
   /** The name for `quorate simulate`. */
   readonly name: string;
-  /** The simulation's version. Increase it whenever a change may give recorded runs different results. */
+  /**
+   * The version of this service's simulation. Increase it after any change that could make a recorded simulation run
+   * replay differently.
+   */
   readonly version: number;
   /** A one-line description of the service, without a full stop. */
   readonly summary: string;
@@ -45,7 +48,7 @@ export interface Guarantee {
   readonly sentence: string;
 }
 
-/** The nodes and the clients of one run. */
+/** The nodes and the clients of one simulation run. */
 export interface ServiceWorkload<Machine extends AnyMachine, Up, Down> {
   /** Creates an empty state machine. Called each time a node starts. */
   machine(node: NodeId): Machine;

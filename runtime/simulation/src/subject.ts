@@ -105,8 +105,8 @@ function openCluster(
     batchBytes: settings["batchBytes"]!,
     keepBytes: KEEP_BYTES,
   };
-  // If the run damages values on disk, allow one node fewer to fail for good, because damage also destroys one copy of
-  // the data.
+  // Normally any minority of the nodes may fail for good. If the simulation also damages values on disk, allow one
+  // failure fewer, because the damage destroys a copy of the data too.
   const lost = Math.max(0, ((nodes.length - 1) >> 1) - Math.sign(settings["damagePermille"]!));
   let workload: ClusterWorkload;
   let starts = 0;

@@ -14,10 +14,11 @@ import {
 } from "@quorate/lab";
 
 /**
- * Tests that random runs keep the guarantees, that a run is repeatable, and that each planted bug is found.
+ * Tests that random simulation runs keep the service's guarantees, that a run is repeatable, and that each deliberately
+ * planted bug is found.
  * @param usual - The number of runs unless `QUORATE_SEEDS` is set. Together, these runs must reach every situation in
  *   the service's `marks`.
- * @param firstSeeds - The seed at which to start searching for each bug that takes too long to find from seed 1.
+ * @param firstSeeds - For bugs that take too long to find from seed 1, the seed at which the search starts instead.
  */
 export function testService(
   subject: Subject,
@@ -51,7 +52,10 @@ export function testDamagedValues(subject: Subject, usual: number): void {
   testSettings(subject, usual, { damagePermille: 50 });
 }
 
-/** Tests that runs keep the guarantees with fixed settings, which random seeds would not choose. */
+/**
+ * Tests that the guarantees hold in simulations with the `given` settings. Use it for settings that the random choice
+ * never picks.
+ */
 export function testSettings(subject: Subject, usual: number, given: Settings): void {
   const seeds = Number(process.env["QUORATE_SEEDS"] ?? usual);
   const text = Object.entries(given).map(([name, value]) => `${name}=${value}`);

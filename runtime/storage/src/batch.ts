@@ -34,8 +34,8 @@ export class Batch {
   }
 
   /**
-   * Adds an "inventory" frame, which repeats the placeholders that stand in for earlier records if those are damaged.
-   * Call this only directly after `begin`.
+   * Adds an "inventory" frame, which holds a second copy of earlier records' placeholders. A placeholder is the short
+   * stand-in that recovery returns for a damaged record. Call this only directly after `begin`.
    */
   addInventory(seed: number, inventory: Uint8Array): void {
     this.reserve(this.size + frameBytes(inventory.length));

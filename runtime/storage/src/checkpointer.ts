@@ -31,8 +31,8 @@ import { type StartTimer, type WalStatistics } from "./wal-options.ts";
 const SLICE_MS = 3;
 const RECORDS_PER_LOOK = 32;
 /**
- * A checkpoint pauses between chunks only while it is being written at least this many times as fast as the log grows.
- * With more pauses, it would finish too late to keep the log short.
+ * A checkpoint normally pauses between chunks, to let requests through. But it must finish soon enough to keep the log
+ * short. So it only pauses while it is being written at least this many times as fast as the log grows.
  */
 const MIN_LEAD = 4;
 
@@ -64,8 +64,8 @@ export interface CheckpointSettings {
 export type CheckpointItem = Uint8Array | Promise<void>;
 
 /**
- * The records to write as a checkpoint. `completed` is called once the checkpoint is valid, after which no recovery
- * returns the records that it replaces.
+ * The records to write as a checkpoint. `completed` is called once the checkpoint is valid. From then on, recovery
+ * returns these records instead of the group's earlier ones.
  */
 export type CheckpointRecords = (Iterable<CheckpointItem> | Iterator<CheckpointItem>) & {
   completed?(): void;
@@ -234,8 +234,8 @@ export class Checkpointer {
   }
 
   /**
-   * Pauses between two chunks of a checkpoint. A client request needs several event-loop iterations, and without pauses
-   * a chunk would delay it in each one.
+   * Pauses between two chunks of a checkpoint. A client request takes several event-loop iterations. Without pauses, it
+   * would have to wait for a chunk in every one of them.
    */
   private pause(): Promise<void> {
     const { slicePauseMs, startTimer } = this.settings;

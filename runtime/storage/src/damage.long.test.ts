@@ -310,8 +310,8 @@ test("an old torn batch is overwritten before new records are appended, so it is
     [RECORD, 0, 2, record],
     [RECORD, 0, 3, record],
   ]);
-  // The first record is torn. The other two are intact, and would be valid after a new record of 40
-  // bytes.
+  // Tear the first record, and leave the other two intact. The record that is appended below takes exactly the torn
+  // one's place. Unless recovery has erased the other two, they would then look like its valid successors.
   file.fill(0, HEADER_BYTES + 32, HEADER_BYTES + 64);
   const disk = await diskWith(file);
   const { wal, recovered } = await open(disk);

@@ -48,8 +48,8 @@ export const SEAL = 3;
 /** The kind of frame that ends a checkpoint. Its sequence number is the number of records. */
 export const TRAILER = 4;
 /**
- * The kind of frame that holds a second copy of earlier records' placeholders, the stand-ins that recovery uses for
- * damaged records. It carries the next record's sequence number.
+ * The kind of frame that holds a second copy of earlier records' placeholders. A placeholder is the short stand-in that
+ * recovery returns for a damaged record. The frame has the same sequence number as the next record.
  */
 export const INVENTORY = 5;
 

@@ -19,8 +19,8 @@ export interface Next {
 }
 
 /**
- * Searches from `offset` for the first frame whose sequence number is plausible, given that record `next - 1` was the
- * last intact one.
+ * Searches from `offset` for the first frame after a damaged stretch of the log. A frame only qualifies if its sequence
+ * number lies between `next`, which is the first missing record, and `durable`.
  * @param durable - All records below this sequence number are known to have been durable.
  */
 export async function findNext(

@@ -75,11 +75,14 @@ class Page {
   }
 }
 
-/** Collects placeholders until the log has grown far enough past their records to write them again. */
+/**
+ * Collects the placeholders of new records, the short stand-ins that recovery returns after damage. Once the log has
+ * grown by a page, it hands them out to be written a second time.
+ */
 export class Inventory {
   /**
-   * The placeholders whose second copy can be written now, because the log has grown by at least a page since their
-   * records. They move from `filling` to `ready` to `due`.
+   * The placeholders that are to be written to the log a second time now. Each time the log has grown by a page,
+   * placeholders move one stage on: from `filling` to `ready`, and from `ready` to `due`.
    */
   private due: Page = new Page();
   private ready: Page = new Page();

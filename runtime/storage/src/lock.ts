@@ -82,8 +82,8 @@ export class DirectoryLock {
     const self = processes.self();
     const name = nameOf(self);
     const path = join(directory, name);
-    // The lock file's name may not be unique. On a system without process start times, an earlier process or one in
-    // another container can have the same name.
+    // Check whether another process has a lock file with the same name as ours. That can happen if the system provides
+    // no process start times, because an earlier process or one in another container may have the same pid.
     const namesake = await probe(directory, name + SOCKET);
     if (namesake === "listening") {
       throw new StorageError({ code: "locked", path: directory, pid: self.pid });
@@ -141,8 +141,8 @@ async function raise(files: Files, path: string, self: ProcessIdentity): Promise
     await file.close();
   } catch (error) {
     if (!(error instanceof Error) || errnoOf(error.cause) !== "EEXIST") throw error;
-    // A lock file with our name already exists. If names include the start time, this process must have created it.
-    // Otherwise it may be left over from a dead process with the same pid.
+    // A lock file with our name already exists. If the name includes the process's start time, it is unique, so this
+    // process must already hold the lock. Otherwise the file may be left over from a dead process with the same pid.
     if (self.started !== "0" || held.has(path)) {
       throw new StorageError({ code: "locked", path, pid: self.pid });
     }

@@ -87,7 +87,10 @@ export class Recovery {
   private markStart = 0;
   private markEnd = 0;
   private sealed = false;
-  /** Caches what was found after an invalid frame in the last segment, by that frame's offset. */
+  /**
+   * Caches the result of scanning the last segment from an invalid frame to its end. `offset` is the position of that
+   * frame.
+   */
   private behind: { readonly offset: number; readonly found: Behind } | undefined;
 
   constructor(files: Files, directory: string, visitor: Visitor) {
@@ -308,8 +311,8 @@ export class Recovery {
     const found = await findNext(window, offset, seed, this.next, durable);
     if (found === undefined && isLast) throw this.corrupt(path, offset);
     const end = found?.sequence ?? durable;
-    // The frame at the expected position has valid checksums but was not accepted. That is corruption, not a gap to
-    // skip.
+    // The search has found the very frame that was just rejected, with valid checksums and the expected sequence
+    // number. So there is no damaged stretch to skip, and the log is corrupt in some other way.
     if (found?.whole === true && found.offset === offset && end === this.next) {
       throw this.corrupt(path, offset);
     }
@@ -350,8 +353,8 @@ export class Recovery {
   }
 
   /**
-   * Whether a finished checkpoint began after the recovered end of the log. The log was durable up to that checkpoint,
-   * so records must be missing.
+   * Whether some finished checkpoint has a sequence number beyond the end of the recovered log. A checkpoint is
+   * finished only once the log is durable up to its number, so the log must then have lost records.
    */
   private checkpointsBeyond(): boolean {
     for (const { checkpoint } of this.retention.groups.values()) {

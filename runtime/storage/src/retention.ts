@@ -12,8 +12,8 @@ export interface Segment {
   /** Sequence number of the segment's first record. */
   readonly first: number;
   /**
-   * For each group with records in this segment, a sequence number that none of those records exceeds. Filled in when
-   * the segment is full.
+   * For each group with records in this segment, an upper bound on those records' sequence numbers. Filled in when the
+   * segment is full.
    */
   readonly lastOf: Map<number, number>;
 }

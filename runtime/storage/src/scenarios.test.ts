@@ -56,7 +56,7 @@ test("state-and-index-in-one-checkpoint: after a crash the state is from before 
     const model = new Model();
     await crashAt(disk, at, () => work(disk, model));
     const { wal, recovered } = await open(disk.restart(true), model);
-    // If records of both the log and the checkpoint were recovered, there would be one too many.
+    // Check that nothing was recovered twice, once from the checkpoint and once from the log.
     model.accept(recovered);
     checkpoints += files(disk, ".ckpt").length;
     await wal.close();

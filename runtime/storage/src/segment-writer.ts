@@ -1,12 +1,12 @@
 /**
  * Manages the segment file that is being written, and prepares the next one.
  *
- * A segment is created under a temporary name, filled with zeros and synced *before* it is renamed. That way later
- * writes change no file metadata, and its header is never torn. It is renamed only when all records before its first
- * sequence number are durable.
+ * A segment is created under a temporary name, filled with zeros and synced *before* it is renamed. So its header is
+ * never torn, and later syncs are fast because they need not update file metadata. It is renamed only when all records
+ * before its first sequence number are durable.
  *
- * The zeros double the bytes written. While batches are large, metadata is only a small part of each sync, so the next
- * segment is created as a sparse file instead, which also reads as zeros.
+ * Writing the zeros doubles the disk traffic. With large batches that costs more than the metadata updates that it
+ * saves. The next segment is then created as a sparse file instead, which also reads as zeros.
  */
 
 import { join } from "node:path";

@@ -19,7 +19,10 @@ export interface Tail {
   readonly markStart: number;
   /** Whether the log ends with a "mark" frame, which proves that all its records were durable. */
   readonly endsWithMark: boolean;
-  /** End offset of a torn batch; at most `offset` if there is none. */
+  /**
+   * If a crash has left a partly written batch at the end of the log, the offset at which its bytes end. Otherwise this
+   * is at most `offset`.
+   */
   readonly garbageEnd: number;
 }
 

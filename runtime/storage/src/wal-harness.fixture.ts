@@ -98,8 +98,8 @@ export class Model {
   }
 
   /**
-   * Checks recovered records: they must be a prefix that contains all durable ones. Removes the
-   * others from the model.
+   * Checks that the recovered records are a prefix of the appended ones, and include all that were durable. Records
+   * that were not recovered are then removed from the model.
    */
   accept(recovered: ReadonlyMap<number, readonly Uint8Array[]>, exact = false): void {
     const ids = new Map<number, number[]>();

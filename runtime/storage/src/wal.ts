@@ -57,8 +57,8 @@ export class Wal {
   private readonly startTimer: StartTimer;
   private readonly retention: Retention;
   /**
-   * Collects the records' placeholders (their stand-ins after damage), to write a second copy further on in the log.
-   * That copy survives the loss of a whole sector.
+   * Collects the records' placeholders, the short stand-ins that recovery returns for damaged records. Each is written
+   * a second time further on in the log, so that it survives the loss of its record's sector.
    */
   private readonly inventory: Inventory;
   private readonly segments: SegmentWriter;
@@ -67,7 +67,10 @@ export class Wal {
   private next: number;
   /** Sequence number of the last durable record. */
   private durable: number;
-  /** Sequence number of the last record whose durability is itself recorded on disk, by a later "mark" frame. */
+  /**
+   * Sequence number of the last record that recovery would know to be durable. Recovery learns this from a "mark"
+   * frame, which the log writes after the records have been synced.
+   */
   private marked: number;
   /**
    * The batch that new records go into. Full batches wait in `cut`, `writing` is on its way to the disk, and `spare`
@@ -284,7 +287,8 @@ export class Wal {
   }
 
   /**
-   * Continues the log in a new segment, so that checkpoints from now on allow all present segments to be deleted.
+   * Continues the log in a new segment. Once every group has then written a checkpoint, all older segments can be
+   * deleted.
    * @throws StorageError the earlier failure; `closed`.
    */
   async beginSegment(): Promise<void> {

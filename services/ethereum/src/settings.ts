@@ -100,11 +100,11 @@ export const settings: SettingTable<EthereumSettings> = {
 };
 
 /**
- * Returns the kind of chain to run. By default, a cluster founded by a single node without `--validators` runs a
- * development chain, and any other runs proof of authority.
+ * Returns the kind of chain to run. The default is a development chain if the cluster was founded by a single node and
+ * `--validators` is not set. Otherwise it is proof of authority.
  *
- * A recovered cluster also has a single founder. The `--validators` condition keeps it from turning into a development
- * chain, on which clients can set balances.
+ * The check of `--validators` protects a cluster that was recovered from one surviving node, and so has a single
+ * founder too. Its real chain must not become a development chain, on which clients can set balances.
  */
 export function chainKindOf(
   { chain, validators }: Pick<EthereumSettings, "chain" | "validators">,

@@ -69,8 +69,7 @@ const groupSchema = v.object({
 const REPAIR_POLL_MS = 10;
 
 /**
- * Encodes a backup as a stream of frames. Releases the groups' open states at the end, even if the consumer stops
- * early.
+ * Encodes a backup as a stream of frames. Releases the groups' snapshots at the end, even if the consumer stops early.
  * @param omitsDamaged - Whether to skip a damaged value of which no member has a good copy. If false, the backup ends
  *   at that value with a failure frame, which names the value and makes every reader fail.
  */

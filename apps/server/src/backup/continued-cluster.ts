@@ -82,8 +82,8 @@ export async function restore(options: RestoreOptions, check?: Check): Promise<R
     throw new ServerError({ code: "settings", reason });
   }
   const isNew = !fs.existsSync(dataDir);
-  // Restore into a subdirectory, and move the data into place when it is complete. Create the subdirectory before the
-  // slow check of the backup, so that no node can start in `dataDir` if the restore is interrupted.
+  // Restore into a subdirectory, and move the data into place when it is complete. A node refuses to start while the
+  // subdirectory exists. So create it before the slow check of the backup, in case the restore is interrupted there.
   const fresh = freshDirectory(dataDir);
   const { checked, keySpaces, clusterToken } = await planRestore(options, check).catch(
     (error: unknown) => {
@@ -137,8 +137,8 @@ export interface RecoverOptions {
   /** The node's peer address in the new cluster. If undefined, the address comes from its data or its settings. */
   readonly address: Pick<Member, "host" | "port"> | undefined;
   /**
-   * Amount to add to the revision of each etcd key space, as in {@link restore}. An interrupted recovery keeps the
-   * amount with which it began.
+   * Amount to add to the revision of each etcd key space, as in {@link restore}. If an interrupted recovery is resumed,
+   * the amount from its first attempt applies.
    */
   readonly bumpRevision: number;
   /** Data directories of other stopped members, which supply good copies of damaged values. */

@@ -97,8 +97,8 @@ async function openStates(
 ): Promise<void> {
   const isLast = ({ name }: NodeGroup): boolean => servicesNamed([name])[0]?.isSavedLast === true;
   for (const part of [groups.filter((group) => !isLast(group)), groups.filter(isLast)]) {
-    // Open each group's snapshot as soon as its `read` resolves. Any later, the group might be halfway through a large
-    // command.
+    // Open each group's snapshot as soon as its `read` resolves. A large command is executed in several steps, so at
+    // any later moment the state might be half changed.
     const open = (group: NodeGroup) => group.read(level).then(() => group.openState());
     const opened = await Promise.allSettled(part.map(open));
     for (const each of opened) if (each.status === "fulfilled") states.push(each.value);

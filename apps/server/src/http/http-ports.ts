@@ -56,9 +56,9 @@ export class HttpPorts {
   async listen(): Promise<Readonly<Record<string, Address>>> {
     const { settings, tls, operations } = this.options;
     const { host, portOf, listeners } = settings;
-    // `listeners` is set when the node runs with another product's flags, such as etcd's. The client ports then have
-    // their own addresses and certificates. This port could bypass those checks, so it shows the services' data only to
-    // operators.
+    // `listeners` is set when the node runs with another product's flags, such as etcd's. The services' ports then
+    // check clients with their own certificates. A client could bypass those checks through the HTTP port, so the HTTP
+    // port shows the services' data only to operators.
     const areViewsOpen = listeners === undefined;
     const port = this.create({ operations, areViewsOpen }, this.hostTls ?? tls);
     const bound: Record<string, Address> = {};

@@ -130,7 +130,8 @@ export async function download<T>(
       await clientFor(endpoint, options)
     ).open(endpoint, path, body, options.timeoutMs, headers);
   } catch (error) {
-    // Report the request as not sent: a backup changes nothing, so the caller can safely try another node.
+    // Report the request as not sent, even if it was. A backup changes nothing, so the caller can safely try another
+    // node.
     return { ...noAnswer(error, options), sent: false };
   }
   if (response.statusCode === 200) return { type: "done", value: await read(response) };

@@ -26,8 +26,8 @@ export interface RoutesOptions {
   readonly operations: () => readonly Operation[];
   readonly views: () => readonly View[];
   /**
-   * Whether a client without operator credentials may call the views, the read-only routes that show a service's data.
-   * False if this port admits clients that the services' own ports might reject.
+   * Whether a client without operator credentials may call the views, which are read-only routes that show a service's
+   * data. False if that would let a client bypass the checks on the services' own ports.
    */
   readonly areViewsOpen: boolean;
   readonly rules: OperatorRules;

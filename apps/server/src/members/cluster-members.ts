@@ -46,8 +46,8 @@ export interface ClusterMembersOptions {
   /** Whether this node can serve. */
   readonly isHealthy: () => boolean;
   /**
-   * The member list from the node's settings. It is used until the replicated log contains a member list, and
-   * afterwards for any address that is missing from the log.
+   * The member list from the node's settings. It is used until the replicated log contains a member list. After that,
+   * it only supplies the addresses that the log lacks.
    */
   readonly configured: readonly Member[];
   /** Returns the port numbers that a member has told this node about. */
@@ -256,7 +256,10 @@ export class ClusterMembers {
     return { problem: "quorum", reason };
   }
 
-  /** A voter is `working` if it answers and follows a leader of the group, and `down` if it does not answer. */
+  /**
+   * Checks on a voter. It is `working` if it answers and knows a leader of the group, `down` if it does not answer, and
+   * `unable` otherwise.
+   */
   private async stateOf(group: AnyGroup, name: string): Promise<"working" | "unable" | "down"> {
     const { self, isHealthy, request } = this.options;
     if (name === self) return isHealthy() ? "working" : "unable";
@@ -280,8 +283,8 @@ async function successorOf(node: string, group: AnyGroup): Promise<string> {
   } catch (error) {
     const data = error instanceof HostError ? error.data : undefined;
     if (data?.code !== "rejected" || data.definite) throw error;
-    // The outcome is unknown, but the transfer may have worked: a follower drops the request if it sees the new leader
-    // before the old leader's response. So wait for a new leader to appear.
+    // The transfer may have worked despite the error. A follower that sees the new leader stops waiting for the old
+    // leader's response, and reports an unknown outcome. So wait for a new leader to appear.
     for (let waitedMs = 0; waitedMs < TRANSFER_MS; waitedMs += RETRY_MS) {
       const { leader } = group.status();
       if (leader !== undefined && leader !== node) return leader;

@@ -28,7 +28,10 @@ export interface JoinOptions extends WaitOptions {
   /** The members to ask, each as `HOST:PEERPORT` or `http://HOST:PORT`. */
   readonly contacts: readonly string[];
   readonly request: RequestOptions;
-  /** Whether the node may be a founder that has lost its disk. */
+  /**
+   * Whether the node may join under the name of one of the cluster's initial members, as it must if that member has
+   * lost its disk.
+   */
   readonly mayRejoin?: boolean;
 }
 
@@ -127,7 +130,7 @@ async function unstartedMemberFor(
   return undefined;
 }
 
-/** Whether connecting to `host` reaches this machine's listen address, `listen`. */
+/** Whether a connection to `host` would arrive at a server on this machine that listens on the address `listen`. */
 async function reaches(host: string, listen: string): Promise<boolean> {
   const addresses = await resolver.addressesOf(host).catch((): readonly string[] => []);
   if (addresses.includes(listen)) return true;

@@ -1,7 +1,7 @@
 /**
- * Keeps the members' last known addresses in `addresses.json`. `recover` uses them to contact the members while this
- * node is stopped. The node also uses them to list a member that is down, with the URLs and alias that the member last
- * announced.
+ * Keeps the members' last known addresses in `addresses.json`. The `recover` command reads the file to contact the
+ * other members while this node is stopped. A running node reads it so that it can still show the URLs and alias of a
+ * member that is down.
  */
 
 import fs from "node:fs";

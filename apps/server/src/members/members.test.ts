@@ -48,7 +48,7 @@ test("the ports of a member follow from its peer port, unless it has announced o
   const announced = { etcd: 2379, peer: 5 };
   assert.equal(addressOf(member, etcd, announced), "[::1]:2379");
   assert.equal(addressOf(member, HTTP, announced), "[::1]:7000");
-  // The announced peer port is ignored, because this node's network may reach the member at another address.
+  // The peer port that a member announces is ignored, because this node may reach the member through a different port.
   assert.equal(addressOf(member, PEER, announced), "[::1]:7001");
   assert.equal(addressOf({ ...member, port: 0 }, PEER, announced), "[::1]:5");
   assert.equal(addressOf({ ...member, port: 0 }, HTTP, announced), "[::1]:0");

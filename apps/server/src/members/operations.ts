@@ -15,8 +15,8 @@ import { isAnyAddress, NODE_NAME } from "./members.ts";
 
 const name = v.pipe(v.string(), v.regex(NODE_NAME, "must be a node's name"));
 /**
- * Validates a node's name as it appears in the replicated log. The log adds a suffix to a name that a removed member
- * has used before.
+ * Validates a node's name as it appears in the replicated log. There a name has a suffix, as in `n1+2`, if a removed
+ * member had the same name before.
  */
 const nameInLog = v.pipe(
   v.string(),

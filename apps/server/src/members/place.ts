@@ -80,8 +80,8 @@ async function readyToRejoin(
 }
 
 /**
- * Converts a "data directory rejected" error into a temporary one if `--rejoin` is set, because the next start will
- * repair the problem.
+ * If `--rejoin` is set, turns a "data directory rejected" error into a temporary error. A restart then helps, because
+ * it moves the rejected data aside and rejoins the cluster.
  */
 export function withoutLostData(settings: CompleteSettings, error: unknown): unknown {
   const cause = error instanceof ServerError ? error.cause : error;

@@ -1,11 +1,11 @@
 /**
- * Finds the right cluster for a node that starts with `--rejoin`. The replacement of the lost disk itself happens in
- * `Node`, over the peer connections.
+ * Finds the right cluster for a node that has lost its disk and starts with `--rejoin`. `Node` then does the actual
+ * rejoin, over the peer connections.
  *
- * Those connections require the cluster's id, which usually follows from the settings. But after `quorate restore` or
- * `recover`, the cluster has a new token and perhaps new founders, and the node knew these only from the lost disk. So
- * a node without data asks the other members over HTTP, and joins their cluster if it differs from the one in its
- * settings.
+ * To connect to its peers, a node needs the cluster's id, which it usually computes from its settings. But `quorate
+ * restore` and `recover` give a cluster a new id, and the node had stored that only on the lost disk. So a node without
+ * data asks the other members for their cluster id over HTTP. If that id differs from the computed one, the node joins
+ * their cluster.
  */
 
 import { pause } from "@quorate/calls";

@@ -1,9 +1,9 @@
 /**
  * Reads and writes `cluster.json` in a node's data directory. A node saves the file when it joins a cluster, so that it
- * can restart without `--join`.
+ * can restart without `--join`. The file only serves to reach the members; the current membership is in the log.
  *
- * Founders do not need the file, because their settings list the members, unless the cluster was restored or recovered.
- * The current membership is in the log, and this file only serves to reach the members.
+ * A cluster's initial members normally have no such file, because their settings list the members. They do have one if
+ * the cluster was restored or recovered.
  */
 
 import { rmSync } from "node:fs";

@@ -1,9 +1,10 @@
 /**
- * Some settings are stored with the data, in `kept-settings.json`, because a start without them would expose the data
- * or assign it to the wrong group.
+ * Some settings are stored with the data, in `kept-settings.json`, because it is dangerous to forget them at a restart.
+ * Without its access flags, a node would expose its data. Without its list of group names, it would assign data to the
+ * wrong group.
  *
- * A node saves them when it starts. A joining node gets them from a member, and a restored node gets them from the
- * backup.
+ * A node saves these settings when it starts. A joining node gets them from a member, and a restored node gets them
+ * from the backup.
  */
 
 import path from "node:path";
@@ -18,8 +19,8 @@ import { kebab } from "./table.ts";
 
 export interface KeptSettings {
   /**
-   * The value of each setting that lists consensus groups by name, such as etcd's key spaces. The order matters,
-   * because a name's position determines the group that holds its data.
+   * The settings that list consensus groups by name, such as etcd's key spaces, keyed by the setting's name. The order
+   * within a list matters, because a name's position determines which group holds its data.
    */
   readonly [setting: string]: readonly string[];
   /** The flags that restrict clients' access to a service. */

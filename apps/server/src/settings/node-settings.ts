@@ -60,8 +60,8 @@ export interface CompleteSettings extends NodeSettings, Certificates {
   /** If false, a voter may be removed even if too few others are running. See `ClusterMembersOptions`. */
   readonly checksRemovals?: boolean;
   /**
-   * The names of removed members. A node that is running but has not yet been added to the cluster lists these names in
-   * its status.
+   * The names of removed members, for the node's status report. A joining node needs them because its own log does not
+   * list them yet.
    */
   readonly removed?: readonly string[] | undefined;
 }
@@ -135,8 +135,8 @@ export function nodeSettings(
   checkExposure(settings, sourceOf("host"));
   const complete = saved === undefined ? settings : joined(settings, saved);
   if (complete.listeners === undefined) {
-    // If the cluster was restored from a backup, its data may lack the initial members' addresses. So check their
-    // configured addresses too.
+    // In a restored cluster, the log may have no addresses for the initial members. Their addresses then come from the
+    // settings and need the same check as in a new cluster.
     const founders = continues(saved, name) ? complete.cluster : [];
     checkAddresses(isFounder ? cluster : founders, alone);
     if (!given("host")) checkReach(complete);
@@ -170,9 +170,9 @@ export function joined(settings: CompleteSettings, saved: SavedCluster): Complet
   const name = nameIn(saved, settings.name);
   const { clusterToken, consensus } = saved;
   const isFounder = continues(saved, name);
-  // Check `--cluster-token`, except on an initial member of a restored cluster, whose settings may still have the old
-  // cluster's token. `--consensus` needs no check: the protocol is recorded in each group's data, and the flag is
-  // ignored.
+  // Check that `--cluster-token` matches the saved token. Skip this on an initial member of a restored cluster, whose
+  // settings may still have the old cluster's token. `--consensus` needs no such check, because the flag is ignored
+  // once a group's data records its protocol.
   if (given.clusterToken !== undefined && given.clusterToken !== clusterToken && !isFounder) {
     const reason = `--cluster-token is ${given.clusterToken}, but the cluster's is ${clusterToken}: leave it out`;
     throw new ServerError({ code: "settings", reason });

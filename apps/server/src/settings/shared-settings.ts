@@ -44,8 +44,9 @@ export function sharedSettings(
 }
 
 /**
- * Lists the access restrictions that members compare, because a member with weaker restrictions would admit clients
- * that the others reject. File paths may differ between members, so only whether a path is set is compared.
+ * Lists this node's access restrictions, for comparison with the other members'. A member with weaker restrictions
+ * would admit clients that the others reject. File paths may differ between members, so for a path the list only says
+ * whether it is set.
  */
 function accessOf(settings: Partial<AccessSettings>): readonly SharedSetting[] {
   const { clientTls, trustedCaFile, clientCrlFile, operators = [] } = settings;

@@ -56,7 +56,8 @@ export class CertificateEnds {
       const issuers = certificatesIn(String(tls?.ca)).filter((authority) => {
         return chain.some((each) => each.checkIssued(authority));
       });
-      // Only the issuer that expires last counts, because a renewed CA may be listed beside its predecessor.
+      // Among the issuer's certificates, watch only the one that expires last. A CA's renewed certificate may be listed
+      // beside its old one.
       const all = [...chain, ...byEnd(issuers).slice(-1)];
       this.first.set(use, byEnd(all)[0]!);
       this.warnedMs.delete(use);

@@ -23,7 +23,7 @@ const groupSchema = v.object({
   promotable: v.optional(v.array(text), []),
   /** The consensus protocol that replicates the group. It is "" in reports from older releases. */
   engine: v.optional(text, ""),
-  /** Increases by one with each switch to another protocol. */
+  /** Starts at 1, and increases each time the group switches to another consensus protocol. */
   generation: v.optional(count, 1),
   /** The cluster version recorded in the group's log, and the highest version that this node's release supports. */
   version: v.optional(count, 1),
@@ -74,7 +74,7 @@ const reportSchema = v.object({
   /** Removed members; their names cannot be reused. */
   removed: v.optional(v.array(text), []),
   pid: count,
-  /** Whether the node can serve, as reported at `/health` apart from alarms. */
+  /** Whether the node can serve. This is what `/health` reports, except that alarms are ignored here. */
   healthy: v.boolean(),
   reason: text,
   /** For each failed service, the reason why it is not serving. */
@@ -160,7 +160,7 @@ export interface MemberReport {
   readonly services: Readonly<Record<string, string>>;
 }
 
-/** Describes whichever expires first: the node's own certificate or one of its issuers' certificates. */
+/** Describes the certificate that will expire first, among the node's own certificate and those of its issuers. */
 export interface CertificateReport {
   /** What the certificate is used for: `clients` or `peers`. */
   readonly use: string;

@@ -77,8 +77,8 @@ export class Resources {
   }
 
   /**
-   * The free disk space that the node needs. This includes the size of the file that stores large values, because
-   * `defrag` or a snapshot writes a second such file, and it can be much larger than the state.
+   * The free disk space that the node needs. A `defrag` or a snapshot writes a second copy of the file that stores
+   * large values. That file can be much larger than the live state, so its size is taken into account too.
    */
   private get neededBytes(): number {
     let needed = BASE_BYTES;

@@ -140,7 +140,8 @@ export class SupervisedService {
     this.pauseMs = Math.min(2 * this.pauseMs, MAX_PAUSE_MS);
     await started;
     if (signal.aborted) return;
-    // Defer the start until `starting` has been assigned, so that a failure during the start can wait for it.
+    // Call `startAgain` in a microtask, so that `starting` is assigned first. If the service fails while it starts, the
+    // cleanup waits for `starting`.
     this.starting = Promise.resolve()
       .then(() => this.startAgain())
       .catch((error: unknown) => this.fail(error));

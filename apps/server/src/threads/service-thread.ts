@@ -40,7 +40,7 @@ const CLOSE_MS = 3000;
 /** A thread that has not answered for this long fails `/health`. */
 const STALLED_MS = 30_000;
 
-/** The channels to all running service threads that were started from this thread. */
+/** The message channels to the worker threads that this thread has started for services and that are still running. */
 const threads = new Set<Channel>();
 
 /** A service whose stats have to be fetched from its worker thread. */

@@ -130,7 +130,10 @@ export class JsonClient {
   }
 }
 
-/** Sets a time limit on connecting, because a machine that is down does not even refuse the connection. */
+/**
+ * Sets a time limit on connecting. A machine that is down does not refuse the connection, so the attempt would
+ * otherwise hang.
+ */
 function limitConnecting(request: http.ClientRequest, attempt: Attempt): void {
   const endLimit = attempt.limit(CONNECT_MS, (slowLookup) => {
     const error = new Error(`no connection within ${CONNECT_MS} ms`);

@@ -78,7 +78,8 @@ export function notConnected(
   const { reason, absent } = noAnswer(error, attempt);
   if (codeOf(error) === "EPROTONOSUPPORT")
     return new NodeFailure("absent", reason, { isFinal: true });
-  // Always allow a retry after a slow DNS lookup, because the answer may arrive in time for the next attempt.
+  // A DNS lookup that took too long is never a final failure, because its result may arrive in time for the next
+  // attempt.
   if (codeOf(error) === SLOW_LOOKUP) return new NodeFailure("absent", reason);
   if (absent) return new NodeFailure("absent", reason, { isFinal });
   return new NodeFailure("rejected", `no node answers at ${endpoint} (${reason})`, { isFinal });

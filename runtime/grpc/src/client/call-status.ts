@@ -8,7 +8,7 @@ export interface CallStatus {
   /** The gRPC status code: one of {@link Status}, or any other number that the server sent. */
   readonly code: number;
   readonly message: string;
-  /** Whether the server may have executed the call, though it has not reported success. */
+  /** True if the call's outcome is unknown: the server has not reported success, but may have executed the call. */
   readonly isUnknown: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * A gRPC client: calls over one HTTP/2 connection. It uses `node:http2`, because tools and applications make few calls
- * compared to a server.
+ * A gRPC client, which makes its calls over one HTTP/2 connection. Unlike our server, it uses `node:http2`. That is
+ * fast enough for the few calls that a tool or an application makes.
  *
  * The status of a call says whether the server may have executed it, because a client may only retry a write that was
  * certainly not executed.

@@ -51,8 +51,8 @@ export interface ConnectionHost extends OutboundHost {
 const headerTableBytes = 4096;
 const rememberedResets = 64;
 /**
- * How long the socket stays open so that the peer can read the last frames. There is one time for failures and one for
- * graceful shutdowns.
+ * How long a closing connection keeps its socket open, so that the peer can read the last frames. The first constant
+ * applies after a failure, and the second after a graceful shutdown.
  */
 const failureLingerMs = 1_000;
 const shutdownLingerMs = 30_000;
@@ -88,8 +88,8 @@ export class Http2Connection implements FrameSink, StreamOwner {
   private readonly recentResets: number[] = [];
   private readonly idlePolicy: IdlePolicy;
   /**
-   * Progress of a graceful shutdown. "announced" means that a GOAWAY without a stream limit was sent, and "final" that
-   * streams above `lastId` are ignored.
+   * Progress of a graceful shutdown, which takes two GOAWAY frames. `announced`: the first has asked the client to open
+   * no more streams. `final`: the second was sent, and streams with ids above `lastId` are now ignored.
    */
   private shutdownState: "no" | "announced" | "final" = "no";
   private paused = false;
@@ -372,8 +372,8 @@ export class Http2Connection implements FrameSink, StreamOwner {
     if (id === 0 || (id > this.lastId && this.shutdownState !== "final")) {
       throw protocolError("RST_STREAM on an idle stream");
     }
-    // A client may cancel any number of calls. Only a reset in the same chunk as the stream's headers counts against
-    // the limit, because that is the pattern of a rapid-reset attack.
+    // A client may cancel any number of calls. But a rapid-reset attack opens streams and resets them at once. So count
+    // a reset against the flood limit only if it arrived in the same chunk of input as the stream's headers.
     if (id > this.earlierId) this.floodLimits.spendReset();
     const stream = this.streams.get(id);
     if (stream === undefined) return;
@@ -459,7 +459,8 @@ export class Http2Connection implements FrameSink, StreamOwner {
   }
 
   /**
-   * Sends the final GOAWAY once the client has received the first one. From now on, streams above `lastId` are ignored.
+   * Sends the second and final GOAWAY of a graceful shutdown, once the client has received the first. From now on,
+   * streams with ids above `lastId` are ignored.
    */
   private announceLast(): void {
     this.shutdownState = "final";

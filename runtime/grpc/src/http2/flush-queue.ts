@@ -42,8 +42,8 @@ export class FlushQueue {
   /** An output buffer of at least `bytes`. */
   take(bytes: number): Buffer {
     if (bytes > outputBufferBytes) return Buffer.allocUnsafeSlow(bytes);
-    // Allocate only what is needed when many connections have output. With full-size buffers, one event sent to 10,000
-    // connections would allocate 650 MB.
+    // When many connections have output at once, allocate only the bytes that each one needs. With a full-size buffer
+    // each, one event sent to 10,000 connections would allocate 650 MB.
     if (this.waiting.length >= maxPooledBuffers) return Buffer.allocUnsafe(bytes);
     return this.pool.pop() ?? Buffer.allocUnsafeSlow(outputBufferBytes);
   }

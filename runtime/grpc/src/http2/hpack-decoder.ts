@@ -1,10 +1,10 @@
 /**
- * The HPACK decoder (RFC 7541) for the peer's header blocks: one per connection.
+ * The HPACK decoder (RFC 7541) for the peer's header blocks. Each connection has one.
  *
- * A busy client sends the same few bytes repeatedly: every field is indexed. Decoding such a block only reads the
- * tables, so the result stays the same until the dynamic table changes. The decoder therefore has a small
- * direct-mapped cache from encoded to decoded blocks, with the version of the dynamic table; a hit costs a hash and a
- * comparison, and returns the same HeaderBlock object, including what the layer above has cached in it.
+ * A busy client sends the same few bytes for every request, because all its headers are already in HPACK's tables.
+ * Those bytes decode to the same headers until the dynamic table changes. So the decoder keeps a small direct-mapped
+ * cache of decoded blocks, each valid for one version of the dynamic table. A hit returns the same HeaderBlock object
+ * as before, including whatever the gRPC layer has cached in it.
  */
 
 import { type Field, HeaderBlock, makeField } from "./header-block.ts";

@@ -1,6 +1,6 @@
 /**
- * The HPACK encoder for responses: literals that do not use the dynamic table (RFC 7541 §6.2.2), so that a block can
- * be encoded once and sent on every connection. It has no state, so the peer's HEADER_TABLE_SIZE has no effect on it.
+ * The HPACK encoder for response headers. It never uses the dynamic table (RFC 7541 §6.2.2), so a header block can be
+ * encoded once and sent on every connection. For the same reason, the peer's HEADER_TABLE_SIZE does not affect it.
  */
 
 import { flag, frameHeaderBytes, frameType } from "./protocol.ts";

@@ -1,9 +1,11 @@
 /**
  * The Huffman code of HPACK (RFC 7541 §5.2, appendix B).
  *
- * The code is canonical: within one length the code words ascend with the symbols, and a longer word continues where
- * the shorter ones stopped. So the lengths alone, one byte per symbol, give the whole table. Decoding walks an automaton
- * four bits at a time; no code word is shorter than five bits, so a step emits one symbol at most.
+ * This is a canonical Huffman code: code words are assigned in counting order, first by length and then by symbol. So
+ * the whole code can be rebuilt from the length of each symbol's code word.
+ *
+ * The decoder is a state machine that reads four bits per step. No code word is shorter than five bits, so a step emits
+ * at most one symbol.
  */
 
 import { ConnectionError, Http2Code } from "./protocol.ts";
@@ -32,14 +34,17 @@ const next = new Uint16Array(256 * 16);
  * {@link noSymbol}, or {@link eos}.
  */
 const symbol = new Int16Array(256 * 16).fill(noSymbol);
-/** States in which a string may end: at most seven one-bits since the last symbol (RFC 7541 §5.2). */
+/**
+ * Marks the decoder states in which a string may end. In these states, the bits since the last symbol are valid
+ * padding: at most seven bits, all ones (RFC 7541 §5.2).
+ */
 const mayEnd = new Uint8Array(256);
 
 buildAutomaton();
 
 /**
- * Decodes `source[start, end)` into `target` from 0, which must hold at least 8/5 of the input.
- * Returns the number of bytes written; throws a COMPRESSION_ERROR for EOS or wrong padding.
+ * Decodes `source[start, end)` to the start of `target`, and returns the number of bytes written. `target` must be at
+ * least 8/5 as long as the input. Throws a COMPRESSION_ERROR for the end-of-string symbol or for wrong padding.
  */
 export function decodeHuffman(
   source: Uint8Array,

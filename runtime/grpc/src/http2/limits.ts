@@ -12,7 +12,10 @@ export interface Http2Limits {
   readonly connectionWindow: number;
   /** Largest frame that the server accepts (MAX_FRAME_SIZE). Default 16,384, which is also the minimum. */
   readonly maxFrameBytes: number;
-  /** Largest header list accepted, by RFC 9113 §10.5.1; also bounds the encoded block. Default 64 KiB. */
+  /**
+   * Maximum size of a request's decoded headers, counted as in RFC 9113 §10.5.1. The same limit applies to their
+   * encoded size. Default 64 KiB.
+   */
   readonly headerListBytes: number;
   /**
    * Limit for the output that the socket has not sent yet. Beyond it, the server stops reading from the client. Default
@@ -36,8 +39,9 @@ export interface Http2Limits {
   /** How long the server waits for the answer to a PING before it closes the connection. Default 20 s. */
   readonly keepaliveTimeoutMs: number;
   /**
-   * Maximum burst of stream resets. It counts streams that the client resets right after opening them, and streams that
-   * the server resets because of a client error. Default 2000. A tenth of the allowance is refilled per second.
+   * How many stream resets a client may cause in one burst. A reset counts if the client sends it right after opening
+   * the stream, or if the server sends it because of a client error. Default 2000. A tenth of this allowance is
+   * refilled per second.
    */
   readonly resetBurst: number;
   /**

@@ -1,10 +1,11 @@
 /**
- * The sending half of a connection: one output buffer, flow control, and the queues behind it (RFC 9113 §5.2, §6.9).
+ * The sending half of an HTTP/2 connection: its output buffer and its flow control (RFC 9113 §5.2, §6.9).
  *
- * Frames are written directly into the output buffer. If the windows allow a response, as for nearly every unary
- * call, its three frames are written at once. Otherwise the rest is queued in its stream. Streams that wait only for
- * the connection take turns, a frame each. Bytes handed to the socket and not yet written count against
- * `limits.transportBytes`: beyond it no DATA is sent and the socket is not read.
+ * Frames are written directly into the output buffer. Nearly every unary response fits into the flow-control windows,
+ * and is written at once. Data that does not fit is queued in its stream. When the connection's window opens, the
+ * waiting streams take turns, one frame each.
+ *
+ * While the socket holds more than `limits.transportBytes` of unsent output, no DATA is sent and no input is read.
  */
 
 import type { Socket } from "node:net";
@@ -114,12 +115,12 @@ export class Outbound implements Flushable {
     this.written = (error) => this.onWritten(error);
   }
 
-  /** Whether the queued bytes exceed the limit. */
+  /** Whether the streams' send queues exceed this connection's limit, or its share of the server's memory budget. */
   get isFull(): boolean {
     return this.queuedBytes > this.queuedLimit || !this.memory.allows(0, this.queuedBytes);
   }
 
-  /** Whether large responses have to wait. */
+  /** Whether the send queues are so long that large responses should be delayed. */
   get isBackedUp(): boolean {
     return this.queuedBytes * 4 > this.queuedLimit || (this.queuedBytes > 0 && this.isFull);
   }
@@ -263,8 +264,8 @@ export class Outbound implements Flushable {
   }
 
   /**
-   * Applies the peer's HEADER_TABLE_SIZE. Our encoder never uses the dynamic table, but the next header block must
-   * still acknowledge a smaller limit.
+   * Applies the peer's limit for the size of HPACK's dynamic table. Our encoder never uses that table. But if the limit
+   * shrinks, HPACK still requires our next header block to announce a smaller table.
    */
   limitTable(size: number): void {
     if (size < 4096 && this.emptyTable === "unannounced") this.emptyTable = "due";

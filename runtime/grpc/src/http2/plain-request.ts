@@ -28,8 +28,8 @@ export interface HttpRequest extends Readable {
 export interface HttpResponse extends Writable {
   readonly headersSent: boolean;
   /**
-   * The connection's socket, or null while earlier responses on the connection are still waiting for the client to read
-   * them.
+   * The connection's socket. Null while this response is queued behind earlier responses that the client has not read
+   * yet.
    */
   readonly socket: Socket | null;
   /** Sends the status and the headers, whose names must be in lower case. Call it once, before the body. */

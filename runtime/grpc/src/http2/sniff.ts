@@ -1,9 +1,9 @@
 /**
  * Detects HTTP/2 by the first bytes of a connection (RFC 9113 §3.3, prior knowledge).
  *
- * A connection that begins with the preface is HTTP/2. Any other is treated as HTTP/1.1 as soon as one byte differs.
- * With TLS, ALPN has usually selected the protocol, and only the preface is checked. The time for this detection counts
- * towards the port's timeout.
+ * An HTTP/2 client begins with a fixed string, the preface. A connection is treated as HTTP/1.1 as soon as one byte
+ * differs from the preface. With TLS, ALPN has usually selected the protocol already, and the preface is only verified.
+ * The port's timeout keeps running during the detection.
  */
 
 import type { Incoming } from "@quorate/net";

@@ -1,9 +1,10 @@
 /**
- * A stream of an HTTP/2 connection (RFC 9113 §5.1): the state of both halves, the windows, and the send queue.
+ * A stream of an HTTP/2 connection (RFC 9113 §5.1), with its state, its flow-control windows and its send queue.
  *
- * The layer above extends this class, so that a call and its stream are one object. A stream is created with its
- * request headers; there are no idle or reserved ones. It is closed when both halves are, or when either side resets
- * it. The server may end its half first, and then asks the client by RST_STREAM NO_ERROR to stop sending (§8.1).
+ * The gRPC layer extends this class, so that a call and its stream are one object. A stream is created when its request
+ * headers arrive, so the RFC's idle and reserved states do not occur. It closes when both sides have finished sending,
+ * or when either side resets it. If the server finishes first, it sends RST_STREAM with NO_ERROR to make the client
+ * stop sending (§8.1).
  */
 
 import type { Socket } from "node:net";

@@ -1,9 +1,9 @@
 /**
  * Generates the JavaScript code of a message's codec and compiles it.
  *
- * Generic code that iterates over fields sees the object shapes of all messages, which makes it slow. Code for one
- * message sees one shape, and V8 optimizes it as well as hand-written code. The generator is safe because its input is
- * only the descriptions in this repository's source, never received data, and because names are quoted.
+ * A single generic codec would be slow, because V8 cannot optimize code that handles objects of many shapes. A
+ * generated codec handles only one shape, and is as fast as hand-written code. Generating code is safe here: the input
+ * is only the message descriptions in this repository, never received data, and all names are quoted.
  */
 
 import type { Field, ScalarKind } from "./fields.ts";

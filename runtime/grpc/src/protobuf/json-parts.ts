@@ -11,7 +11,7 @@ import { codecOf, type JsonNames, toJson } from "./json.ts";
 const VARINT = 0;
 const DELIMITED = 2;
 
-/** A message of which only the beginning has been converted. */
+/** A protobuf message whose conversion to JSON has begun, and will continue when more of its bytes arrive. */
 interface Open {
   readonly codec: MessageCodec<object>;
   /** Byte offset of this message's end, counted from the start of the outermost message. */

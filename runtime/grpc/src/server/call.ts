@@ -1,9 +1,9 @@
 /**
  * A gRPC call, which is also its HTTP/2 stream (gRPC over HTTP/2, "Requests" and "Responses").
  *
- * Most calls are unary: one message in one DATA frame, answered immediately. For these, the path from the chunk to the
- * handler and to the output buffer allocates only the call itself and the view of the message. Messages that span
- * several frames, streams and deadlines take additional steps on the same path.
+ * The code is tuned for the most common call: a unary request that arrives in one DATA frame and is answered at once.
+ * Such a call allocates only the call object and a view of the request's bytes. Longer messages, streaming calls and
+ * deadlines use the same code, with extra steps.
  */
 
 import type { Socket } from "node:net";
@@ -406,7 +406,7 @@ export class Http2Call extends Http2Stream implements ServerCall, Timed {
     return false;
   }
 
-  /** Ends a call because of an error that its handler has not seen. */
+  /** Ends a call because of an error that was found outside its handler, such as a malformed request. */
   private abort(code: StatusCode, message: string): void {
     if (this.ended) return;
     this.finish(code, message);

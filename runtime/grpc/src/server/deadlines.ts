@@ -73,8 +73,8 @@ export class Deadlines {
   private advance(): void {
     const now = performance.now();
     const due = Math.floor(now / tickMs);
-    // After a long pause of the process, cap the catch-up at one revolution of the timing wheel, which already visits
-    // every slot.
+    // After a long pause of the process, many ticks are overdue. Process at most one revolution of the timing wheel,
+    // because that already visits every slot.
     for (let tick = Math.max(this.tick + 1, due - slots + 1); tick <= due; tick++) {
       this.expire(tick & (slots - 1), now);
     }

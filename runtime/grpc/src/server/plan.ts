@@ -1,8 +1,8 @@
 /**
- * Determines how to answer a request from its headers alone.
+ * Determines how to answer a request from its headers alone. The result is called a plan.
  *
- * The plan is cached in the header block. Blocks in the decoder's cache have their plan already, so it is not
- * computed again for busy clients.
+ * The plan is cached in the object that holds the decoded headers. The HPACK decoder reuses that object when a client
+ * repeats the same headers, so a busy client's plan is computed only once.
  */
 
 import type { HeaderBlock } from "../http2/header-block.ts";

@@ -121,8 +121,8 @@ export class GrpcServer implements CallHost, ConnectionHost, Sniffed {
   }
 
   /**
-   * Registers a method with one request and one response. `path` is `/package.Service/Method`. Register methods
-   * before the first connection, since connections cache unknown paths.
+   * Registers a method with one request and one response. `path` is `/package.Service/Method`. Register all methods
+   * before the first client connects, because a connection may cache the fact that a path is unknown.
    */
   unary(path: string, handler: UnaryHandler): void {
     this.register({ path, unary: handler, stream: undefined });

@@ -28,11 +28,11 @@ export function pauseAfter(groups: Groups, sliceMs: number): number {
 }
 
 /**
- * Lets requests run after `sliceMs` of background work. If any group is busy, this pauses for a while. Otherwise it
- * only waits for the next event-loop iteration.
+ * Gives client requests time to run after `sliceMs` of background work. If any group is busy, this pauses for a while.
+ * Otherwise it only waits for the next event-loop iteration.
  *
- * Yielding once is not enough under load: a request needs several iterations, and background work would delay it in
- * each.
+ * Under load, waiting for one iteration is not enough. A request takes several iterations, and would be delayed by
+ * background work in every one of them.
  */
 export function yieldToRequests(groups: Groups, sliceMs: number): Promise<void> {
   const pauseMs = pauseAfter(groups, sliceMs);

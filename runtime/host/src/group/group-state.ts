@@ -50,8 +50,8 @@ export function groupState<L extends LogVocabulary, R>(
  * the value is being repaired. If repair is impossible, it returns a description of the value.
  */
 function labelsOf({ values }: StateMachine<unknown>): OnLost {
-  // Record now which damaged values are no longer needed. A value that becomes obsolete later may still be part of this
-  // snapshot.
+  // Note which damaged values are already obsolete, because the snapshot does not need them. Do this now: a value that
+  // only becomes obsolete after the snapshot was opened may still belong in it.
   const known = [...(values?.lost.all ?? [])];
   const obsolete = new Set(
     known.flatMap(([ref, { status }]) => (status === "obsolete" ? ref : [])),

@@ -185,8 +185,8 @@ export class Group<Result> {
    */
   get nowMs(): number {
     const logMs = this.replica.execution.timeMs;
-    // A follower that has not compared its clock with any peer's, because it has just started or is cut off, may have
-    // the wrong time. Its command could still reach the log later, so use the log's latest timestamp instead.
+    // A follower's clock may be wrong if it has not been compared with any peer's, as after a start or in a partition.
+    // A command with a wrong timestamp could still reach the log later. So use the log's latest timestamp instead.
     return this.clock.source.isUnchecked === true && !this.isLeader ? logMs : this.clock.now(logMs);
   }
 
@@ -274,8 +274,8 @@ export class Group<Result> {
   /**
    * Stops resending a command. Otherwise this node keeps sending it until a leader has executed it. The command may
    * still be executed if it has already reached any node's log.
-   * @param isOrdered - Set this if later commands must not be executed without this one. It is then only withdrawn if
-   *   it has not been sent yet.
+   * @param isOrdered - Set this if later commands depend on this one. A command that was already sent is then not
+   *   withdrawn, so that they cannot run without it.
    */
   withdraw(command: RequestId, isOrdered: boolean = false): void {
     this.replica.outbox.withdraw(command, isOrdered);
@@ -369,8 +369,8 @@ export class Group<Result> {
     const { number: from } = this.generation;
     const deadlineMs = performance.now() + timeoutMs;
     const response = await this.ask({ type: "seal", data: writeMove({ from, to }) }, timeoutMs);
-    // An unknown outcome may be a success. If the leader has already switched protocols, a follower of the old protocol
-    // only reports that it lost its leader.
+    // The switch may have succeeded even if the outcome is reported as unknown. When the leader moves to the new
+    // protocol, a follower that is still on the old one only sees that its leader is gone.
     const unknown = response.type === "rejected" && !response.definite;
     if (response.type !== "sealed" && !unknown) throw failure(response);
     const arrived = await this.leaves(from, deadlineMs - performance.now());
@@ -379,8 +379,8 @@ export class Group<Result> {
   }
 
   /**
-   * Waits until this node has switched to a newer consensus protocol than number `generation`. Resolves to false if
-   * that takes longer than `withinMs`.
+   * Waits until the group's generation on this node exceeds `generation`, which means that it has switched consensus
+   * protocols. Resolves to false if that takes longer than `withinMs`.
    */
   private leaves(generation: number, withinMs: number): Promise<boolean> {
     const left = (): boolean => this.generation.number > generation;

@@ -174,7 +174,7 @@ test("records that several groups persist in one turn share one write", async (t
   await executeInAll();
   const before = await batches();
   for (let round = 0; round < 50; round++) await executeInAll();
-  // The bound is loose because the log also writes when it is idle. If the first group did not share its disk writes
-  // with the others, the count would reach 100.
+  // The 50 rounds should take about one disk write each. The bound is loose because the log also writes when it is
+  // idle. If the first group wrote separately from the others, there would be at least 100 writes.
   assert.ok((await batches()) - before < 100);
 });

@@ -91,8 +91,8 @@ export interface Surroundings {
 }
 
 /**
- * Types of events that are logged at most once a minute, because a peer can cause them with every message, or because
- * they repeat while there is no quorum.
+ * Types of events that are logged at most once a minute. Some of them could be triggered by every message from a peer,
+ * and others repeat for as long as there is no quorum.
  */
 const PER_MESSAGE: ReadonlySet<string> = new Set([
   "batchRejected",

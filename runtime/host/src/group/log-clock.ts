@@ -1,9 +1,10 @@
 /**
  * Supplies the timestamps for a group's commands. Normally it uses the cluster's time of day.
  *
- * But the time in a log never decreases. If a majority of the clocks were once set ahead, the log's time would stand
- * still until real time caught up, and nothing would expire meanwhile. So while the log is ahead, this clock counts on
- * from the log's time with the monotonic clock. It runs slightly slow, so that the gap shrinks.
+ * But the timestamps in a log never decrease. Suppose that most clocks were set to the future, and were then corrected.
+ * The log's time would stand still until real time caught up, and nothing would expire meanwhile. So while the log is
+ * ahead, this clock starts from the log's time and advances with the monotonic clock. It runs slightly slow, so that
+ * real time catches up.
  */
 
 /**
@@ -23,8 +24,8 @@ export interface TimeSource {
 export class LogClock {
   readonly source: TimeSource;
   /**
-   * While the log's timestamps are ahead of real time, the log timestamp from which this clock counts on. Otherwise
-   * undefined.
+   * Set while the log's timestamps are ahead of real time. The clock then returns this log timestamp plus the time that
+   * has passed since `sinceMs`, slowed by {@link RATE}.
    */
   private baseMs: number | undefined;
   /** When `baseMs` was set, by the monotonic clock. */

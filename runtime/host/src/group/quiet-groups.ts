@@ -18,8 +18,9 @@ const MAX_BYTES = 64 << 20;
 
 export class QuietGroups {
   /**
-   * The inactive groups that have been asked to write a checkpoint. A checkpoint normally prompts other groups to write
-   * one too, but these must not, or inactive groups would prompt each other forever.
+   * The inactive groups that have been asked to write a checkpoint. Normally, each checkpoint makes this class ask the
+   * inactive groups for theirs. A checkpoint that was itself requested must not do that, or the requests would never
+   * end.
    */
   private readonly asked = new Set<number>();
 

@@ -24,8 +24,8 @@ const ANY_PORT: Address = { host: "127.0.0.1", port: 0 };
 type Record = ReplicaVocabulary<VirtualLogVocabulary, number>["Record"];
 
 /**
- * Writes a data directory whose log is closed for good. The log has an empty entry, followed by a final entry that
- * names no protocol to continue it.
+ * Writes a data directory whose group can execute no more commands. Its log has an empty entry, and then an entry that
+ * ends the current consensus protocol without naming a successor.
  */
 async function writeSealedLog(dataDir: string, clusterId: string): Promise<void> {
   const codec = replicaRecordCodec<VirtualLogVocabulary>(virtualLogRecordCodec(engines));

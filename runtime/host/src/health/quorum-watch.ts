@@ -1,6 +1,7 @@
 /**
- * Tells the operator why a group has no leader. The protocols only know that nobody answers their votes, so this watch
- * combines a group's configuration with the state of the links, and names each missing voter with its link's last error.
+ * Tells the operator why a group has no leader. A consensus protocol only knows that its requests for votes go
+ * unanswered. This class also knows the state of the connections, so it can name each unreachable voter and its last
+ * connection error.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -27,7 +28,8 @@ interface Outage {
   /** Number of checks in a row that have found no leader. */
   checks: number;
   /**
-   * The last warning about this outage: the value of `checks` at that time, and the voters that it reported missing.
+   * The last warning that was logged about this outage. `check` is the value that `checks` had then, and `missing`
+   * lists the voters that were unreachable.
    */
   warned?: { readonly check: number; readonly missing: string };
 }

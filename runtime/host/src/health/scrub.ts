@@ -1,9 +1,9 @@
 /**
- * Reads everything on the node's disk in the background, so that damage is found and repaired while the other members still have
- * good copies. Without it, a value that no client reads could go bad on one member after the other.
+ * Reads everything on the node's disk in the background, so that damage is found and repaired while the other members
+ * still have good copies. Without this scrub, a value that no client reads could go bad on one member after the other.
  *
- * The replica repairs the values that the scrub finds damaged. A damaged checkpoint or segment of the log needs no other member,
- * because the state is in memory: the groups write new checkpoints, and the log then deletes the damaged file.
+ * A damaged value is fetched from another member. A damaged checkpoint or log file is repaired locally, because the
+ * state is still in memory: the groups write new checkpoints, and the log then deletes the damaged file.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";

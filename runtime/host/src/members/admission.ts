@@ -1,15 +1,16 @@
 /**
  * Decides when a disk may take part in the cluster's groups, by exchanging messages over the peer connections. Every
  * node has three jobs here:
- * - While its own disk is empty, it collects confirmations that this is its member's first disk (first-start.ts). If
- *   some member knows it with another disk instead, the empty disk becomes a replacement.
- * - It confirms the other members' disks, once the handshake has recorded them.
- * - In the groups that it leads, it swaps a lost disk for its replacement (disk-ids.ts). The leader checks such a
- *   request against the handshake of a connection that it dialled itself. So nobody can displace a member without
- *   answering at that member's address, and with its certificate if TLS is on.
+ * - While its own disk is empty, it asks the other members to confirm that they have never seen it with another disk
+ *   (first-start.ts). If one of them has, the empty disk becomes a replacement for the lost one.
+ * - It gives the same confirmation to other members, once the handshake has recorded their disks.
+ * - In the groups that it leads, it swaps a member's lost disk for its replacement (disk-ids.ts). It first checks the
+ *   new disk on a connection that it dialled itself. So an impostor would have to answer at the member's address and,
+ *   with TLS, have its certificate.
  *
- * A group that is added to a running cluster starts with the founders' plain names as its voters, whichever disks they
- * have by then. So a replacement disk uses its member's plain name in a group that is still empty on all other members.
+ * A group that is added to a running cluster lists its first voters by plain name, such as `n1`, even if their disks
+ * have been replaced. So in a group that no member has written to yet, a replacement disk goes by its member's plain
+ * name.
  */
 
 import { members } from "@quorate/consensus";
@@ -55,14 +56,14 @@ const RETRY_MS = 200;
 /** After this many retry intervals, the node logs what it is waiting for. */
 const QUIET_TICKS = 15;
 /**
- * A node with an empty disk needs a majority to confirm that the disk is its first. It then still waits this many retry
- * intervals for members whose handshake has not finished.
+ * A node with an empty disk may start once a majority confirms that it never had another disk. It first waits up to
+ * this many retry intervals for the members that it has not reached yet, because one of them may know better.
  */
 const GRACE_TICKS = 5;
 
 /**
- * After its disk is rejected, a node keeps its peer port open for this long. The other members can then see the bad
- * disk in a handshake and record it too.
+ * After its disk is rejected, a node keeps its peer port open for this long. That gives the other members time to
+ * connect, and to learn from the handshake that this disk is bad.
  */
 const REJECTED_MS = 200;
 
@@ -95,8 +96,8 @@ export class Admission implements Receiver {
   private diskId: NodeId | undefined;
   private readonly confirmations = new Map<NodeId, Confirmation>();
   /**
-   * If this disk replaces a lost one, the member id that it uses in each group, by group id. A group has no entry until
-   * its id is decided.
+   * Used only if this disk replaces a lost one. Maps each group's id to the id under which this disk takes part in that
+   * group. A group is missing until that has been decided.
    */
   private readonly ids = new Map<number, NodeId>();
   /** The members that this node has finished dialling at least once, whether or not it connected. */
@@ -141,8 +142,8 @@ export class Admission implements Receiver {
   }
 
   /**
-   * Handles a member's rejection of this node's disk, if that one rejection is enough to decide what to do. Returns
-   * false if it is not.
+   * Called when a member has rejected this node's disk. If a single rejection is conclusive, this stops the node or
+   * begins a rejoin, and returns true. Otherwise it returns false.
    */
   onRefused(peer: NodeId, { reason, text: why }: Omit<Refused, "type">): boolean {
     if (reason !== "replacedDirectory" && reason !== "outdatedDirectory") return false;
@@ -152,8 +153,9 @@ export class Admission implements Receiver {
       else onFatal(new HostError({ code: "refused", peer, reason: why, isDataLost: true }));
       return true;
     }
-    // The rejecting member remembers a different data directory for this node, but that directory may have been a stray
-    // one. So a node with data stops only if a majority rejects it for this reason.
+    // The peer remembers a different data directory for this node. The peer may be the one that is wrong, if a stray
+    // process once connected under this node's name. So a node with data stops only if a majority rejects it for this
+    // reason.
     if (reason === "replacedDirectory") return false;
     this.reject(`according to ${peer}, ${why}`);
     return true;
@@ -205,8 +207,8 @@ export class Admission implements Receiver {
     // disk.
     if (transport.links.get(peer)?.isUp !== true) return;
     const written = groups().filter(hasEntries);
-    // If our own disk is a still empty replacement, we cannot vouch for the peer's disk. We have lost the record of
-    // which disks we had seen before.
+    // Confirm nothing if this node's own disk replaces a lost one and is still empty. This node has then forgotten
+    // which disks it had seen, so it cannot tell whether the peer had another.
     if (written.length === 0 && (this.diskId ?? self) !== self) return;
     const voters = [...new Set(written.flatMap(({ log }) => log.configuration.voters))];
     const empty = groups().flatMap((group) => (written.includes(group) ? [] : [group.id]));

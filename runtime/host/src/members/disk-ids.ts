@@ -137,9 +137,9 @@ export function withNames<T>(value: T): T {
 const TAGGED = 0xff;
 
 /**
- * Routes a group's messages, which are addressed to disk ids, over connections that only know member names. If the
- * sender or the receiver has replaced its disk, the message begins with the id suffixes of both disks. A new disk can
- * then ignore messages that were meant for the old one.
+ * Routes a group's messages. The group addresses them to disk ids such as `n1#3fa9c2d17b01`, but connections only know
+ * member names. So if the sender or the receiver has replaced its disk, the message begins with the `#…` suffixes of
+ * both. A new disk can then ignore messages that were meant for the old one.
  */
 export class DiskRouting implements SharedTransport {
   private readonly transport: SharedTransport;

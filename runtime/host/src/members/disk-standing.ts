@@ -58,8 +58,9 @@ export function beginRun({ path: dataDir, identity }: DataDirectory, position: n
 }
 
 /**
- * Reads the history of the node's earlier starts. Returns undefined if the file is missing or damaged. Other members
- * can then detect an old copy of the directory only by its start count and log position.
+ * Reads the history of the node's earlier starts, or returns undefined if the file is missing or damaged. The history
+ * helps other members to notice if the directory was restored from an old copy. Without it, they can only compare the
+ * number of starts and the log position.
  */
 function readLineage(file: string): Lineage | undefined {
   if (!fs.existsSync(file)) return undefined;
@@ -101,7 +102,7 @@ function replacementTagOf(dataDir: string): string {
 
 /**
  * Returns the ids of the groups that were created after this disk replaced a lost one. The lost disk never voted in
- * those groups, so there this disk counts as the member's first.
+ * those groups, so this disk takes part in them as an ordinary first disk, under the member's plain name.
  */
 export function foundedGroups(dataDir: string): readonly number[] {
   return readIfPresent(path.join(dataDir, FOUNDED))?.split(" ").map(Number) ?? [];
@@ -113,9 +114,9 @@ export function markFounded(dataDir: string, group: number): void {
 }
 
 /**
- * Moves a rejected directory's data into a subdirectory. What remains is an empty replacement, which can rejoin its
- * cluster but never founds one. The directory itself stays in place, because it may be a mount point. After a crash,
- * the next call resumes the work.
+ * If the cluster has rejected this data directory, moves its data into a subdirectory. The directory itself stays in
+ * place, because it may be a mount point. It is marked as the replacement for a lost disk, so the node can rejoin its
+ * cluster but cannot found a new one. After a crash, the next call resumes the work.
  * @param kept - Names of the caller's own files that stay valid without the data. They are copied instead of moved.
  * @returns The subdirectory, or undefined if the directory is not rejected or another process still uses it.
  */

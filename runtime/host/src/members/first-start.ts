@@ -1,10 +1,9 @@
 /**
- * Decides whether a node with an empty disk may take part as its member's first disk.
+ * Decides whether a node with an empty disk is really starting for the first time, and so may vote.
  *
- * A node with an empty disk cannot tell whether the cluster is new, or whether it has lost its own votes. Silence
- * proves nothing, because the other members may only be unreachable. So its groups wait until a majority confirms that
- * they have never seen another disk of this member. A member that has seen one rejects the connection instead (kernel
- * K21).
+ * The node itself cannot tell whether it is new or has lost its disk, and with it its votes. Silence proves nothing,
+ * because the other members may only be unreachable. So its groups wait until a majority confirms that they have never
+ * seen this member with another disk. A member that has seen one rejects the connection instead (kernel K21).
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -21,7 +20,7 @@ export interface Evidence {
 }
 
 /**
- * Whether enough members have confirmed that this empty disk is its member's first.
+ * Whether enough members have confirmed that they have never seen this node with another disk.
  *
  * If all members that answered have empty logs too, the cluster is new, and a majority of the initial members must
  * confirm. Otherwise the cluster is already running, and a majority of its voters must confirm.

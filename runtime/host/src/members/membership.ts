@@ -89,9 +89,9 @@ export function departureOf(node: NodeId, groups: readonly Configured[]): Depart
 }
 
 /**
- * Lists the consensus protocol with which each group was created, so that members can compare them in the handshake.
- * Groups that this node is still joining, or that have switched protocols, are skipped, because their protocol comes
- * from the log.
+ * Lists the consensus protocol with which each group was created, so that members can compare them in the handshake. A
+ * group is skipped if this node is still joining it or if it has switched protocols. In both cases its protocol comes
+ * from the log, not from the settings.
  */
 export function foundingEngines(groups: readonly NodeGroup[]): readonly SharedSetting[] {
   return groups

@@ -27,7 +27,10 @@ type Carrier = Pick<Transport, "register" | "send" | "admit">;
 export interface PeerAddressesOptions {
   readonly self: NodeId;
   readonly groups: () => readonly Configured[];
-  /** Addresses for the members that have none in the log. Port 0 means the port that the member announces. */
+  /**
+   * The addresses from the node's settings. They are used for members that have no address in the log. If the port is
+   * 0, the port that the member announces is used.
+   */
   readonly configured: ReadonlyMap<NodeId, Address>;
   readonly ports: ReadonlyMap<NodeId, Ports>;
   /** Overrides a member's address: see `addressOf` in `NodeOptions`. */

@@ -18,12 +18,12 @@ export class Refusals {
   /**
    * Records that a member has rejected this node, and returns whether the node must stop.
    *
-   * Usually that takes rejections by a majority of the other voters. A single member may be wrong, but a node that a
-   * majority rejects cannot be part of any quorum. Once any member has accepted the node since its start, only
-   * rejections that say "removed" count.
+   * Usually the node stops only when a majority of the other voters has rejected it. A single member may be wrong, but
+   * a node that a majority rejects cannot be part of any quorum. Once any member has accepted the node since its start,
+   * only rejections that say "removed" count.
    *
-   * One rejection is enough if the cluster was replaced by a recovered one. The old cluster's members could still form
-   * a majority, and would accept writes alongside the new cluster.
+   * One rejection is enough if it says that an operator has replaced this node's cluster by disaster recovery. The old
+   * cluster's members could otherwise still form a majority, and accept writes alongside the new cluster.
    * @param voters - The voters without this node.
    */
   refuse(member: NodeId, reason: Refusal, voters: ReadonlySet<NodeId>): boolean {

@@ -33,8 +33,8 @@ const BLOCK_BYTES = 1 << 20;
 const SLICE_MS = 3;
 
 /**
- * An entry in a block. The entries that make up a checkpoint share the same `begin`. The checkpoint replaces the
- * group's records in all blocks before index `begin`.
+ * An entry in a block of the log. All entries of one checkpoint have the same `begin`, which is a block index. The
+ * checkpoint replaces the group's records in the blocks before that index.
  */
 type Entry =
   | { readonly type: "record"; readonly group: number; readonly record: Uint8Array }
@@ -44,7 +44,7 @@ type Entry =
       readonly begin: number;
       readonly record: Uint8Array;
     }
-  /** Makes a checkpoint valid. `keepFrom` is the first block that any group still needs. */
+  /** The last entry of a checkpoint, which makes it valid. `keepFrom` is the first block that any group still needs. */
   | {
       readonly type: "commit";
       readonly group: number;
@@ -145,7 +145,8 @@ class BlockLog implements MemberLog {
   }
 
   checkpoint(group: number, source: CheckpointSource): void {
-    // Start a new block. The checkpoint then replaces exactly the group's records in the earlier blocks.
+    // Start a new block, so that the checkpoint falls on a block boundary. It then replaces all of the group's records
+    // in the earlier blocks, and none in the later ones.
     this.cut();
     if (!this.needs.has(group)) this.needs.set(group, this.next);
     this.waiting.get(group)?.items.return?.();

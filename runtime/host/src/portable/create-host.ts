@@ -55,7 +55,7 @@ export async function createHost(
 }
 
 /**
- * Creates a `PortableNode`, with TCP or the on-disk log for whichever of `transport` and `storage` is not given.
+ * Creates a `PortableNode`. It uses TCP if no `transport` is given, and the on-disk log if no `storage` is given.
  * @param isPersistent - False if the processes stay correct when they lose their records, which makes storage optional.
  * @throws HostError `configuration`, which names the wrong option.
  */

@@ -1,7 +1,7 @@
 /**
  * Holds what a member must remember in order to detect lost data (K21): the state of its own storage, and the latest
- * state that each other member has reported for theirs. This "book" is kept in the log itself, so that it is lost or
- * rolled back together with the votes that it guards.
+ * known state of each other member's storage. This "book" is stored in the same log as the member's votes. So if the
+ * votes are lost or rolled back, the book is too, and the other members notice.
  */
 
 import {
@@ -26,7 +26,10 @@ import type { MemberLog } from "./member-log.ts";
 
 /** The group id that marks this class's own records in the log. Protocol processes have higher ids. */
 export const BOOK = 0;
-/** Write a checkpoint after this many `MemberBook` records, in case no process ever asks for one. */
+/**
+ * After this many records, the `MemberBook` writes a checkpoint of its own accord. Otherwise its records would pile up
+ * if no process ever wrote a checkpoint.
+ */
 const CHECKPOINT_RECORDS = 1000;
 
 /**
@@ -57,8 +60,8 @@ export class MemberBook {
   disk: DiskState = { directory: randomId(), starts: 0, start: "", position: 0 };
   earlier: Lineage["earlier"] = [];
   /**
-   * Whether this storage may take part in the cluster, either as its member's first storage or as the replacement for a
-   * lost one.
+   * Whether this storage may take part in the cluster. That requires either that the others have confirmed that this
+   * member never had another storage, or that this storage is marked as a replacement.
    */
   isEstablished = false;
   /** The reason why another member found this storage to be outdated, or "". Once set, it is never cleared. */

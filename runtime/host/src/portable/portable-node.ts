@@ -44,8 +44,8 @@ export interface PortableNodeOptions {
 }
 
 /**
- * How long `start` waits for a first answer from a peer. If the peers reject this node, `start` then usually throws,
- * and the node does not fail later.
+ * How long `start` waits for a first answer from a peer. The wait lets `start` itself throw if the peers reject this
+ * node. Otherwise the node would seem to start, and fail a moment later.
  */
 const ANSWER_MS = 500;
 /**
@@ -81,8 +81,8 @@ export class PortableNode {
   private log: MemberLog | undefined;
   private isTransportOpen = false;
   /**
-   * `appended` is the log position of the last record that a process has appended, and `durable` that of the last one
-   * on disk.
+   * Log position of the last record that a protocol process has appended. `durable`, below, is the position of the last
+   * such record that has reached the disk.
    */
   private appended = 0;
   private durable = 0;
@@ -417,8 +417,8 @@ export class PortableNode {
     this.warnings.warn(peer, text);
     // Do not stop because a peer does not know this node. The peer's log may just lag behind.
     if (reason === "unknownNode") return;
-    // If the peer remembers a different storage for this member, that storage may have been a stray one. So a member
-    // with data stops only if a majority rejects it for this reason.
+    // The peer may remember a different storage for this member only because a stray process once used this member's
+    // name. So a member with data stops only if a majority rejects it for that reason.
     const isProven = reason === "outdatedDirectory" || (isDataLost && !this.book.isEstablished);
     const voters = otherVoters(this.name, this.groups, this.options.members.keys());
     if (!isProven && !this.refusals.refuse(peer, reason, voters)) return;

@@ -1,19 +1,19 @@
 /**
  * Decides with whom a member exchanges messages, on a transport that has no connections and promises no order.
  *
- * Each start of a member has a random id. Members send each other a `hello` with the state of their storage. The receiver
- * compares that with its book, and refuses a storage that has lost something (K21). Otherwise it records the new start
- * durably, and only then _admits_ it. Every other frame names the starts of both its sender and its receiver, so a
- * delayed or repeated frame can never reach a member, or speak for one, that was not admitted.
+ * Each time a member starts, it picks a random start id, and sends the others a `hello` with that id and the state of
+ * its storage. The receiver compares the state with what it remembers, and refuses a storage that has lost data (K21).
+ * Otherwise it records the start id durably, and only then _admits_ the sender. Every other frame carries the start ids
+ * of its sender and its receiver. So a delayed frame from before either one's restart is recognized and dropped.
  *
- * A new storage cannot tell a new cluster from one whose votes it has lost. So it exchanges no messages until it is
- * _established_, which happens in one of two ways:
+ * A member with an empty storage cannot tell whether it is new or has lost its votes. So it exchanges no messages until
+ * its storage is _established_, which happens in one of two ways:
  *
- * - Enough members admit it, and so confirm that they have met no other storage of this member. As on the server's node, a
- *   majority is enough (`members/first-start.ts`). Storage in memory needs all founders, because two members that restart
- *   together would otherwise confirm each other.
- * - A member refuses it. If it holds replicated groups, it then becomes a replacement with a new disk id, which their leaders
- *   add like a new member (`members/disk-ids.ts`). Any other process has to stop.
+ * - Enough members admit it, and so confirm that they have never seen it with another storage. Normally a majority is
+ *   enough (`members/first-start.ts`). If the storage is in memory, all initial members must confirm, because two
+ *   members that restart together would otherwise confirm each other.
+ * - A member refuses it. If it hosts replicated groups, it then takes a new disk id, and the groups' leaders add it
+ *   like a new member (`members/disk-ids.ts`). If it hosts any other process, it has to stop.
  */
 
 import {
@@ -52,8 +52,8 @@ const WAITING_BYTES = 256 << 10;
 const WAITING_TICKS = 100;
 
 /**
- * An empty storage needs a majority to confirm that it is its member's first. It then still waits this many ticks for
- * the other initial members, because any of them might reject it.
+ * A member with an empty storage may start once a majority confirms that it never had another storage. It first waits
+ * up to this many ticks for the remaining initial members, because one of them might reject it.
  */
 const GRACE_TICKS = 10;
 
@@ -75,8 +75,8 @@ interface Hello extends Lineage {
   readonly type: "hello";
   readonly cluster: string;
   /**
-   * Each start of a member has a random id. This is the receiver's start id as accepted by the sender, or "" if the
-   * sender has accepted none.
+   * A member picks a random start id each time it starts. This is the receiver's start id that the sender has accepted,
+   * or "" if the sender has accepted none.
    */
   readonly admitted: string;
   /** Whether the sender is still waiting for the receiver to accept its handshake. */
@@ -155,8 +155,9 @@ export interface SessionsOptions {
   readonly onEstablished: () => void;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   /**
-   * Returns the position of the last durable record that a protocol process wrote. Records that only store peers'
-   * positions must not count, or two idle members would keep recording each other's positions forever.
+   * Returns the log position of the last durable record that a protocol process wrote. Members report this position to
+   * each other, and log the reports. Those log records must not count here, or each report would cause another one
+   * forever.
    */
   readonly durablePosition: () => number;
   /** The members in this member's log, with their addresses. */
@@ -179,7 +180,7 @@ export class Sessions implements SharedTransport {
   private readonly sessions = new Map<NodeId, Session>();
   private readonly writer = new Writer();
   private ticks = 0;
-  /** The tick at which a majority confirmed that this empty storage is its member's first. */
+  /** The tick at which a majority confirmed that they had never seen this member with another storage. */
   private confirmedAt: number | undefined;
   /**
    * True while this storage is being marked as the replacement for a lost one, until its new id is durable. Nothing is
@@ -303,7 +304,8 @@ export class Sessions implements SharedTransport {
     if (frame.type === "refusal") {
       if (frame.to === start) this.options.onRefused(from, frame);
     } else if (frame.from !== session.admitted) {
-      // Ignore the frame. It was sent before the sender's last restart, or by a sender whose handshake was refused.
+      // Ignore the frame. Either the sender has restarted since it sent the frame, or this member has refused its
+      // handshake.
     } else if (frame.type === "position") {
       this.onPosition(
         diskIdOf({ node: from, disk: session.hello!.disk }),
@@ -372,8 +374,9 @@ export class Sessions implements SharedTransport {
       return { reason: "outdatedDirectory", text: `${subject} was replaced by another one` };
     const seen = book.known.get(id);
     if (!options.isPersistent || seen === undefined || !hasLostData(hello, seen)) return undefined;
-    // Accept a sender that has lost its in-memory storage, as long as this member is new too. This member has never
-    // relied on the sender's votes. Any initial member that has relied on them makes its own check.
+    // The sender has lost its in-memory storage. Accept it anyway if this member is new too, because this member has
+    // then never relied on the sender's lost votes. The sender also needs all other initial members to accept it, and
+    // any that did rely on those votes will refuse.
     if (!book.isEstablished && hello.isVolatile) return undefined;
     return seen.directory === hello.disk.directory
       ? {
@@ -388,8 +391,8 @@ export class Sessions implements SharedTransport {
 
   private record(diskId: NodeId, { disk }: Hello): void {
     const { known } = this.book;
-    // Forget storages that have been replaced, since the groups' logs remember them anyway. Otherwise `known` would
-    // grow with each restart of an in-memory member.
+    // Forget storages that have been replaced, since the groups' logs remember them anyway. A member with in-memory
+    // storage gets a new one at every restart, so `known` would otherwise grow without limit.
     for (const id of known.keys()) if (this.options.isReplaced(id)) known.delete(id);
     // A repeated hello must not overwrite the later positions that the peer has reported since.
     if (known.get(diskId)?.start !== disk.start) known.set(diskId, disk);
@@ -405,8 +408,8 @@ export class Sessions implements SharedTransport {
   private establish(): void {
     if (this.isEstablished || !this.isConfirmed()) return;
     this.book.isEstablished = true;
-    // There is no need to wait for this save. Votes are appended to the same log afterwards, so no vote can become
-    // durable before it.
+    // There is no need to wait until this record is durable. It only has to reach the disk before this member's first
+    // vote, and votes are appended to the same log after it.
     this.book.save();
     this.options.onEstablished();
     this.release();
@@ -420,8 +423,8 @@ export class Sessions implements SharedTransport {
     const confirmations = new Map<NodeId, readonly NodeId[]>();
     for (const [node, { hello, isAdmittedThere }] of this.sessions) {
       if (hello === undefined || !isAdmittedThere) continue;
-      // Do not count a confirmation from a peer whose storage is a still empty replacement. That peer has lost the
-      // record of which storages it had seen.
+      // Do not count a confirmation from a peer that has itself lost its storage and is still empty. That peer has
+      // forgotten which storages it had seen.
       const isReplacement = diskIdOf({ node, disk: hello.disk }) !== node;
       if (hello.voters.length > 0 || !isReplacement) confirmations.set(node, hello.voters);
     }

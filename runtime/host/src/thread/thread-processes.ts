@@ -2,9 +2,9 @@
  * Represents a worker thread's processes in the main thread. It passes their input to the `ThreadNode` in the worker,
  * and writes their records and sends their messages for them.
  *
- * While the worker is busy with one long task, such as a large document, this class keeps repeating the last heartbeat
- * that each process sent to each peer. So a task that all members compute causes no election. That is safe, because the
- * network may duplicate any message (K3).
+ * A worker that is busy with one long task, such as a large document, sends no heartbeats, which would cause an
+ * election. So meanwhile this class keeps repeating the last heartbeat that each process sent to each peer. That is
+ * safe, because the network may duplicate any message (K3).
  */
 
 import type { Codec, NodeId } from "@quorate/kernel";

@@ -61,8 +61,8 @@ for (const engine of ["raft", "paxos", "zab"] as const) {
     const { nodes, sleep } = await start(t, ["n1", "n2", "n3"], engine);
     const terms = async (): Promise<readonly number[]> => {
       await sleep(0);
-      // After these reads, the leader's latest urgent messages are read responses. The main thread must not repeat
-      // those as heartbeats.
+      // Make some reads, so that the leader's latest urgent messages are read responses. While the worker is busy, the
+      // main thread must repeat the last real heartbeat and not these.
       await Promise.all(nodes.map(({ groups }) => groups[0]!.read("linearizable", 60_000)));
       return nodes.map(({ groups }) => groups[0]!.status().term);
     };

@@ -67,8 +67,8 @@ export function mutualTls(certificates: PeerTls | HostTls): RenewableOptions {
 }
 
 /**
- * Checks the certificate of a node that has connected to this one. It must be issued to the name in the node's hello,
- * or match the host in that node's address.
+ * Checks the certificate of a node that has connected to this one. The certificate must be issued to the name that the
+ * node gave in its handshake. With {@link HostTls}, it must be valid for the node's host instead.
  */
 export function checkIdentity(
   socket: TLSSocket,

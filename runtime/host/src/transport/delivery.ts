@@ -1,8 +1,9 @@
 /**
- * Follows how much of the data on one connection has arrived, from the byte counts that the peer reports.
+ * Tracks how much of the data on one connection has arrived, using byte counts that the peer reports.
  *
- * Neither TCP nor a protocol's timeouts can tell a slow link from one that loses all large packets, as a link with a
- * wrong MTU does: in both cases heartbeats are answered while entries are not. The byte counts show the difference.
+ * This tells a slow link from a broken one that loses all large packets, for example because of a wrong MTU. To a
+ * protocol the two look alike: heartbeats are answered, but log entries are not. Only on the slow link does the peer's
+ * byte count keep growing.
  */
 
 /**

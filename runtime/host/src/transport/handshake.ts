@@ -232,8 +232,8 @@ export function judge(hello: Hello, acceptor: Acceptor): Refused | undefined {
     const remedy = "stop all members and start them with the same release";
     return refuse("version", `${versions}, ${node} ${hello.oldest} to ${hello.newest}: ${remedy}`);
   }
-  // Check the settings first, because checking the disk also records it. A new member with wrong settings can then
-  // start over with an empty disk.
+  // Check the settings before the disk, because checking the disk also records it. A new member that is rejected for
+  // its settings thus leaves no record, and may try again with a fresh data directory.
   if (members.has(node))
     return checkSettings(hello, acceptor) ?? checkDisk(hello.identity, known, isProven);
   switch (departure(node)) {

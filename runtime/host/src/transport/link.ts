@@ -114,12 +114,15 @@ const LAST_RETRY_MS = 1000;
 /** The connection is closed if the peer has not reported its position for this long. */
 const SILENT_MS = 5000;
 /**
- * A warning is logged once this many connections in a row have closed without answering the hello. A single one is
- * normal, because a node that is stopping does the same.
+ * A warning is logged once the peer has closed this many connections in a row without answering the handshake. A single
+ * such connection is normal, because it happens whenever the peer is stopping.
  */
 const SILENT_ENDS = 4;
 
-/** How long a link may be down before an ordinary error, such as a refused connection, is logged. A restart takes less. */
+/**
+ * An ordinary error, such as a refused connection, is logged only once the link has been down for this long. A peer's
+ * restart takes less time, and so causes no warning.
+ */
 const QUIET_MS = 3000;
 
 export class Link {
@@ -209,7 +212,8 @@ export class Link {
     this.address = this.options.addressOf();
     if (this.address.port !== 0) return this.connect(resolver.attempt(this.address));
     this.lastError = "its port is not known yet";
-    // Keep the queued messages while the peer's port is unknown. In a new cluster, they belong to the first election.
+    // Keep the queued messages while the peer's port is unknown. In a new cluster they are the first election's
+    // messages, and dropping them would delay that election.
     this.retry = setTimeout(() => this.open(), LAST_RETRY_MS);
   }
 
@@ -277,8 +281,8 @@ export class Link {
     socket.on("error", (error: NodeJS.ErrnoException) => {
       refused = error.code === "ECONNREFUSED";
       const isTls = tlsFault(error) !== undefined;
-      // Do not record a connection reset that comes in place of the handshake's answer. The `close` handler below
-      // explains that case.
+      // If the peer resets the connection instead of answering the handshake, do not record the reset as the cause. The
+      // `close` handler below has a better explanation for that case.
       if (isTls || !isGreeted || this.ready) this.explain(connectFault(error), isTls);
       connection.destroy();
     });

@@ -3,8 +3,9 @@
  * of nodes has two connections: a node sends on the one that it dialled, and receives on the one that it accepted.
  * Every frame carries the id of the group that should receive it.
  *
- * Urgent messages (kernel K22) travel the opposite way, on the accepted connection, where no data is queued ahead of
- * them. A heartbeat and its answer still use both connections between them, so they fail if either one does.
+ * Urgent messages such as heartbeats (kernel K22) are the exception. A node sends them on the connection that it
+ * accepted, where no data is queued ahead of them. A heartbeat travels on one connection and its answer on the other,
+ * so the failure of either connection is still noticed.
  */
 
 import net from "node:net";
@@ -415,8 +416,9 @@ export class Transport {
     connection.send(framed(answerCodec, answer));
     if (refused !== undefined) {
       this.options.warnings.warn(hello.identity.node, refused.text);
-      // The caller claims an outdated disk and is about to stop, so dial it back at once. Without TLS, this node only
-      // trusts that claim on a connection that it dialled itself.
+      // The connecting node has presented an outdated disk, and will stop after this refusal. Dial it at once, while it
+      // still runs, to record that fact. Without TLS, this node only trusts what it learns on connections that it
+      // dialled itself.
       if (refused.reason === "outdatedDirectory") this.known.get(node)?.retryNow();
       connection.close();
       return undefined;

@@ -17,8 +17,8 @@ export const LOCK_SUFFIX = "-lock";
 /** Size of the lock file, which is enough for LMDB's default number of readers. */
 const LOCK_BYTES = 16 << 10;
 /**
- * LMDB reports a write that only partly fits on the disk as EIO. If less than this is free after an error, the disk
- * counts as full.
+ * If the disk fills up during a write, LMDB only reports a general I/O error (EIO). So after an error, the disk counts
+ * as full if fewer than this many bytes are free.
  */
 const FULL_BYTES = 1 << 20;
 /**

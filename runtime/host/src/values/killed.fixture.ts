@@ -1,7 +1,7 @@
 /**
  * Run as `node killed.fixture.js DIRECTORY STEP`. The program writes, checkpoints and defragments, and prints the
- * number of each acknowledged write. It kills itself at the given step in the updates of its log, values and
- * checkpoint.
+ * number of each acknowledged write. It counts the steps by which it updates its log, values and checkpoint, and kills
+ * itself at step number STEP.
  */
 
 import fs from "node:fs";

@@ -1,10 +1,10 @@
 /**
  * Stores one state machine's large values on the node's disk. New values can wait in a buffer, because the write-ahead
  * log has them too. A single loop does all writes, in transactions of limited size. Each value is followed by a CRC-32
- * of its bytes, seeded with its reference.
+ * of its bytes, seeded with its reference number.
  *
- * `defragment` copies the values to a new database with the next number. The database with the lower number remains the
- * valid one until it is deleted.
+ * A file's LMDB databases are numbered. `defragment` copies the values to a new database with the next number, and then
+ * deletes the old one. If a restart finds both, it uses the old one.
  */
 
 import { crc32 } from "node:zlib";
@@ -196,8 +196,8 @@ export class LmdbFile implements ValueFile {
   }
 
   /**
-   * Whether there are pending deletions or repairs that may be written now. They must wait during defragmentation,
-   * which would miss changes to values that it has already copied.
+   * Whether there are pending deletions or repairs that may be written now. They are held back while defragmentation
+   * copies the values, because the copy would miss changes to values that it already contains.
    */
   private get mayChange(): boolean {
     return this.undeleted.length + this.replacements.size > 0 && this.copy?.database === undefined;

@@ -155,7 +155,10 @@ test("no cluster begins with a node that has lost values, and the error names th
   await assert.rejects(read(), refusal, "the directory is not locked any more");
 });
 
-/** Checks commands only against known damage, as etcd's store does for the far end of a large range. */
+/**
+ * A state machine that starts a command without reading its values first, so it only notices damage that was found
+ * earlier. etcd's store does the same for most of a large range.
+ */
 class HastyShelf extends Shelf {
   override checkCommand(command: Uint8Array): void {
     if (this.values.lost.all.size > 0) super.checkCommand(command);

@@ -7,13 +7,16 @@ import type { SharedBudget } from "@quorate/net";
 /** Timeout for the rest of a partly received message that is longer than `SHORT_BYTES`. */
 const MESSAGE_MS = 60_000;
 /**
- * A partly received message gets more time if it grew by this much during its timeout, because the client's link is
- * merely slow. This applies only while half of the memory budget is free.
+ * If a partly received message has grown by this many bytes when its timeout expires, the client's link is merely slow,
+ * and the timeout starts again. This applies only while half of the memory budget is free.
  */
 const PROGRESS_BYTES = 256 << 10;
 /** Header length of a client's ping or pong frame, including the mask. */
 const CONTROL_HEAD_BYTES = 6;
-/** Up to this many buffered bytes there is no timeout, because they may be parts of control frames. */
+/**
+ * The timeout for a partly received message only applies above this many buffered bytes. Fewer bytes may just be parts
+ * of control frames, such as pings.
+ */
 const SHORT_BYTES = 16 << 10;
 
 /**
@@ -55,7 +58,8 @@ export function limitPartialMessages(
   }
   // The library's `data` listener runs before this one, so messages that end in this chunk have already been delivered.
   socket.on("data", ({ length }: Buffer) => {
-    // Do not count a chunk that completed a message. At most a small start of the next message is left over from it.
+    // If this chunk completed a message, count none of its bytes. That may overlook the start of the next message, but
+    // by less than one chunk.
     const added = hasMessage ? 0 : Math.max(-held, length - control);
     hasMessage = false;
     control = 0;

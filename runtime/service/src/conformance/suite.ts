@@ -177,7 +177,8 @@ async function abandoned<Result>({ connect, control }: Setup<Result>): Promise<v
   const respond = await asked;
   leaving.close();
   await delay(20);
-  // A gateway may react to an unknown outcome with a command of its own.
+  // Stop intercepting before responding. The gateway may react to the unknown outcome with a command of its own, which
+  // must reach the real group.
   control.intercept(undefined);
   respond({ type: "rejected", reason: "timeout", leader: undefined, definite: false });
   assert.equal(await other.write(), "done");

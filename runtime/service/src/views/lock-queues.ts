@@ -1,6 +1,7 @@
 /**
- * Tracks the locks that clients build out of a key-value store's data. Each participant adds an entry to a lock's
- * queue, and the oldest entry holds the lock. If that entry is shared, so do the shared entries right behind it.
+ * Tracks the locks that clients implement on top of a key-value store. Each client adds an entry to a lock's queue, and
+ * the oldest entry holds the lock. If that entry is a shared (read) lock, the shared entries directly behind it hold
+ * the lock too.
  *
  * The state machines report these entries as they come and go, so listing the locks needs no search.
  */

@@ -77,8 +77,9 @@ export type Verdict =
   | { readonly type: "invalid"; readonly reason: string };
 
 /**
- * The floor for the base fee. At 7 wei, EIP-1559's decrease rounds to zero anyway. The fee must never be 0, because
- * clients then send transactions without the EIP-1559 fields, and drop their authorizations.
+ * The floor for the base fee. EIP-1559 cannot lower a fee of 7 wei any further, because the decrease rounds to zero.
+ * The floor keeps the fee from ever being 0. Clients would then send legacy transactions, which cannot carry their
+ * authorizations.
  */
 const LOWEST_BASE_FEE = 7n;
 /**
@@ -113,8 +114,8 @@ export class Executor {
   }
 
   /**
-   * Returns an executor that runs on another `Machine`, for building previews of the next block. Unlike this one, it
-   * never drops a failing transaction from the pool, because the transaction may succeed in the real block.
+   * Returns an executor that runs on another `Machine`, for building previews of the next block. If a transaction fails
+   * in a preview, it stays in the pool, because it may still succeed in the real block.
    */
   on(machine: Machine): Executor {
     return new Executor({ ...this.options, machine, onUnacceptable: () => {} });
@@ -183,8 +184,8 @@ export class Executor {
       return { type: "invalid", reason: "the header does not follow from the parent and proposer" };
     }
     const known = this.built?.hash === hash ? this.built : await get(hash);
-    // Reuse an earlier execution of this block only if it slashed the same validators. Slashing changes the state, but
-    // the header does not list those validators.
+    // A block with the same header may have been executed before. Reuse that result only if the same validators were
+    // slashed. The header does not list them, but slashing changes the state.
     if (known !== undefined && known.offenders.join() === (proposal.offenders ?? []).join()) {
       // Still check the transactions against the header, because a faulty proposer may send different ones with the
       // same header.

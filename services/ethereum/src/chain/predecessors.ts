@@ -1,7 +1,7 @@
 /**
- * Caches, for each sender, the state that results from running its pending transactions on one head block. A client
- * often estimates and sends many transactions in a row. Each estimate then continues from the state of the previous
- * one, so every pending transaction is executed only once.
+ * A gas estimate must see the effects of the sender's pending transactions. This class caches that state for each
+ * sender, on top of one head block. A client often estimates and sends many transactions in a row. Each estimate then
+ * continues from the cached state, so every pending transaction is executed only once.
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";

@@ -101,8 +101,9 @@ export class ConsensusLink {
   }
 
   /**
-   * Passes a mined nonce to the consensus engine, but only after any received blocks have been executed. Otherwise,
-   * whenever a block is slow to execute, every miner would publish a competing one.
+   * Passes a mined nonce to the consensus engine, but only after any received blocks have been executed. One of them
+   * may make the mined block obsolete. Without the wait, a block that is slow to execute would give every miner time to
+   * publish a competing one.
    */
   onMined(header: Hash, nonce: number): void {
     this.inTurn(() => this.options.ask({ type: "mined", header, nonce }));

@@ -32,9 +32,9 @@ export class Miner {
   /**
    * Starts searching for a nonce for `header`, in place of any earlier search.
    *
-   * The search first waits for the clock to reach the parent's timestamp. Each block's timestamp is at least a second
-   * after its parent's, and a new chain finds several blocks a second. Without the wait, timestamps would run so far
-   * ahead that the nodes ignore each other's blocks.
+   * The search first waits for the clock to reach the parent's timestamp. Each block's timestamp must be at least a
+   * second after its parent's, but a new chain finds several blocks a second. Without the wait, timestamps would run
+   * into the future, and nodes ignore blocks that are too far ahead of their clock.
    * @param aheadMs - How far the parent's timestamp is ahead of the clock.
    */
   search(header: string, target: bigint, aheadMs: number): void {

@@ -212,9 +212,9 @@ export class NeighbourLinks {
 }
 
 /**
- * Chooses the name (`host:port`) of a node that has connected. The address that the node claims is used only if the
- * connection comes from that host. Otherwise one machine could get another blamed for its faults. In all other cases,
- * such as behind NAT, the name is the connection's remote address.
+ * Chooses the name (`host:port`) for a node that has connected. The node claims an address, but that is used only if
+ * the connection really comes from the claimed host. Otherwise a node could misbehave under another node's name. If the
+ * hosts differ, as behind NAT, the name is the connection's remote address.
  */
 async function nameOf({ headers }: IncomingMessage, socket: Socket): Promise<NodeId> {
   const host = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");

@@ -90,7 +90,8 @@ export function networkChain(chainId: number, genesisFile?: string): ChainSettin
 }
 
 /**
- * The node counts as caught up if its latest block is younger than this, because few blocks, if any, can have followed.
+ * The node counts as caught up if its latest block is younger than this. In such a short time, the chain cannot have
+ * grown by much.
  */
 const RECENT_MS = 3000;
 const CATCH_UP_MS = 10_000;
@@ -233,8 +234,9 @@ export class NetworkNode {
       this.endpoint?.setFault(this.consensus.fault);
     }, ENVIRONMENT_MS);
     await this.replayed(client, storedHeight);
-    // Nodes outside the cluster identify this node by its port. If the port is 0, the real one is unknown until
-    // `listen`, so a follower cannot catch up before it serves clients.
+    // A follower needs its own port number to connect to other nodes, because they identify it by that port. With port
+    // 0, the number is known only after `listen`. In that case a follower starts serving clients without catching up
+    // first.
     if (address.port > 0) this.join(address);
     if (address.port > 0 || !this.isFollower) await this.caughtUp(client);
     const bound = await this.endpoint.listen(address);
@@ -280,7 +282,8 @@ export class NetworkNode {
     if (this.open === undefined) return {};
     const { chain, pool } = this.open.client;
     const height = numberOf(chain.head);
-    // The genesis timestamp is a fixed setting rather than a real time, so count from this node's start instead.
+    // Before the first block, measure the time since this node started. The genesis block's timestamp is a fixed
+    // setting, and says nothing about when the chain began.
     const blockMs =
       height === 0 ? this.createdMs : Number(chain.head.block.header.timestamp) * 1000;
     return {
@@ -343,8 +346,8 @@ export class NetworkNode {
   }
 
   /**
-   * Waits until the head is recent, because a client that switched to a node with an old state would reuse nonces. If
-   * the chain does not advance, the wait times out and the node serves what it has.
+   * Waits until the head block is recent. A client that switched to this node could otherwise read an outdated nonce,
+   * and use it a second time. If the chain does not advance, the wait times out and the node serves what it has.
    */
   private async caughtUp({ chain }: ExecutionClient): Promise<void> {
     const deadline = performance.now() + CATCH_UP_MS;
@@ -374,8 +377,8 @@ export class NetworkNode {
 
   /**
    * Gives the consensus engine the current time. A validator first waits until its clock has been compared with a
-   * peer's, because with a wrong clock it would sign and keep a block that the others reject. Waiting costs nothing,
-   * since the chain cannot advance without peers. A follower has no peers and does not wait.
+   * peer's. With a wrong clock, it would sign a block that the others reject, and then stick to that block. Waiting
+   * costs nothing, since the chain cannot advance without peers. A follower has no peers and does not wait.
    */
   private sendTime(): void {
     const { clock } = this.options.node;

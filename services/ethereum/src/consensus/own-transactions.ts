@@ -2,9 +2,9 @@
  * Tracks the transactions that this node's clients have submitted. Messages to other nodes can be lost, so these
  * transactions are sent again periodically until a block includes them.
  *
- * Other nodes' transactions are sent again too, if they stay in the pool although a block could include them. Their
- * original node may have failed before any validator received them, and their sender's later transactions are stuck
- * behind them.
+ * A transaction from another node is also sent again if it stays in the pool although a block could include it. That
+ * node may have failed before any validator received the transaction, which would block all later transactions from the
+ * same account.
  */
 
 import type { TypedTransaction } from "@ethereumjs/tx";

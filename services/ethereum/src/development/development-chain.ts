@@ -239,7 +239,8 @@ export class DevelopmentChain {
 
   private async restore(head: ExecutedBlock, waiting: readonly TypedTransaction[]): Promise<void> {
     const { chain, pool } = this.client;
-    // Store the block again, because a test may have edited its state since, which changes the stored state root.
+    // Store the saved head block again. If a test has edited accounts since the block was saved, the stored copy now
+    // points to the edited state.
     await chain.add(head);
     await chain.adopt(head.hash, { safe: head.hash, finalized: head.hash });
     pool.clear();

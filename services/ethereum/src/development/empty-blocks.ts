@@ -1,9 +1,9 @@
 /**
  * Adds many empty blocks to a development chain, without executing each.
  *
- * An empty block only writes its parent's hash and its timestamp into two system contracts, and nearly all of its cost
- * is computing the new state root. So only the last block gets a new state here, with the writes of all of them. The
- * others keep the previous state.
+ * An empty block only writes its parent's hash and its timestamp into two system contracts. Nearly all of its cost is
+ * computing the new state root. So this code collects the writes of all blocks, and applies them in the last one. The
+ * blocks before it keep the old state root.
  */
 
 import { setImmediate as otherEvents } from "node:timers/promises";

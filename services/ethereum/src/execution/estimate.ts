@@ -32,8 +32,8 @@ export async function estimateGas(
   const used = result.totalGasSpent;
   let low = used - 1n;
   let high = maximum;
-  // Start with a guess that suffices for most transactions. It adds back the refund, because that is paid only after
-  // execution.
+  // Start with a guess that suffices for most transactions. The guess adds the gas refund to the gas used, because the
+  // refund is only paid after execution and the limit must cover the gas before it.
   const guess = ((used + result.gasRefund + STIPEND) * 64n) / 63n;
   const isPlain = result.execResult.executionGasUsed === 0n;
   const first = isPlain && result.gasRefund === 0n ? used : guess;

@@ -1,10 +1,10 @@
 /**
- * Speeds up the EthereumJS interpreter by executing a whole run of simple instructions in one of its steps.
+ * Speeds up the EthereumJS interpreter by executing consecutive simple instructions in a single step.
  *
- * That interpreter awaits every instruction, and analyses a contract's code anew for every call. But most instructions
- * have a fixed gas price and read no state. We replace each such instruction with one that goes on to execute the
- * simple instructions after it, using the library's own handlers and a cached analysis of the code. The interpreter
- * takes over again at any other instruction, and runs every instruction itself while a tracer is watching.
+ * The library's interpreter is slow because it awaits every instruction, and analyses a contract's code anew for every
+ * call. But most instructions are simple: they have a fixed gas price and read no state. We replace their handlers with
+ * one that also executes all simple instructions that follow, in a plain loop and with a cached analysis of the code.
+ * The library takes over again at the first other instruction. While a tracer is watching, the loop is turned off.
  */
 
 import type { Common } from "@ethereumjs/common";

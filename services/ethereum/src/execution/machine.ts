@@ -65,8 +65,8 @@ const SLICE_MS = 10;
  */
 const CALL_UNITS = 50;
 /**
- * The caches are cleared between blocks once they have had this many writes. We use unbounded caches, because the
- * library's bounded ones lose changes when a block exceeds their size.
+ * The library's state caches are cleared between blocks once they have had this many writes. We limit their size this
+ * way because the library's own size limit evicts entries in the middle of a block, which loses changes.
  */
 const CACHE_WRITES = 100_000;
 
@@ -215,8 +215,9 @@ export class Machine {
 }
 
 /**
- * Measures the CPU time of an execution, so that calls do not time out just because the machine is busy. The process's
- * CPU time also includes other threads, such as a miner, so each measurement is capped at the elapsed wall-clock time.
+ * Measures the CPU time of an execution, so that calls do not time out just because the machine is busy. The CPU time
+ * is measured for the whole process, so other threads, such as a miner, can inflate it. Each measurement is therefore
+ * capped at the elapsed wall-clock time.
  */
 class Stopwatch {
   spentMs = 0;

@@ -150,8 +150,8 @@ export async function runMessage(vm: VM, message: Message, run: MessageRun): Pro
 }
 
 /**
- * Runs a transaction even if its sender is a contract, which EthereumJS always refuses (EIP-3607). The library reads
- * the sender's code only once, before execution, and accepts an EIP-7702 delegation. So this function makes that one
+ * Runs a transaction even if its sender is a contract. EthereumJS refuses a sender that has code (EIP-3607), unless the
+ * code is an EIP-7702 delegation. It checks this with a single read before execution. So this function makes that one
  * read return a fake delegation.
  */
 export async function asAnySender<T>(

@@ -78,8 +78,8 @@ function replacePrecompiles({ evm }: VM, overrides: readonly AccountOverride[]):
     throw new MessageRefused(`account ${address.toString()} is not a precompile`);
   });
   for (const { address } of overrides) {
-    // Set the entry to undefined instead of deleting it. Addresses in this map cost less gas to access, and that must
-    // not change.
+    // Set the entry to undefined instead of deleting it. The EVM charges less gas for accessing any address that is a
+    // key of this map, and an override must not change that price.
     if (precompiles.has(keyOf(address))) precompiles.set(keyOf(address), undefined as never);
   }
   for (const { to, contract } of moved) precompiles.set(to, contract);

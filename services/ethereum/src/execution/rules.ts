@@ -25,8 +25,9 @@ import { keccak256 } from "./hashing.ts";
 import { fastestRecovery } from "./signatures.ts";
 
 /**
- * The supported hardforks. Later ones are still being specified, and libraries and nodes disagree about what a transfer
- * costs under them. Both of these make the system writes at the start of a block (EIP-2935, EIP-4788).
+ * The supported hardforks. Both include the system writes at the start of a block (EIP-2935, EIP-4788). Later hardforks
+ * are left out because they are still being specified, and libraries and nodes disagree about what a transfer costs
+ * under them.
  */
 export type HardforkName = "prague" | "osaka";
 

@@ -75,8 +75,8 @@ export class TransactionPool {
   private slots = 0;
   private readonly listeners = new Set<(tx: TypedTransaction) => void>();
   /**
-   * The lowest tip in the pool when it was last full. It lets a flood of cheaper transactions be refused without
-   * ranking the pool again.
+   * The lowest tip in the pool when the pool was last full. While it is full, a new transaction with a lower tip can be
+   * refused at once, without sorting the whole pool again.
    */
   private lowestTip = -1n;
 
@@ -190,8 +190,8 @@ export class TransactionPool {
    */
   async onHead(change: HeadChange): Promise<void> {
     this.follow(change);
-    // Skip the balance check after a chain reorganisation. A sender may have been funded by a transaction that has just
-    // returned to the pool, and that will be in the next block.
+    // Skip the balance check after a chain reorganisation, because it could drop good transactions. A sender's funds
+    // may come from a transaction that was just undone, and that the next block will include again.
     if (change.removed.length === 0) await this.dropUnpayable(change.added);
   }
 

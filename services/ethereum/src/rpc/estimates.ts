@@ -1,7 +1,7 @@
 /**
- * Estimates gas in the block that the transaction will land in, rather than in the latest block. Contracts store values
- * by block number or time, so a write that is cheap in the latest block may fill a new, more expensive slot in the next
- * one.
+ * Estimates gas in the block that the transaction will land in, rather than in the latest block. The difference matters
+ * for contracts that store values by block number or time. In the latest block, a write may just overwrite an existing
+ * slot. In the next block it fills a new slot, which costs much more.
  */
 
 import type { Block } from "@ethereumjs/block";
@@ -68,7 +68,8 @@ async function placesOf(
   const { head } = chain;
   const proposal = client.proposal();
   const start = startOf(head, proposal, rules);
-  // Use the head's base fee if that is lower, because clients derive their fees from the head.
+  // Use the head block's base fee if it is lower than the next block's. Clients derive their fees from the head block,
+  // and the estimate would fail if those did not cover the base fee.
   const baseFeePerGas = lowest(start.baseFeePerGas, head.block.header.baseFeePerGas!);
   const header = { ...start, baseFeePerGas };
   let executed;

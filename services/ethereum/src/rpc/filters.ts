@@ -131,8 +131,9 @@ export class Filters {
 }
 
 /**
- * Returns the matching logs for a change of head: first the removed logs, newest first, and then the added ones. Only
- * numeric bounds restrict the range, because a tag such as `latest` moves with the chain.
+ * Returns the logs that a filter should report when the chain's head changes: first those of the removed blocks, newest
+ * first, and then those of the added blocks. The filter's `from` and `to` apply only if they are block numbers. A tag
+ * such as `latest` moves with the chain, and so excludes nothing.
  */
 export function changedLogs(
   change: HeadChange,

@@ -41,8 +41,8 @@ export function readLogRange(given: Fields): LogRange {
 }
 
 /**
- * Parses the block range of a filter or a subscription. Both report logs as soon as a block arrives, so the range
- * cannot end at the `safe` or `finalized` block, or be a single block hash.
+ * Parses the block range of a filter or a subscription. Both report a block's logs as soon as it arrives, before it is
+ * safe or finalized. So the range cannot end at `safe` or `finalized`. A single block hash is refused too.
  */
 export function readLiveRange(value: unknown): LogRange {
   const given = fields(value, "filter");

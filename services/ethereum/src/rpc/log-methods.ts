@@ -58,8 +58,8 @@ async function search(
   const first = heightOf(chain, from);
   const last = heightOf(chain, to);
   if (first > last) throw invalidParams("invalid block range params");
-  // Refuse a range beyond the head. The client may have its block number from a node that is further ahead, and our
-  // answer would silently miss logs.
+  // Refuse a range that extends beyond our head block. The client may have got that block number from a node that is
+  // further ahead. Our answer would then silently lack the logs of the newest blocks.
   if (last > numberOf(chain.head)) {
     throw invalidParams("block range extends beyond current head block");
   }

@@ -26,8 +26,9 @@ const STAKING_CONTRACT: Hex = "0x0000000000000000000000000000007374616b65";
 const ADDRESS = createAddressFromString(STAKING_CONTRACT);
 
 /**
- * Each initial validator's voting power, in whole ether. It equals the total balance of the default funded accounts,
- * whose keys are public. So with two or more initial validators, nobody can halt the chain by staking that ether.
+ * Each initial validator's voting power, in whole ether. The default funded accounts have public keys, so anybody could
+ * stake their ether and then refuse to vote. Together they hold exactly this amount. With two or more initial
+ * validators, that is at most a third of all voting power.
  */
 export const FOUNDERS_POWER = 100_000;
 const ETHER = 10n ** 18n;

@@ -29,8 +29,9 @@ export class StateHistory {
   private readonly blocks: number;
   private readonly onError: (error: unknown) => void;
   /**
-   * Pruning starts only once the finalized block has reached this height. Before that, the chain may still switch to a
-   * branch from before the last restart, whose states are not tracked in `recent`.
+   * Pruning starts only once the finalized block has reached this height. Until then, the chain could still switch to a
+   * fork that was stored before the last restart. `recent` does not know that fork's states, so pruning would delete
+   * them.
    */
   private readonly begin: number;
   /**
@@ -67,8 +68,8 @@ export class StateHistory {
     const final = numberOf(this.chain.finalized);
     const oldest = final - this.blocks;
     if (final < this.begin) return;
-    // Pruning has to traverse every state that is kept, which is expensive. So wait until the states of `blocks` blocks
-    // can be deleted at once.
+    // Each pruning pass has to traverse all states that are kept, which is expensive. So wait until `this.blocks` old
+    // states have piled up, and delete them in one pass.
     if (this.running !== undefined || oldest < this.chain.oldestState + this.blocks) return;
     this.running = this.prune(oldest)
       .catch(this.onError)

@@ -74,9 +74,9 @@ export class TrieNodes implements DB<string> {
 
   put(key: string, value: Uint8Array): Promise<void> {
     const { cache, used } = this;
-    // The trie library also calls `put` for nodes that it has only read, so skip those already on disk. Without
-    // pruning, being in the cache proves that. With pruning, a cached node may have been deleted, so only recently
-    // written keys count.
+    // The trie library also calls `put` for nodes that it has only read, so skip the nodes that are already on disk. If
+    // pruning is off, every cached node is on disk. If it is on, a cached node may have been deleted from disk. Only
+    // recently written nodes are then certain to be there, because pruning spares them.
     const isStored = used === undefined ? cache.has(key) : used.some((each) => each.has(key));
     if (!isStored) this.fresh.set(key, value);
     used?.[0].add(key);

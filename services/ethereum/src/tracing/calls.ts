@@ -110,7 +110,8 @@ function callOf(message: Message, step: InterpreterStep | undefined): Call {
   const type = step?.opcode.name ?? (to === undefined ? "CREATE" : "CALL");
   return {
     type,
-    // Use the executing contract's address, because in a DELEGATECALL `caller` is still that contract's own caller.
+    // Take `from` from the contract that is executing. `caller` would be wrong for a DELEGATECALL, which passes on the
+    // contract's own caller.
     from: (step?.address ?? caller).toString(),
     ...(to && { to: message.codeAddress.toString() }),
     ...(type !== "STATICCALL" && { value: hex(value) }),
