@@ -118,7 +118,7 @@ function simulator(seed: number, conditions: Conditions): Driver {
 
 /**
  * Chooses the network and disk conditions for a seed. Seed 1 has no faults, and later seeds have random ones. No
- * message is lost for good, because the conformance suite requires that.
+ * message is ever lost for good, because the conformance suite expects every message to arrive.
  */
 function conditionsOf(seed: number): Conditions {
   const random = new Random(seed);

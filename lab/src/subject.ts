@@ -73,7 +73,7 @@ export interface Parameter {
   /** Minimum and maximum value. */
   readonly min: number;
   readonly max: number;
-  /** The values from which each seed picks one, unless the user has set the parameter. */
+  /** If the user does not set this parameter, each seed picks one of these values. */
   readonly swarm?: readonly number[];
 }
 
@@ -90,8 +90,8 @@ export interface Mark {
 /** A bug that can be planted in the production class. */
 export interface Bug {
   /**
-   * A short and stable name for the bug, such as `campaigns-before-durable`. If a scenario targets this bug, use the
-   * scenario's id.
+   * A short and stable name for the bug, such as `campaigns-before-durable`. If the bug comes from a known failure
+   * scenario with an id, use that id.
    */
   readonly name: string;
   /** The rule that the bug violates, in words and with its source. */
@@ -143,7 +143,7 @@ export interface Cluster<V extends Vocabulary = Vocabulary, P extends Process<V>
   workload(simulation: RunView<V, P>): Workload<V, P>;
 }
 
-/** The functions of a run that a workload can use. */
+/** The methods through which a workload observes and drives its simulation. */
 export interface RunView<V extends Vocabulary = Vocabulary, P extends Process<V> = Process<V>> {
   /** Milliseconds since the start of the run, independent of the nodes' clocks. */
   readonly now: number;
@@ -157,7 +157,7 @@ export interface RunView<V extends Vocabulary = Vocabulary, P extends Process<V>
    * Calls `task` after `ms` virtual milliseconds, between the steps of nodes. Returns a function that cancels the task.
    */
   after(ms: number, task: () => void): () => void;
-  /** Reports the outcome of an operation that the workload has sent itself. */
+  /** Reports an operation's outcome. Only a workload that runs its own clients needs this. */
   settle(settled: Settled): void;
   /** Whether {@link Workload.history} will be called. Recording takes time and memory. */
   readonly wantsHistory: boolean;
@@ -195,7 +195,10 @@ export interface Workload<V extends Vocabulary = Vocabulary, P extends Process<V
   /** The disk of a stopped node was wiped. */
   wiped?(node: NodeId): void;
   persisted?(node: NodeId, record: V["Record"], position: Position): void;
-  /** Records up to `position` since the node's last start are durable. Called before the process is informed. */
+  /**
+   * Called when a node's records up to `position` have become durable, before the process is told. Positions are
+   * counted from the node's last start.
+   */
   durable?(node: NodeId, position: Position): void;
   /** A checkpoint is complete: these records replace all earlier ones. */
   checkpointed?(node: NodeId, records: readonly V["Record"][]): void;
@@ -243,7 +246,10 @@ export interface Workload<V extends Vocabulary = Vocabulary, P extends Process<V
    * Returns a description of what is still missing, or `undefined` if the core has converged.
    */
   missing(core: readonly NodeId[]): string | undefined;
-  /** Called at the end of a run that has no violation so far. It may still report one to {@link RunView.settle}. */
+  /**
+   * Called at the end of a run in which no violation was found. The workload can run final checks here, and report a
+   * violation to {@link RunView.settle}.
+   */
   ended?(): void;
   /** The clients' history as JSON lines, in the format of `quorate judge`. */
   history?(): string;

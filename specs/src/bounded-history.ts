@@ -13,7 +13,10 @@ export class BoundedHistory<T> {
     this.kept = kept;
   }
 
-  /** Returns an empty history with the same capacity. If both get items in step, they also forget them in step. */
+  /**
+   * Returns an empty history with the same capacity. If you push to both histories together, they always hold the same
+   * range of item numbers.
+   */
   alike<U>(): BoundedHistory<U> {
     return new BoundedHistory(this.kept);
   }

@@ -10,7 +10,9 @@ export type Action<V extends Vocabulary> = {
 } & (
   | ({ readonly type: "deliver" | "duplicate" | "drop" } & Envelope<V>)
   | { readonly type: "timeout"; readonly node: NodeId; readonly timer: V["Timer"] }
-  /** A node receives a request. `ask` is the request's index among that node's requests. */
+  /**
+   * A node receives a request. The model lists the requests for each node, and `ask` is an index into this node's list.
+   */
   | {
       readonly type: "ask";
       readonly node: NodeId;

@@ -170,7 +170,7 @@ test("in a synchronous model, timers fire after a message that had no effect", (
 test("a history variable can become null", () => {
   const { unreached } = check<TestVocabulary, Adder, number | null>({
     ...(model() as Omit<AdderModel, "always" | "atEnd" | "history" | "sometimes">),
-    // The history variable holds the last response, until a node outputs something.
+    // This model's history variable stores the last response. It is reset when a node emits an output.
     history: {
       initial: 0,
       after(last, _node, event) {
@@ -412,8 +412,8 @@ test("nodes with different requests are not symmetric", () => {
 });
 
 test("symmetry reduction is exact with many nodes as with few", () => {
-  // Each of six nodes sends one message to another, so the pairs of sender and receiver are the
-  // whole state.
+  // There are six nodes, and each sends one message to another node. A state consists of nothing but who has sent to
+  // whom.
   class Teller extends Adder {
     override onStart(ctx: Ctx): void {
       ctx.setTimer("tick", 1);

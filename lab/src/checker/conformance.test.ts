@@ -40,7 +40,7 @@ class OneRun implements Cluster {
   private readonly log: Map<NodeId, Seen[]>;
   private readonly users = new Map<RequestId, () => void>();
   private readonly held = new Set<NodeId>();
-  /** Each node's process, as the object that the conformance suite inspects. */
+  /** For each node, the object through which the conformance suite inspects the node's process. */
   private readonly known = new Map<NodeId, object>();
   private due: DueTimer[] = [];
   private asked: Asked[] = [];

@@ -6,7 +6,10 @@
 import type { Body } from "./space.ts";
 
 const CHUNK = 1 << 16;
-/** Number of integers in a record's header: the state's id, its length, and the two halves of its fingerprint. */
+/**
+ * Each queued state starts with a header of this many integers: the state's id, its length, and the two halves of its
+ * fingerprint.
+ */
 const HEAD = 4;
 const READ = new Int32Array(0);
 

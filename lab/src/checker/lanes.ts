@@ -6,8 +6,8 @@
  */
 
 /**
- * Messages whose order does not matter are all hashed as if they were at this index of the state. It is higher than any
- * real index.
+ * A state's fingerprint normally depends on the index at which each integer is stored. To make the order of messages
+ * irrelevant, all messages are hashed with this one index. It is higher than any real index.
  */
 export const IN_FLIGHT: number = 1 << 20;
 

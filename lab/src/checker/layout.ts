@@ -13,7 +13,10 @@ interface TimerBudget {
   readonly place: number;
 }
 
-/** The index of each counter in a state's header. The index is -1 if the counter is unlimited or unused. */
+/**
+ * A state is a list of integers that begins with counters, such as the crashes still allowed. This gives the index of
+ * each counter, or -1 if the model needs no such counter.
+ */
 export interface Layout {
   readonly nodes: number;
   readonly history: number;
@@ -27,8 +30,8 @@ export interface Layout {
   readonly ticks: number;
   readonly maxTicks: number;
   /**
-   * For each node, where the state stores how many requests the node has received. -1 if the model sends it no
-   * requests.
+   * For each node, the index of the counter of requests that it has received. The index is -1 if the model has no
+   * requests for that node.
    */
   readonly asked: readonly number[];
   /** Number of integers in a state's header. The messages in flight follow the header. */
@@ -52,7 +55,7 @@ export function layoutOf<V extends Vocabulary, P extends Process<V>, H>(
     crashes: limited(budgets.crashes),
     drops: limited(budgets.drops),
     duplicates: limited(budgets.duplicates),
-    // Timeouts are unlimited by default, so a budget of 0 needs a counter, too.
+    // A missing counter would mean that timeouts are unlimited, so even a budget of 0 needs a counter.
     timeouts: timeouts === undefined ? -1 : place(timeouts),
     timeoutsOf: Object.entries(timeoutsOf).map(([timer, budget]) => ({
       timer,

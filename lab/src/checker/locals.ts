@@ -26,7 +26,7 @@ export interface Outcome {
   readonly next: number;
   /** Ids of the messages that the step sent. */
   readonly sent: readonly number[];
-  /** Ids of the events in this step that the model's history variable gets to see. */
+  /** Ids of the step's events that are reported to the model's history variable. */
   readonly seen: readonly number[];
   readonly marks: readonly string[];
   /** The values that `ctx.choose` returned in the step. */
@@ -53,7 +53,10 @@ export interface SeenEvent<V extends Vocabulary, P> {
   readonly event: HistoryEvent<V, P>;
 }
 
-/** The kinds of events that a node can handle. `codeOf` packs a kind, its argument and the tick into one cache key. */
+/**
+ * The kinds of events that a node can handle. `codeOf` combines an event's kind, its argument and the clock's tick
+ * count into one cache key.
+ */
 export const KIND = {
   deliver: 0,
   timeout: 1,
@@ -64,7 +67,7 @@ export const KIND = {
   hint: 6,
 } as const;
 const KINDS = 8;
-/** Maximum number of ticks. */
+/** Maximum number of times that a model's clock can advance (tick) in one run. */
 export const MAX_TICKS = 63;
 
 function codeOf(kind: number, argument: number, tick: number): number {
@@ -105,8 +108,8 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
     const { process, image, pending } = state;
     const timers = state.timers.toSorted(byText);
     const held = this.model.network === "ordered" ? state.held : inAnyOrder(state.held);
-    // A process without `onDurable` cannot act on log positions. Its position is therefore stored as 0, which merges
-    // states that differ in nothing else (K11, K17).
+    // Only `onDurable` tells a process about log positions. If the process has no such handler, store position 0, so
+    // that states that differ only in the position count as one (K11, K17).
     const position = image.onDurable === undefined ? 0 : state.position;
     return this.states.intern({ node, process, image, timers, pending, held, position });
   }
@@ -122,7 +125,7 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
       .timers.map((timer) => this.timers.intern(timer)));
   }
 
-  /** All outcomes of an event, one for each combination of choices. */
+  /** Returns all outcomes of an event. There is one for each combination of values that `ctx.choose` can return. */
   outcomesOf(state: number, kind: number, argument: number, tick: number): readonly Outcome[] {
     const known = (this.outcomes[state] ??= new Map());
     const code = codeOf(kind, argument, tick);
@@ -203,7 +206,10 @@ export class Locals<V extends Vocabulary, P extends Process<V>, H> {
     return { next, sent: packets, seen, marks, choices, idle, failure, bound };
   }
 
-  /** Whether repeating this event could change the history variable again. */
+  /**
+   * Whether this event could change the history variable each time that it occurs. That holds for every event except
+   * `step`, which only reports the node's state.
+   */
   private isNews(seen: number): boolean {
     return this.seenEvents.at(seen).event.type !== "step";
   }
@@ -250,7 +256,7 @@ export function settingsOf<V extends Vocabulary, P extends Process<V>, H>(
   };
 }
 
-/** Runs a step once for each combination of its choices. */
+/** Runs a step once for each combination of values that its calls of `ctx.choose` can return. */
 function branches<V extends Vocabulary, P>(
   run: (script: readonly number[]) => StepResult<V, P>,
 ): readonly StepResult<V, P>[] {

@@ -41,7 +41,7 @@ export interface Budgets {
   readonly timeouts?: number;
   /** Maximum number of times that each named timer fires. */
   readonly timeoutsOf?: Readonly<Record<string, number>>;
-  /** Maximum number of hints that a peer is unreachable (`onUnreachable`). */
+  /** Maximum number of times that a node is told that a peer is unreachable (`onUnreachable`). */
   readonly hints?: number;
   /** Maximum number of times that the nodes' shared clock advances, each time by {@link Model.tickMs}. */
   readonly ticks?: number;
@@ -90,7 +90,7 @@ export type HistoryEvent<V extends Vocabulary, P> =
   | { readonly type: "request"; readonly id: RequestId; readonly request: V["Request"] }
   | { readonly type: "reply"; readonly id: RequestId; readonly response: V["Response"] }
   | { readonly type: "output"; readonly value: V["Output"] }
-  /** The last event of every step: the node's state, and whether it has restarted in this step. */
+  /** Every step ends with this event. It reports the node's state, and whether the node has restarted in this step. */
   | {
       readonly type: "step";
       readonly process: P;
@@ -107,7 +107,7 @@ export type HistoryEvent<V extends Vocabulary, P> =
 export interface History<V extends Vocabulary, P, H> {
   readonly initial: H;
   after(history: H, node: NodeId, event: HistoryEvent<V, P>): H;
-  /** Returns the name of the invariant that the run has violated. Depends only on the history. */
+  /** Returns the name of the invariant that the run has violated, if any. The result must depend on `history` alone. */
   broken?(history: H): string | undefined;
 }
 
@@ -120,8 +120,8 @@ export interface History<V extends Vocabulary, P, H> {
 export interface Symmetry {
   readonly nodes: readonly NodeId[];
   /**
-   * Names of process fields that contain all of the symmetric nodes, such as the list of members, and so need no
-   * renaming.
+   * Names of process fields that symmetry reduction can skip when it renames nodes. These fields contain all of the
+   * symmetric nodes, as a member list does, so renaming would change nothing.
    */
   readonly alike?: readonly string[];
 }
@@ -163,17 +163,21 @@ export interface Model<V extends Vocabulary, P extends Process<V>, H = undefined
    * the state.
    */
   beyond?(process: P, node: NodeId): string | undefined;
-  /** The invariants to check after every step, and on the recovered state of each disk. */
+  /**
+   * The invariants to check after every step. They are also checked on the state that each node would recover from its
+   * disk.
+   */
   readonly invariants?: readonly Invariant<P>[];
   readonly history?: History<V, P, H>;
   /** Returns the name of the invariant that a state violates. */
   always?(view: View<V, P, H>): string | undefined;
-  /** Returns the name of the invariant that a final state violates. */
+  /** Checks a final state, in which no step is possible. Returns the name of the violated invariant, if any. */
   atEnd?(view: View<V, P, H>): string | undefined;
   /** Named conditions that some visited state must satisfy. If none does, the model checks less than intended. */
   readonly sometimes?: Readonly<Record<string, (view: View<V, P, H>) => boolean>>;
   /**
-   * Maps a process's note to the name of a coverage point (a "mark"). Some run must reach every name in {@link marks}.
+   * Maps a diagnostic event (note) of a process to the name of a coverage point. The search must reach every coverage
+   * point in {@link marks}.
    */
   markOf?(note: V["Note"], node: NodeId): string | undefined;
   readonly marks?: readonly string[];

@@ -9,8 +9,8 @@ import { Space } from "./space.ts";
 import { Steps } from "./steps.ts";
 
 /**
- * Returns the actions that the checker would try after `path`, except those that exceed a bound. Requests and clock
- * ticks that `path` has used count against their budgets. All other budgets start afresh.
+ * Returns the actions that the model checker would try after `path`, except those that exceed a bound. The requests and
+ * clock ticks in `path` count against the model's budgets. Its other events, such as crashes, do not.
  */
 export function nextActions<V extends Vocabulary, P extends Process<V>, H>(
   model: Model<V, P, H>,

@@ -52,7 +52,7 @@ export interface NodeState<V extends Vocabulary, P> {
   /** Records that are not durable yet. */
   readonly pending: readonly V["Record"][];
   readonly held: readonly Held<V>[];
-  /** Log position of the last record that the process has persisted since it started. */
+  /** Log position of the process's latest record. Positions are counted from the process's last start. */
   readonly position: Position;
 }
 
@@ -123,7 +123,10 @@ export function runStep<V extends Vocabulary, P extends Process<V>>(
   return step.result(failure);
 }
 
-/** The context of one step. It collects the process's effects, and answers `choose` with the values in `script`. */
+/**
+ * The context of one step, which collects the process's effects. Calls of `choose` return the values in `script`, in
+ * order.
+ */
 class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
   readonly self: NodeId;
   readonly now: number;
@@ -223,7 +226,7 @@ class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
     this.position = 0;
   }
 
-  /** With an instant disk, all records are durable at the end of the step. */
+  /** If the model's disk is `instant`, makes all pending records durable at the end of the step. */
   private drain(): void {
     if (this.settings.disk(this.self) !== "instant") return;
     while (this.pending.length > 0) this.sync(this.pending.length);

@@ -1,6 +1,6 @@
 /**
- * What the checker remembers about a run besides its nodes' states: the model's history variable, and the fields of its
- * invariants. Both are part of each searched state, so the checker must be able to compare them.
+ * What the model checker remembers about the past: the model's history variable, and the data that its invariant
+ * objects have collected. Both are part of each searched state, so they must be comparable.
  */
 
 import { copy, type Invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
@@ -12,8 +12,8 @@ export interface Observation<P, H> {
   readonly history: H;
   readonly invariants: readonly Invariant<P>[];
   /**
-   * The description of the first violation after a step. It is split into words, so that symmetry reduction can rename
-   * the nodes in it.
+   * Describes the first invariant violation that a step has caused. The text is split into words, so that symmetry
+   * reduction can replace the node names in it.
    */
   readonly broken: readonly string[] | undefined;
 }
@@ -35,8 +35,8 @@ export function firstObservation<V extends Vocabulary, P extends Process<V>, H>(
 }
 
 /**
- * Returns the messages that enter the network. It leaves out messages to unknown nodes, and those that the model's
- * `loses` discards.
+ * Returns those sent messages that enter the network. A message is left out if its receiver is unknown, or if the
+ * model's `loses` function discards it.
  */
 export function carried<V extends Vocabulary, P extends Process<V>, H>(
   model: Model<V, P, H>,
@@ -92,7 +92,7 @@ export function brokenByRun<V extends Vocabulary, P extends Process<V>, H>(
   return broken?.join(" ") ?? model.history?.broken?.(history);
 }
 
-/** Returns the name of the invariant that the disks violate. */
+/** Checks the state that each node would recover from its disk. Returns the name of the violated invariant, if any. */
 export function brokenByDisks<P, H>(
   { invariants }: Observation<P, H>,
   nodes: readonly NodeView<P>[],

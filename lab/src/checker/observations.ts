@@ -1,6 +1,7 @@
 /**
- * Gives each distinct observation (the history variable and the invariants' fields) a small integer id, and caches how
- * each event changes it.
+ * An observation is what the model checker remembers about the past: the history variable, and the data that invariants
+ * have collected. This file gives each distinct observation a small integer id, and caches the observation that follows
+ * each event.
  */
 
 import type { Process, Vocabulary } from "@quorate/kernel";
@@ -19,8 +20,8 @@ export class Observations<V extends Vocabulary, P extends Process<V>, H> {
   private readonly values: Interner<Observation<P, H>> = new Interner();
   private readonly steps = new Map<number, number>();
   /**
-   * For each observation id, the invariant that it violates. The entry is null if there is none, and missing if it has
-   * not been checked yet.
+   * Caches the violated invariant for each observation id. An entry is null if no invariant is violated, and missing if
+   * the observation has not been checked yet.
    */
   private readonly breaches: (string | null)[] = [];
 

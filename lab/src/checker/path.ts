@@ -118,7 +118,7 @@ export class Path<V extends Vocabulary, P extends Process<V>, H = undefined> {
     }
   }
 
-  // Shortcuts for directing a run.
+  // Helpers for steering a run by hand.
 
   /** Delivers the oldest message that matches. */
   deliver(matches: (envelope: Envelope<V>) => boolean): StepResult<V, P> | undefined {

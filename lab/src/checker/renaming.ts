@@ -6,7 +6,10 @@ export interface Renaming {
   readonly names: ReadonlyMap<NodeId, string>;
   /** Names of the fields whose contents are not renamed. */
   readonly fields: ReadonlySet<string>;
-  /** Whether several nodes may get the same name. Maps and sets then become sorted lists of entries. */
+  /**
+   * Whether several nodes may get the same new name. Their keys in a map or set would collide, so maps and sets are
+   * then converted to sorted lists.
+   */
   readonly merge: boolean;
 }
 
@@ -51,7 +54,7 @@ function renameText(text: string, { names }: Renaming): string {
     .join(":");
 }
 
-/** Sorts entries independent of their original order. */
+/** Sorts entries so that the result does not depend on their original order. */
 function sorted(entries: readonly unknown[]): readonly unknown[] {
   return entries
     .map((entry) => ({ entry, text: textOf(entry) }))

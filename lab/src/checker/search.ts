@@ -1,7 +1,7 @@
 /**
- * Breadth-first search of a model. It visits all reachable states in the order of their distance, so the first
- * violation comes with a shortest run. Only the states of two consecutive depths are kept completely; for all others
- * only a fingerprint and the previous state are kept.
+ * Breadth-first search of a model. It visits states in the order of their distance from the start, so it finds a
+ * shortest run to a violation. To save memory, it keeps whole states only for the current depth and the next. For older
+ * states it keeps just a fingerprint and a link to the predecessor.
  */
 
 import { invariant, type Process, type Vocabulary } from "@quorate/kernel";
@@ -40,8 +40,11 @@ export interface Verdict<V extends Vocabulary> {
   readonly transitions: number;
   readonly depth: number;
   /**
-   * `exhaustive`: all states within the budgets were visited. `bounded`: all states within the budgets and {@link
-   * bounds}. `stopped`: the search was ended early.
+   * How much of the model was searched:
+   *
+   * - `exhaustive`: all states within the budgets.
+   * - `bounded`: the same, except for the states that {@link bounds} cut off.
+   * - `stopped`: the search was ended early.
    */
   readonly coverage: "exhaustive" | "bounded" | "stopped";
   /** For each of the model's bounds, the number of steps that were skipped because they would exceed it. */
@@ -72,7 +75,10 @@ export interface Violation<V extends Vocabulary> {
   readonly lines: readonly string[];
 }
 
-/** A violated invariant. If `within` is true, a step from `state` violated it. Otherwise `state` itself does. */
+/**
+ * Where an invariant was violated. If `within` is true, the violation happened during a step out of `state`. Otherwise
+ * `state` itself violates the invariant.
+ */
 interface Breach {
   readonly invariant: string;
   readonly state: number;
@@ -181,7 +187,8 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /**
-   * Records the state that the current step leads to. `steps` describes that step. Returns whether the search is over.
+   * Called for each possible step, which `this.steps` describes during the call. Records the state that the step leads
+   * to, and returns whether the search is over.
    */
   private visit(): boolean {
     const { steps, scratch } = this;
@@ -262,8 +269,8 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /**
-   * Reconstructs the run that leads to a violation. With symmetry reduction, a stored state stands for all of its
-   * renamings, so the steps are computed again to keep the node names consistent along the run.
+   * Reconstructs the run that leads to a violation. Symmetry reduction may have renamed the nodes in each stored state
+   * differently. So the steps are computed again, which gives each node one name throughout the run.
    */
   private trace({ state, within }: Breach): readonly Action<V>[] {
     const numbers: number[] = [];
@@ -307,7 +314,8 @@ class Search<V extends Vocabulary, P extends Process<V>, H> {
 
   private violation(breach: Breach): Violation<V> {
     const trace = this.trace(breach);
-    // Symmetry reduction renames nodes, so the violation is computed again to get the names that this trace uses.
+    // Symmetry reduction may have renamed the nodes in the violation's text. Replay the trace to get a text whose names
+    // match the trace.
     const broken = this.canon && Path.along(this.model, trace).broken;
     const lines = trace.map((action) => actionText(action, this.model.format));
     return { invariant: broken ?? breach.invariant, trace, lines };

@@ -1,6 +1,6 @@
 /**
- * The states of a model as lists of integers: the initial ones, their fingerprints, and their views
- * for invariants. The steps between them are in {@link ./steps.ts}.
+ * Represents a model's states as lists of integers. This file builds the initial states, computes fingerprints, and
+ * decodes states for the invariants. The steps between states are in {@link ./steps.ts}.
  */
 
 import { invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
@@ -88,7 +88,10 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
     });
   }
 
-  /** The state at the end of a run. Budgets are reset, except for requests and ticks. */
+  /**
+   * Returns the state that `path` ends in. The requests and clock ticks in `path` count against their budgets, and all
+   * other budgets start afresh.
+   */
   along(path: Path<V, P, H>): readonly number[] {
     const { layout, locals } = this;
     const states = path.nodes.map((state, node) => locals.intern(node, state));
@@ -138,8 +141,8 @@ export class Space<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /**
-   * Returns an offset for hashing a message on an ordered link. With it, the hash depends on the message's position in
-   * its link's queue, rather than in the whole state.
+   * On an ordered link, a message's hash must depend only on its position in that link's queue. This returns the offset
+   * to add to the message's index in the state, so that the messages of other links do not affect the hash.
    */
   private shift({ data, at }: Body, place: number): number {
     const header = this.layout.length;

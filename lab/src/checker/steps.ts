@@ -1,6 +1,7 @@
 /**
- * Enumerates the steps that are possible from a state. `expand` describes each step in this object's own fields, which
- * are valid until the next step. This avoids allocating objects for states that turn out to be known already.
+ * Enumerates the steps that are possible from a state. Many steps lead to states that are already known, so no object
+ * is allocated for a step. Instead, `expand` writes each step into this object's fields, and the next step overwrites
+ * them.
  */
 
 import { invariant, type Process, type Vocabulary } from "@quorate/kernel";
@@ -48,8 +49,8 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
   private readonly values: number[] = [0, 0];
   private changes = 0;
   /**
-   * `moved` says whether any step is possible from the current state, and `stopped` whether the visitor has ended the
-   * search.
+   * `moved` says whether any step is possible from the current state. `stopped` says whether the `visit` callback has
+   * ended the search.
    */
   private moved = false;
   private stopped = false;
@@ -199,7 +200,7 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     this.visitOutcomes(undefined, visit);
   }
 
-  /** Starts the description of a step. Returns whether the search continues. */
+  /** Starts describing a new step in this object's fields. Returns whether the search continues. */
   private begin(manner: Manner, node: number, kind: number, argument: number): boolean {
     this.manner = manner;
     this.node = node;
@@ -248,7 +249,8 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
     const state = this.value(this.node);
     const outcomes = this.space.locals.outcomesOf(state, this.kind, this.argument, tick);
     for (const outcome of outcomes) {
-      // An event without an effect is skipped: the message remains in flight.
+      // Skip an event that has no effect, unless other events wait behind it. If the event is a message, it stays in
+      // flight.
       if (outcome.idle && !this.isAwaited) continue;
       this.history = this.space.histories.after(this.value(history), outcome.seen);
       this.visitOutcome(outcome, visit);
@@ -356,8 +358,8 @@ export class Steps<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /**
-   * Inserts a message into a state: in the order of ids, or at the end of its link if the network is ordered. Returns
-   * the new length.
+   * Inserts a message into a state, and returns the state's new length. Messages are normally sorted by id. In an
+   * ordered network, the message goes behind the others on its link.
    */
   private insert(into: Int32Array, at: number, length: number, packet: number): number {
     const link = this.space.ordered ? this.space.linkOf(packet) : 0;

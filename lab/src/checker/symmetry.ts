@@ -22,7 +22,8 @@ import type { Body, Space } from "./space.ts";
 type Permutation = readonly number[];
 
 /**
- * A permutation of the nodes. Its caches map the id of a node state, message or history to the id of the renamed value.
+ * A permutation of the nodes, with caches of its results. Each cache maps the id of a node state, message or history to
+ * the id that the value has after renaming.
  */
 interface Images {
   readonly renaming: Renaming;
@@ -36,8 +37,8 @@ interface Images {
 const FEW = 4;
 
 /**
- * When nodes are compared, the node's own name is replaced by `SELF`, and the names of the other symmetric nodes by
- * `OTHER`.
+ * To compare nodes regardless of their names, the names in their states are replaced. A node's own name becomes `SELF`,
+ * and those of the other symmetric nodes become `OTHER`.
  */
 const OTHER = "other";
 const SELF = "self";
@@ -51,16 +52,16 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   private readonly images = new Map<string, Images>();
   private readonly looks: Interner<unknown> = new Interner();
   /**
-   * Caches the id that a node state gets when its node names are anonymised from one node's point of view.
-   * `packetLooks` does the same for messages.
+   * Caches the results of `faceless`, which anonymises node names, as ids. It is indexed by the id of a node state,
+   * then by the node that is called `SELF`. `packetLooks` does the same for messages.
    */
   private readonly localLooks: number[][] = [];
   private readonly packetLooks: number[][] = [];
   /** All permutations of the symmetric nodes, or `undefined` if there are more than `FEW` of them. */
   private readonly all: readonly Images[] | undefined;
   /**
-   * Number of symmetric states, itself included, that the state from the last `reduce` call represents. It is only
-   * computed for models with few symmetric nodes.
+   * Size of the symmetry class of the state that was last passed to `reduce`. It is only computed for models with few
+   * symmetric nodes.
    */
   orbit = 1;
   private best: number[] = [];
@@ -109,7 +110,10 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
     return true;
   }
 
-  /** Returns the permutations that sort the nodes by their hashes, leaving out those that would give the same state. */
+  /**
+   * Returns the permutations that sort the nodes by their hashes. If several would produce the same state, only one is
+   * returned.
+   */
   private orders(body: Body): readonly Permutation[] {
     const groups = new Map<number, number[]>();
     for (const node of this.alike) {
@@ -153,8 +157,8 @@ export class SymmetryReduction<V extends Vocabulary, P extends Process<V>, H> {
   }
 
   /**
-   * A hash of a node's state, and of its relations to all other nodes and messages. Collisions only
-   * cost time, since nodes with equal hashes are permuted.
+   * Hashes the cluster's state from one node's point of view, with the names of symmetric nodes removed. A collision
+   * only costs time, because nodes with equal hashes are tried in every order.
    */
   private lookOf({ data, at, length }: Body, node: number): number {
     const { layout } = this.space;
@@ -254,7 +258,10 @@ function asksOf<V extends Vocabulary, P extends Process<V>, H>(
   return (model.asks ?? []).filter(({ node }) => node === id).map(({ request }) => request);
 }
 
-/** Renames nodes in a value, and updates the indices that are stored with it. */
+/**
+ * Renames the nodes in a value. Its fields `node`, `from` and `to` may hold node indexes instead of names, and those
+ * are permuted too.
+ */
 function renamedLocal<T extends object>(value: T, renaming: Renaming, to: readonly number[]): T {
   const moved: { [field: string]: unknown } = {};
   for (const [field, entry] of Object.entries(value)) {

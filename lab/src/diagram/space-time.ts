@@ -68,7 +68,7 @@ interface Column {
   readonly end: number;
 }
 
-/** Computes the columns from left to right, with the widths of their texts. */
+/** Lays out one column for each event, from left to right. Each column is as wide as its event's texts. */
 function place(left: number, marks: readonly Mark[]): readonly Column[] {
   const columns: Column[] = [];
   let end = left;
@@ -89,7 +89,7 @@ function drawMark({ title, state }: Mark, x: number, y: number): string {
   ].join("");
 }
 
-/** Draws a line to the edge of the target's dot, or to a cross if the message is lost. */
+/** Draws a message's arrow. It ends at the dot of the receiving event, or at a cross if the message is lost. */
 function drawArrow(
   { from, to }: Arrow,
   x: (mark: Mark) => number,

@@ -1,6 +1,6 @@
 /**
- * A context that forwards all calls. Planted bugs override one of them, for example to send a
- * message before it is durable.
+ * A context that forwards every call to the real context. A planted bug overrides one method, for example to send a
+ * message without waiting for the disk.
  */
 
 import type { Context, NodeId, Position, RequestId, Vocabulary } from "@quorate/kernel";
@@ -69,7 +69,10 @@ export class ForwardingContext<V extends Vocabulary> implements Context<V> {
   }
 }
 
-/** Sends messages without waiting for the disk: those of the given types, or all. */
+/**
+ * A context that sends messages without waiting for the disk. It does so for the given message types, or for all
+ * messages if none are given.
+ */
 export class EagerSends<V extends Vocabulary> extends ForwardingContext<V> {
   private readonly kinds: readonly string[];
 

@@ -11,7 +11,7 @@ import { shrink, type Shrunk } from "../run/shrink.ts";
 import type { Bug, Subject } from "../subject.ts";
 
 export interface ExamOptions {
-  /** Maximum number of events for one bug, in all its scenarios together. */
+  /** Maximum number of simulated events to spend on finding one bug, summed over all its scenarios. */
   readonly budget?: number;
   /** Maximum number of events to spend on shrinking the failing run. With 0, the run is not shrunk. */
   readonly shrinkBudget?: number;
@@ -41,7 +41,7 @@ export interface Found {
   readonly shrunk: Shrunk | undefined;
 }
 
-/** Searches for one planted bug: increasing seeds, in each of its scenarios in turn. */
+/** Searches for one planted bug. It simulates the bug's scenarios in turn, with increasing seeds. */
 export function examine(subject: Subject, bug: Bug, options: ExamOptions = {}): Graded {
   const { budget = EXAM_BUDGET, shrinkBudget = 0, firstSeed = 1 } = options;
   let events = 0;
@@ -78,8 +78,8 @@ function shortestOf(subject: Subject, bug: Bug, found: Found, firstSeed: number)
   let { run, finding } = found;
   for (let nth = found.runs; nth < found.runs + MORE_RUNS; nth++) {
     const other = runOf(subject, bug, firstSeed, nth);
-    // Stop each run once it is as long as the shortest failing run so far. A stopped run reports a different violation,
-    // and is skipped.
+    // Limit this run to the length of the shortest failing run so far. If it hits the limit, it reports that instead of
+    // the bug's invariant, so the next line skips it.
     const sooner = play(subject, other, { budget: finding.step }).finding;
     if (sooner?.invariant !== finding.invariant) continue;
     run = other;

@@ -10,8 +10,8 @@ import type { Bug, Settings, Subject } from "../subject.ts";
 import { examine } from "./exam.ts";
 
 /**
- * Checks that the runs of seeds 1 to `seeds` keep the invariants. With `needsMarks`, they must together also reach
- * every coverage point (mark).
+ * Simulates seeds 1 to `seeds`, and checks that no invariant is violated. With `needsMarks`, it also checks that each
+ * of the protocol's coverage points is reached by some seed.
  */
 export function seedsProblem(
   subject: Subject,

@@ -7,7 +7,10 @@ import { conformance } from "@quorate/kernel/conformance";
 /** The root of the repository, relative to the compiled file. */
 const ROOT = new URL("../../../", import.meta.url);
 
-/** Documents in which every TypeScript block is a region of a source file, named in the line above it. */
+/**
+ * The documents to check. Each of their TypeScript blocks must quote a marked region of a source file, and the line
+ * above the block names that region.
+ */
 const DOCUMENTS = [
   "docs/guides/lab.md",
   "docs/internals/adding-a-protocol.md",

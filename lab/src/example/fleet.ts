@@ -1,4 +1,7 @@
-/** A process with two instances of `Maximum` as parts: the example of `docs/internals/adding-a-protocol.md`. */
+/**
+ * An example of a process that embeds two other processes, both instances of `Maximum`.
+ * `docs/internals/adding-a-protocol.md` explains it.
+ */
 
 import {
   type Context,

@@ -6,7 +6,10 @@
 
 import type { Random } from "@quorate/kernel";
 
-/** Number of sample values that are kept for each field, and also the number of whole messages that are kept. */
+/**
+ * The distorter builds its messages from samples of real ones. It keeps this many whole messages, and this many values
+ * for each field.
+ */
 const KEPT = 64;
 const EXTREMES = [0, 1, 2, 3, 255, 65_536, 2 ** 31, 2 ** 32, 2 ** 40, 2 ** 48 - 1];
 

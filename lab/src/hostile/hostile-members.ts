@@ -1,4 +1,4 @@
-/** Byzantine members, which replace their messages by arbitrary valid encodings. */
+/** Simulates Byzantine members. Their messages are replaced by arbitrary ones that still pass the decoder. */
 
 import {
   type Codec,
@@ -55,8 +55,9 @@ export class HostileMembers {
   }
 
   /**
-   * Returns whether a node's error should be ignored. All errors of Byzantine nodes are. While there are such nodes, a
-   * correct node may also reject a message as malformed, even from a correct sender that has been misled.
+   * Returns whether the simulator should ignore an error that a node threw. It ignores all errors of Byzantine nodes.
+   * If there are any such nodes, it also ignores `MalformedInput` on correct nodes, because even a correct sender may
+   * have been misled into sending a bad message.
    */
   excuses(node: NodeId, error: unknown): boolean {
     return this.members.has(node) || (this.exist && error instanceof MalformedInput);

@@ -10,25 +10,26 @@ export interface Configuration<Op> {
   position: number;
   state: number;
   /**
-   * A model may give names to its states. This is the id of the current state's name, or a negative number if it has
-   * none.
+   * The model may give names to its states, and each name has an id. This is the id for the current state, or a
+   * negative number if the state has no name.
    */
   readonly name: number;
   /**
-   * A bit set of the pending operations that have taken effect. The words for writes come first, then those for reads.
+   * A bit set that marks which pending operations have already taken effect. The array holds the bits of writes first,
+   * then those of reads.
    */
   readonly done: number[];
   /**
-   * How many operations with an unknown outcome the search has assumed to take effect. Operations with the same effect
-   * share a counter.
+   * Some operations have an unknown outcome, and the search may assume that they took effect. This counts how many it
+   * has assumed so far, with one counter for each distinct effect.
    */
   readonly used: Counts;
-  /** Whether the most recently linearized operation has an unknown outcome, and no read has seen its effect yet. */
+  /** True if the last operation in the order has an unknown outcome, and no read has seen its effect yet. */
   idle: boolean;
   /** Number of operations that have taken effect so far. */
   length: number;
   readonly parent: Configuration<Op> | undefined;
-  /** The operations that have taken effect since the parent configuration, in order. */
+  /** The operations that the search has linearized on the way from the previous search state to this one, in order. */
   readonly happened: Item<Op>[];
   /** The next entry in the same bucket of the hash table of visited configurations. */
   next: Configuration<Op> | undefined;
@@ -48,9 +49,12 @@ export function orderOf<Op>(configuration: Configuration<Op>): readonly number[]
 }
 
 /**
- * The set of visited configurations, which also rejects dominated ones. Configuration A dominates B if both have the
- * same position, state and completed writes, A has completed at least B's reads, and A has used no more operations with
- * an unknown outcome. Every continuation of B is then also possible from A.
+ * The search states (configurations) that have been visited. A new one is also rejected if a visited one dominates it,
+ * since it could lead nowhere new. A dominates B if all of these hold:
+ *
+ * - They have the same position, state and linearized writes.
+ * - A has linearized every read that B has.
+ * - A has used no more operations with an unknown outcome than B.
  */
 export class Visited<Op> {
   private readonly writerWords: number;
@@ -60,7 +64,10 @@ export class Visited<Op> {
     this.writerWords = writerWords;
   }
 
-  /** Adds a configuration. Returns false if a dominating one was added before. */
+  /**
+   * Records a search state (configuration) as visited. Returns false if an earlier one already covers all its
+   * continuations.
+   */
   add(configuration: Configuration<Op>): boolean {
     const hash = this.hash(configuration);
     const head = this.buckets.get(hash);

@@ -3,7 +3,8 @@
 import { unreachable } from "@quorate/kernel";
 
 /**
- * Where in a history an error is: the operation's index, from 0, and the line number, from 1, if the input has lines.
+ * The location of an error in a history. It has the operation's index, counted from 0. For input with lines, it also
+ * has the line number, counted from 1.
  */
 export interface HistoryPosition {
   readonly operation: number;

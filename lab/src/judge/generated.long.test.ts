@@ -21,7 +21,10 @@ function agrees(before: Value, operation: Operation): boolean {
   return true;
 }
 
-/** Tries every order of the operations, in which optional ones may be omitted. */
+/**
+ * Whether some order of the operations explains their results, found by trying every order. Operations that need not
+ * have taken effect may be left out.
+ */
 function explainable(
   before: Value,
   left: readonly Operation[],

@@ -20,11 +20,14 @@ export interface Timing {
   readonly client?: unknown;
   readonly key: string;
   /**
-   * Time before the request was sent: an integer, from one clock for all clients. Times beyond 2^53
-   * are rounded, so some intervals may overlap by mistake, but this never causes a wrong `illegal`.
+   * A time just before the request was sent. It is an integer, and all clients must use the same clock. Times beyond
+   * 2^53 are rounded. That may make operations seem to overlap, but never makes a legal history illegal.
    */
   readonly call: number;
-  /** Time after the response was received. Null or omitted: there was none, and the outcome is unknown. */
+  /**
+   * A time just after the response was received. Leave it out, or pass null, if no response came and the outcome is
+   * unknown.
+   */
   readonly ret?: number | null;
   /** The operation's outcome. Default: `ok`. */
   readonly status?: Status;

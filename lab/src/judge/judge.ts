@@ -20,8 +20,8 @@ export type Verdict =
   | {
       readonly verdict: "linearizable";
       /**
-       * For each key, an order that explains all results. An operation with an unknown outcome appears in it if it took
-       * effect.
+       * For each key, an order of the operations that explains all results. An operation with an unknown outcome is
+       * included only if the order assumes that it took effect.
        */
       readonly orders: ReadonlyMap<string, readonly number[]>;
     }
@@ -36,11 +36,14 @@ export interface Finding {
    */
   readonly op: number;
   /**
-   * The longest valid order of the key's operations that the search found. It explains all results that were returned
-   * before `op`'s.
+   * The longest valid order of the key's operations that the search found. It explains every result that was returned
+   * before `op` returned.
    */
   readonly order: readonly number[];
-  /** False if the budget ran out before the first illegal operation was found. `op` may then be a later one. */
+  /**
+   * Whether `op` is certain to be the first illegal operation. If the budget ran out, an earlier one may be illegal
+   * too.
+   */
   readonly exact: boolean;
 }
 
@@ -131,7 +134,7 @@ function judgeParts<State, Op>(
     const still: typeof open = [];
     for (const entry of open) {
       const { key, part } = entry;
-      // A key's search is created only when its turn comes, so that not all searches are in memory at once.
+      // Create each key's search only when it is first needed, so that not all searches are in memory at once.
       const search = (entry.search ??= new LinearizationSearch(model, part.calls));
       const before = search.work;
       const outcome = search.run(Math.min(turn, left));

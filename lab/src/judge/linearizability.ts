@@ -45,14 +45,14 @@ export type Outcome = "linearizable" | "illegal" | "spent";
 interface Frame<Op> {
   readonly position: number;
   /**
-   * Configurations in which the returning operation has not taken effect yet, the shortest first. The first `head` of
-   * them have been tried.
+   * The search states that still need more operations linearized before the returning one has taken effect. Those with
+   * the fewest operations come first. The entries before index `head` have been tried.
    */
   readonly queue: Configuration<Op>[];
   head: number;
   /**
-   * Configurations in which the returning operation has taken effect. The search continues from them, starting with the
-   * last.
+   * The search states in which the returning operation has taken effect. The search moves on to the next return from
+   * each of them, the last entry first.
    */
   readonly goals: Configuration<Op>[];
 }
@@ -69,8 +69,8 @@ export class LinearizationSearch<State, Op> {
   /** The search state (configuration) that has come furthest in the history. */
   private best: Configuration<Op>;
   /**
-   * Groups the pending operations by their effect, and holds the one in each group that returns first. The entries are
-   * only valid during one call of `expand`.
+   * For each effect, the pending operation with that effect that returns first. The entries are only valid during one
+   * call of `expand`.
    */
   private readonly leaders: (Item<Op> | undefined)[];
 
@@ -131,7 +131,7 @@ export class LinearizationSearch<State, Op> {
     return "spent";
   }
 
-  /** Linearizes one more operation, in every possible way. */
+  /** Extends the order in `from` by one more operation. Every operation that could come next is tried. */
   private expand(frame: Frame<Op>, from: Configuration<Op>): void {
     const { present } = this;
     this.work += Math.abs(frame.position - present.position) + present.writers.size;
@@ -144,8 +144,8 @@ export class LinearizationSearch<State, Op> {
       if (!mayNeedChange && !present.isWatched(effect.leaves)) continue;
       const item = effect.unknown[countAt(from.used, effect.counter)];
       if (item === undefined || item.callAt > frame.position) continue;
-      // An operation that is known to have succeeded has the same effect. Try that one, and keep the operation with an
-      // unknown outcome for later.
+      // Skip this operation, whose outcome is unknown, if a pending one that certainly succeeded has the same effect.
+      // Using that one keeps this one available for later.
       if (this.leaders[effect.id] !== undefined) continue;
       this.attempt(frame, from, item, target);
     }
@@ -179,16 +179,16 @@ export class LinearizationSearch<State, Op> {
   ): void {
     this.work++;
     const { effect } = item;
-    // This write would overwrite the previous operation before any read has seen it. That operation has an unknown
-    // outcome, so the search can leave it out instead and get the same results.
+    // The previous operation has an unknown outcome, and this write would overwrite it before any read saw it. Skip
+    // this order, because leaving that operation out gives the same results.
     if (from.idle && effect.needs === BLIND) return;
     const state = this.states.after(from.state, effect);
     if (state === REFUSED || (item.unknown && state === from.state)) return;
     if (item.unknown && this.pruning.isOutgrown(from, state)) return;
     const to = this.follow(from, item, state);
     if (this.pruning.isBlank(to)) {
-      // No later result depends on this state, so it is pointless to linearize an operation with an unknown outcome to
-      // reach it.
+      // This operation has an unknown outcome, and no later result depends on the state that it produces. Linearizing
+      // it would therefore explain nothing.
       if (to.idle) return;
       to.state = BLANK;
     }
@@ -236,8 +236,8 @@ export class LinearizationSearch<State, Op> {
   }
 
   /**
-   * Linearizes pending writes whose values no result depends on. They are placed directly before `overwriter`, which
-   * hides them.
+   * Linearizes the pending writes that no result has seen. They are placed directly before the write `overwriter`, so
+   * their values are overwritten at once.
    */
   private hide(
     from: Configuration<Op>,

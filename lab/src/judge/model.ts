@@ -21,9 +21,9 @@ export interface Model<State, Op> {
   equal(a: State, b: State): boolean;
   traits(op: Op): Traits;
   /**
-   * A hint for pruning the search. Returns whether operations that {@link Traits.grows grow} the state, such as
-   * appends, can turn `state` into one in which `op` gives its recorded result. A wrong `true` only costs time, but
-   * `false` must be certain.
+   * An optional hint that speeds up the search. Returns whether `op` could still give its recorded result if only
+   * {@link Traits.grows growing} operations, such as appends, were applied to `state`. A wrong `true` only costs time,
+   * but `false` must be certain.
    */
   reaches?(state: State, op: Op): boolean;
   /**
@@ -46,8 +46,8 @@ export interface Traits {
   /** Whether the operation never changes the state. */
   readonly readOnly: boolean;
   /**
-   * If the operation is only possible in one state, the name of that state. Each state must have a unique name. Null
-   * means a blind write, which is possible in every state and always leads to the same one.
+   * Set this if the operation is possible in only one state, and give that state's unique name. Set it to null for a
+   * blind write, which is possible in every state and always produces the same state.
    */
   readonly needs?: string | null;
   /**

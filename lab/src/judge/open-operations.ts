@@ -11,11 +11,14 @@ export class OpenOperations<Op> {
   /** The pending operations that may write. `readers` has those that only read. */
   readonly writers: Set<Item<Op>> = new Set<Item<Op>>();
   readonly readers: Set<Item<Op>> = new Set<Item<Op>>();
-  /** For each state that the model has named, the number of pending operations that are only possible in that state. */
+  /**
+   * Counts the pending operations that are possible in only one state. There is one count per state, indexed by the id
+   * of the state's name.
+   */
   private readonly watching: number[];
   /**
-   * For each state that the model has named, the number of pending operations that are possible in all other states but
-   * not in that one.
+   * Counts the pending operations that are possible in every state but one. There is one count per excluded state,
+   * indexed by the id of the state's name.
    */
   private readonly avoiding: number[];
   /** Number of pending operations for which the model does not say in which states they are possible. */
@@ -28,12 +31,12 @@ export class OpenOperations<Op> {
     this.avoiding = this.watching.slice();
   }
 
-  /** Returns whether some pending operation may be impossible in the state with this name. */
+  /** Returns whether the state with this name might reject one of the pending operations. */
   mayNeedChange(name: number): boolean {
     return name < 0 || this.watchingAnything > 0 || this.avoiding[name]! > 0;
   }
 
-  /** Returns whether some pending operation may be possible only in the state with this name. */
+  /** Returns whether one of the pending operations might require exactly the state with this name. */
   isWatched(name: number): boolean {
     return name < 0 || this.watching[name]! > 0;
   }

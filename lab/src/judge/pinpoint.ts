@@ -1,7 +1,7 @@
 /**
- * Finds the first operation that violates linearizability. The search uses later results for pruning, so it may fail
- * long before that operation. This file therefore finds the shortest illegal prefix of the history by a binary search
- * over the returns.
+ * Finds the first operation that violates linearizability. The main search cannot tell, because it looks ahead at later
+ * results and may give up long before it reaches that operation. So this file uses binary search to find the shortest
+ * prefix of the history that is illegal.
  */
 
 import type { Call, Model } from "./model.ts";
@@ -10,7 +10,7 @@ import { LinearizationSearch } from "./linearizability.ts";
 export interface Culprit {
   /** The index of the illegal operation among the calls. */
   readonly op: number;
-  /** An order that explains all results before that operation returned. */
+  /** An order of operations that explains every result returned before the illegal one. */
   readonly order: readonly number[];
   /** False if the budget was not enough to prove that no earlier operation is illegal. */
   readonly exact: boolean;

@@ -20,9 +20,11 @@ export class Pruning<State, Op> {
   private readonly timeline: Timeline<Op>;
   private readonly states: States<State, Op>;
   private readonly present: OpenOperations<Op>;
-  /** Whether the model names the resulting state of every write in the history. */
+  /** Whether the model gives a name to the state that each write produces, for all writes in this history. */
   private readonly named: boolean;
-  /** For each named state, the number of operations that produce it; the initial state counts as one. */
+  /**
+   * For each state that the model has named, how many operations produce it. The initial state gets one extra count.
+   */
   private readonly sources: number[];
   /**
    * For each state that the model has named, the operations that are only possible in that state, in the order of their
@@ -30,12 +32,13 @@ export class Pruning<State, Op> {
    */
   private readonly watchers: Item<Op>[][];
   /**
-   * For each state that the model has named, the position in the history of the last return that requires this state.
+   * For each state that the model has named, the position in the history at which the last operation that requires this
+   * state returns.
    */
   private readonly lastWatched: number[];
   /**
-   * For some operations, the model does not say which state they require. This is the position of the last return of
-   * such an operation.
+   * For some operations, the model does not say which state they require. This is the position in the history at which
+   * the last of them returns.
    */
   private lastWatchingAnything = -1;
   /** The "resets": operations that replace the state instead of growing it, ordered by call. */
@@ -48,13 +51,13 @@ export class Pruning<State, Op> {
   private readonly opaque: boolean;
   private readonly comparableUnknown: readonly Effect<Op>[];
   /**
-   * A cache. For each operation, it lists the overwrites with an unknown outcome that could explain the operation's
-   * result, if appends follow them.
+   * Caches, for each operation, which overwrites could explain its result if appends followed them. Only overwrites
+   * with an unknown outcome are listed.
    */
   private readonly unknownResets = new Map<Item<Op>, readonly Effect<Op>[]>();
   /**
-   * For each position in the history, where the next operation returns whose result `Model.reaches` can test. If there
-   * is none, the entry is the end of the history.
+   * `Model.reaches` can test the results of only some operations. For each position in the history, this holds the
+   * position at which the next of them returns, or the history's end if none does.
    */
   private readonly nextAnswer: number[];
 
@@ -105,8 +108,8 @@ export class Pruning<State, Op> {
   }
 
   /**
-   * Returns whether a write is invisible: it is a blind write, and no result from `position` on depends on the value
-   * that it writes.
+   * Returns whether no result from `position` on can reveal this write. That is so if the write is possible in every
+   * state, and nothing depends on the value that it writes.
    */
   isHidden({ needs, leaves }: Effect<Op>, position: number): boolean {
     return (
@@ -118,8 +121,8 @@ export class Pruning<State, Op> {
   }
 
   /**
-   * Returns whether the step into this configuration has made a later result impossible. `from` is the name of the
-   * previous state.
+   * Returns whether the last change of state has made a later result impossible, so that the search can drop this
+   * configuration. `from` is the name of the state before the change.
    */
   isDeadEnd(configuration: Configuration<Op>, from: number): boolean {
     return this.leftTooEarly(configuration, from) || this.isOutgrown(configuration);
@@ -138,8 +141,8 @@ export class Pruning<State, Op> {
   }
 
   /**
-   * Returns whether appends can no longer produce the next recorded result, either from `state` or from a state that a
-   * later overwrite sets.
+   * Returns whether the next recorded result has become impossible. Appends cannot produce it from `state`, nor from
+   * any state that a later overwrite sets.
    */
   isOutgrown(configuration: Configuration<Op>, state: number = configuration.state): boolean {
     if (!this.growing) return false;
@@ -149,8 +152,8 @@ export class Pruning<State, Op> {
   }
 
   /**
-   * Looks ahead in the history for a result that `Model.reaches` can test. Returns the first such operation that is not
-   * linearized yet.
+   * Looks ahead in the history, and returns the first operation that is not linearized yet and whose result
+   * `Model.reaches` can test.
    */
   private answerAfter(configuration: Configuration<Op>): Item<Op> | undefined {
     const { events } = this.timeline;
@@ -164,8 +167,8 @@ export class Pruning<State, Op> {
   }
 
   /**
-   * Returns whether a pending or later overwrite could explain the result of the operation `answer`, if appends follow
-   * it.
+   * Returns whether the result of the operation `answer` could come from an overwrite followed by appends. Only pending
+   * and later overwrites are considered.
    */
   private mayReset(configuration: Configuration<Op>, answer: Item<Op>): boolean {
     const { position, used } = configuration;
@@ -196,9 +199,9 @@ export class Pruning<State, Op> {
   }
 
   /**
-   * Returns whether the current state no longer matters, because it must be overwritten before any result can depend on
-   * it. This is the case if the next result needs an overwrite first, and so do the results of all operations that were
-   * called before that result.
+   * Returns whether the current state will be overwritten before any result depends on it, so that its value no longer
+   * matters. That is so if appends to this state cannot produce the next result, nor the result of any operation that
+   * could be linearized before that one.
    */
   isBlank(configuration: Configuration<Op>): boolean {
     const { state, position, used } = configuration;

@@ -52,8 +52,8 @@ export class Recorder {
   }
 
   /**
-   * Records that the outcome is unknown, as after a timeout, a lost connection or an unclear error. After a write, the
-   * client continues under a new name, because the write may still take effect.
+   * Records that an operation's outcome is unknown, for example after a timeout or a lost connection. If it was a
+   * write, it may still take effect at any time. So the client's later operations are recorded under a new client name.
    */
   info(token: Token): void {
     const { client, type } = this.operations[token.operation]!;

@@ -65,7 +65,8 @@ function requestOf(random: Random, { values, weights }: Mix, index: number): obj
     (_, i) => (pick -= weights[i]!) < 0,
   );
   const value = values === 0 ? `${index}.` : String(random.below(values));
-  // If all values are unique, a compare-and-swap expects a recent one, because it would otherwise never succeed.
+  // If every write has a unique value, a compare-and-swap that expects a random value would never succeed. So it
+  // expects a recently written one.
   const from = values === 0 ? `${index - random.below(10)}.` : String(random.below(values));
   if (type === "cas") return { type, from, to: value };
   return type === "get" || type === "del" ? { type } : { type, value };

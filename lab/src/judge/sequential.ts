@@ -1,10 +1,10 @@
 /**
- * Sequential consistency (Lamport 1979): whether there is an order of all operations on all keys
- * that preserves the order of each client and explains all results. Real time does not matter.
+ * Checks sequential consistency (Lamport 1979). Some order of all operations must explain all results and keep each
+ * client's own order. Real time does not matter.
  *
- * Unlike linearizability, it is not compositional, so all keys are checked together, by a
- * depth-first search over the positions of all clients that skips visited states. A read with the
- * correct result is placed at once, since it does not affect other operations.
+ * Unlike linearizability, this cannot be checked key by key. So one depth-first search covers all keys: each step picks
+ * a client and appends its next operation. A read that matches the current value is appended at once, since it affects
+ * no other operation.
  */
 
 import { type Limits, LIMITS, type Operation, readHistory } from "./history.ts";
@@ -135,7 +135,7 @@ function moves(clients: readonly (readonly Step[])[], place: SearchState): reado
   return next;
 }
 
-/** Returns the value after an operation; undefined if its result is impossible. */
+/** Returns the key's value after an operation, or undefined if the operation's recorded result is impossible. */
 function outcome(before: Value, operation: Operation): { readonly value: Value } | undefined {
   switch (operation.type) {
     case "get":

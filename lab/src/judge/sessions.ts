@@ -18,8 +18,8 @@ export type Guarantee =
 export interface SessionFinding {
   readonly key: string;
   /**
-   * The session guarantees that form the cycle in the order of versions. At least one of them was violated, and usually
-   * only one is listed.
+   * The guarantees that together demand a contradictory (cyclic) order of versions. At least one of them was violated.
+   * Usually only one is listed.
    */
   readonly guarantees: readonly Guarantee[];
   /** For each edge of the cycle, the indices of the earlier and the later operation. */
@@ -119,14 +119,14 @@ function findingOf(
   };
   for (const touches of sessions.values()) {
     for (const { version, wrote, index } of touches) {
-      // A missing value comes before all writes.
+      // A read that finds no value has seen a version that is older than every write.
       if (wrote) {
         add({ from: ABSENT, to: version, guarantee: undefined, operations: [index, index] });
       }
     }
     for (let i = 1; i < touches.length; i++) {
-      // Link each access only to the client's latest earlier read and latest earlier write. All other pairs follow from
-      // these.
+      // Order each operation only after the same client's previous read and previous write. The order of all other
+      // pairs follows by transitivity.
       const after = touches[i]!;
       const earlier = touches.slice(0, i);
       for (const before of [earlier.findLast((t) => t.wrote), earlier.findLast((t) => !t.wrote)]) {

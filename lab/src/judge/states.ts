@@ -8,7 +8,10 @@ export const REFUSED = -1;
 /** A placeholder for a state that does not matter, because it is overwritten before any result depends on it. */
 export const BLANK = -2;
 
-/** Gives an id to each distinct state, and caches the next state for each pair of a state and an effect. */
+/**
+ * Gives an id to each distinct state of the model. It also caches which state results when an operation's effect is
+ * applied to a state.
+ */
 export class States<State, Op> {
   readonly initial: number;
   private readonly model: Model<State, Op>;
@@ -56,8 +59,8 @@ export class States<State, Op> {
   }
 
   /**
-   * Returns whether the overwrite `reset`, followed by operations such as appends, could explain the result of
-   * `effect`.
+   * Returns whether an operation with this `effect` could get its result from the overwrite `reset`, followed by any
+   * number of appends or similar operations.
    */
   leadsTo(reset: Effect<Op>, effect: Effect<Op>): boolean {
     const left = this.model.leaves?.(reset.op);

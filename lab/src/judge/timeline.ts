@@ -22,8 +22,8 @@ export const ANYTHING = -2;
 export const OTHER = -3;
 
 /**
- * The search stores its bit sets in words of this many bits, because JavaScript engines do not box integers of this
- * size.
+ * The search stores its bit sets as arrays of integers, and uses this many bits of each. JavaScript engines would
+ * allocate larger integers on the heap.
  */
 const WORD_BITS = 30;
 
@@ -80,17 +80,23 @@ export interface Timeline<Op> {
   readonly effects: readonly Effect<Op>[];
   readonly unknown: readonly Effect<Op>[];
   /**
-   * The search marks linearized operations in a bit set. Its first `writerWords` words are for writes, and the rest of
-   * its `words` are for reads.
+   * The search marks linearized operations in a bit set, which is an array of `words` integers. The first `writerWords`
+   * of them are for writes, and the rest for reads.
    */
   readonly writerWords: number;
   readonly words: number;
-  /** Number of named states. `origin` is the id of the initial state's name. */
+  /**
+   * Number of states to which the model has given a name. Each name has an id, and `origin` is the id for the initial
+   * state.
+   */
   readonly names: number;
   readonly origin: number;
 }
 
-/** Builds the timeline of the calls up to the return `horizon`. Operations that return later need not take effect. */
+/**
+ * Orders the calls and returns by time. If `horizon` is given, the timeline ends at that return, and operations that
+ * return later need not take effect.
+ */
 export function timelineOf<State, Op>(
   model: Model<State, Op>,
   calls: readonly Call<Op>[],
@@ -133,7 +139,7 @@ export function timelineOf<State, Op>(
   };
 }
 
-/** The last return to consider. Returns are ordered by time, then by index. */
+/** The return at which a search stops. It is identified by its time, and by its operation's index to break ties. */
 export interface Horizon {
   readonly ret: number;
   readonly index: number;

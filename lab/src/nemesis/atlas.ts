@@ -7,8 +7,8 @@
 import { type NodeId, Random } from "@quorate/kernel";
 
 /**
- * Maximum number of disk regions whose choice of damageable nodes is cached. After an eviction, the same choice is
- * computed again.
+ * The atlas caches the nodes on which each region may be damaged, for up to this many regions. An evicted entry is
+ * computed again with the same result.
  */
 const KNOWN = 10_000;
 

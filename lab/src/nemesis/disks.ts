@@ -66,9 +66,11 @@ export class LostSectors implements Nemesis {
 }
 
 /**
- * Attacks the last copies of committed data. It first isolates some nodes until only a minimal quorum has the newest
- * regions. It then damages those regions on one disk of that quorum, and for a while runs only the nodes on which they
- * are damaged or missing.
+ * Tests whether committed data survives when few copies are left:
+ *
+ * - It isolates some nodes, so that only a minimal quorum gets the newest data.
+ * - It damages that data on one disk of the quorum.
+ * - For a while, it runs only the damaged node and those that were isolated. None of them has the data.
  */
 export class LastCopies implements Nemesis {
   private phase: "complete" | "behind" | "damaged" = "complete";
@@ -117,9 +119,10 @@ export class LastCopies implements Nemesis {
 }
 
 /**
- * Rolls one node's disk back to an older copy, after all other nodes have seen that disk at a later position. The
- * entries committed since the copy exist on only a minimal quorum, which includes this node. The quorum's other nodes
- * are then kept down, so that the rolled-back node talks only to nodes that lack the entries.
+ * Rolls one node's disk back to an older copy, to test whether committed entries get lost. The entries that it loses
+ * exist only on a minimal quorum, and the quorum's other nodes are kept down. So the node can talk only to nodes that
+ * lack those entries too. The rollback happens only once all other nodes have seen a later state of the disk, so that
+ * they can detect it.
  */
 export class SetBacks implements Nemesis {
   private phase: "begin" | "copied" | "ahead" | "back" | "over" = "begin";

@@ -19,16 +19,16 @@ export interface NemesisView {
   isUp(node: NodeId): boolean;
   isDamaged(node: NodeId): boolean;
   /**
-   * Whether the saved copy of a node's disk is outdated, because every other node has since seen that disk at a later
-   * position.
+   * Whether every other node has seen a node's disk in a newer state than its saved copy. They could then all detect a
+   * rollback to that copy.
    */
   isCopyOutdated(node: NodeId): boolean;
   /**
-   * Returns the regions of the replicated state that may be damaged on a node's disk. They are chosen so that no region
-   * loses more copies than the protocol tolerates.
+   * Returns the regions (ranges of the replicated state) that may be damaged on a node's disk. They are chosen so that
+   * no region loses more copies than the protocol tolerates.
    */
   corruptible(node: NodeId): readonly number[];
-  /** Returns the number of disks that hold data of a region of the replicated state. */
+  /** Returns how many disks hold data for a region, which is a range of the replicated state. */
   copies(region: number): number;
   /** Number of a node's records that are not durable yet. */
   unsynced(node: NodeId): number;
@@ -38,7 +38,10 @@ export interface NemesisView {
 }
 
 export interface Nemesis {
-  /** Injects a fault or does nothing. Returns the time until its next call, at least 1 ms. */
+  /**
+   * Injects a fault, or does nothing. Returns how many milliseconds the simulator should wait before calling this
+   * again, at least 1.
+   */
   act(cluster: NemesisView): number;
 }
 

@@ -84,8 +84,8 @@ export class LeaderAndFollower implements Nemesis {
     this.down = random.chance(2, 3) ? leader : follower;
     cluster.act({ type: "crash", node: this.down });
     cluster.act({ type: "release", node: leader });
-    // Sometimes isolate the node of the pair that is still running. It alone has the pair's log entries, and then
-    // misses the next election.
+    // One node of the isolated pair has crashed. Sometimes cut off the other one as well, so that the only running node
+    // with the pair's log entries misses the next election.
     if (random.chance(1, 2))
       cluster.act({ type: "partition", way: "both", side: [other(this.down, leader, follower)] });
     return 1 + random.below(100);

@@ -89,9 +89,9 @@ export class DisturbElections implements Nemesis {
 }
 
 /**
- * Crashes a candidate before its records are durable. It stalls a node's disk, crashes the leader, and crashes the node
- * once that has tried to persist more records. Replies to the node are delayed until it has restarted and sent the same
- * messages again.
+ * Crashes a candidate before its records are durable. It stalls a follower's disk and crashes the leader. As soon as
+ * the follower tries to write, presumably to campaign, it is crashed too. Replies to its campaign are delayed, so that
+ * they arrive after it has restarted and sent the same messages again.
  */
 export class CrashStalledCandidate implements Nemesis {
   private phase: "idle" | "fresh" | "stalled" | "leaderless" | "clogged" | "down" = "idle";
@@ -144,7 +144,8 @@ export class CrashStalledCandidate implements Nemesis {
     const followers = nodes.filter((node) => cluster.isUp(node) && !leaders.includes(node));
     if (leaders.length === 0 || followers.length === 0) return 20;
     this.victim = pick(random, followers);
-    // Restart the node now. Its in-memory counters then start from the same values as they will after the later crash.
+    // Restart the node now, so that any counters in its memory are reset. After the later crash it then repeats the
+    // same numbers, and delayed replies seem to match its new messages.
     cluster.act({ type: "crash", node: this.victim });
     cluster.act({ type: "start", node: this.victim });
     this.phase = "fresh";
@@ -159,7 +160,10 @@ export class CrashStalledCandidate implements Nemesis {
   }
 }
 
-/** Pauses nodes, preferably those with a lease, like a long garbage collection at the worst time. */
+/**
+ * Pauses nodes, as a long garbage collection would. It prefers nodes that hold a lease, because a pause is most
+ * dangerous for them.
+ */
 export class Pauses implements Nemesis {
   private victim: NodeId | undefined;
 

@@ -1,7 +1,7 @@
 /**
- * A history variable that records the clients' operations on a register. It stores only which operations returned
- * before others were invoked, so that runs with the same order lead to the same state. Calling these functions in an
- * invalid order is a bug in the model.
+ * A history variable that records the clients' operations on a register. It stores no times, only which operations
+ * returned before others were invoked. Runs that agree on this therefore share one state in the model checker. A model
+ * that calls these functions in an invalid order has a bug.
  */
 
 import { invariant, type NodeId } from "@quorate/kernel";
@@ -9,8 +9,8 @@ import { invariant, type NodeId } from "@quorate/kernel";
 import type { Call, RegisterOp } from "../judge/index.ts";
 
 /**
- * Places an operation in time: for each other client, how many of that client's operations had returned before this one
- * was invoked. Counts of zero are omitted.
+ * Says when an operation was invoked, without using a clock. It maps each other client to the number of that client's
+ * operations that had returned by then. Counts of zero are omitted.
  */
 type Before = Readonly<Record<NodeId, number>>;
 
@@ -58,9 +58,9 @@ export function returned(
 }
 
 /**
- * Converts the operations into calls with times. The time of an invocation is twice the number of operations that had
- * returned by then. An operation returns directly before the first invocation that comes after it, or after all
- * invocations.
+ * The history stores only an order, but the linearizability checker needs times, so this function makes some up. An
+ * invocation gets an even time: twice the number of operations that had returned before it. A return gets the latest
+ * odd time that keeps it before all invocations known to follow it.
  */
 export function callsOf(operations: Operations): readonly Call<RegisterOp>[] {
   const invocations = Object.entries(operations).flatMap(([client, { returned, current }]) =>

@@ -4,7 +4,7 @@
  * and nothing crashes. As in Stateright, the history of the clients' operations is a part of the state, and must be
  * linearizable.
  *
- * This model exists only to compare our number of states with the published one. The production protocol is in
+ * This model exists only to check that we count as many states as Stateright does. The production protocol is in
  * `protocols/consensus/src/paxos`.
  */
 

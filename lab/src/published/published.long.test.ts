@@ -18,7 +18,7 @@ for (const publication of PUBLICATIONS) {
 test("the numbers of generated states and the depth are the published ones, too", () => {
   const one = check(paxos(1));
   const two = check(paxos(2));
-  // The published numbers count the initial state as a step, so 1 is added to ours.
+  // The publication counts reaching the initial state as a step and we do not, so add 1 to our numbers.
   assert.deepEqual([one.transitions + 1, one.depth + 1], [482, 14]);
   assert.deepEqual([two.transitions + 1, two.depth + 1], [32_971, 21]);
   assert.equal(check(twoPhaseCommit(5)).depth + 1, 17);

@@ -1,6 +1,7 @@
 /**
- * Tracks which faults are active at one moment: nodes that are down, paused or isolated, and stalled disks. It can
- * compute the actions that lead from one such state to another, which is needed to cut a time span out of a run.
+ * Tracks which faults are active at one moment: nodes that are down, paused or isolated, and stalled disks. When a time
+ * span is cut out of a run, the faults after the cut must stay the same. This class computes the actions that lead from
+ * the faults before the span to those after it.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -81,7 +82,7 @@ export class ActiveFaults {
     if (type === "wipe") this.corruptions = this.corruptions.filter((each) => each.node !== node);
   }
 
-  /** The actions that lead from this state to `other` at time `now`. */
+  /** Returns the actions, performed at time `now`, that turn these active faults into those of `other`. */
   actionsTo(other: ActiveFaults, now: number): readonly Action[] {
     const actions: Action[] = [];
     if (this.cuts !== other.cuts) {

@@ -1,10 +1,10 @@
 /**
- * Records everything that steers a run, with its time: all actions, and the result of every choice, including default
- * results. The list of decisions for a replay is derived from this log.
+ * Records everything that steers a simulation, with its time: each action, such as a crash, and the result of each
+ * choice, such as a message's delay. A replay is built from this log.
  *
- * A time span can be cut out of the log. Later decisions then move up to its start, and the faults that were active at
- * its end are injected at its start. The rest of the run may change as a result, but often it does not, if the cluster
- * is in a similar state at both ends.
+ * To shorten a failing run, a time span can be cut out of the log. Later entries then move earlier, and any fault that
+ * was active at the span's end is injected at the cut. The run often continues as before, if the cluster was in a
+ * similar state at both ends of the span.
  */
 
 import type { Action } from "./action.ts";
@@ -19,7 +19,7 @@ export interface Answer {
   readonly kind: ChoiceKind;
   readonly on: string;
   readonly value: number;
-  /** Whether the value is the default for this choice, so that a replay need not list it. */
+  /** Whether the choice had its default result. A replay only needs to list the choices that did not. */
   readonly isDefault: boolean;
 }
 
@@ -46,7 +46,10 @@ export class DecisionLog {
   }
 }
 
-/** Returns whether an entry is a decision: an action, or a choice whose result differs from the default. */
+/**
+ * Returns whether a replay must list this entry. It must list every action, and every choice whose result differs from
+ * the default.
+ */
 export function isDecision(entry: Entry): boolean {
   return entry.type === "action" || !entry.isDefault;
 }

@@ -5,8 +5,9 @@ import type { Concern } from "./intervention.ts";
 import { DefaultChoices } from "./listed-choices.ts";
 
 /**
- * Gives default results for the kinds of choices listed in `defaulted`, and random results from `seeded` for the rest.
- * It draws from `seeded` in both cases, so that the sequence of random numbers does not shift.
+ * Makes the simulator's choices at random, except for the kinds in `defaulted`, which get their default results. It
+ * draws a number from `seeded` even for those, so that the other choices keep the random numbers that they would have
+ * had.
  */
 export class DefaultedChoices implements Choices {
   private readonly seeded: Choices;

@@ -11,7 +11,7 @@ import { type Run, settingsOf } from "./run.ts";
 import { COMMON, special } from "./scenario.ts";
 
 export interface FleetPlan {
-  /** Parameters that all runs share. The others are random for each seed. */
+  /** The parameters that are fixed for all seeds. Each seed picks random values for the others. */
   readonly given: Settings;
   /**
    * The scenario for all runs. If it is omitted, each seed selects its own. Half of the seeds select `swarm`, a random
@@ -24,7 +24,8 @@ export interface FleetPlan {
 }
 
 /**
- * Creates the run for a seed. The seed selects any parameters, and the scenario, that `plan` does not fix.
+ * Creates the description of one seed's simulation. If `plan` leaves the scenario or a parameter open, the seed picks
+ * it.
  * @throws RunError for invalid settings.
  */
 export function runOfSeed(subject: Subject, seed: number, plan: FleetPlan): Run {

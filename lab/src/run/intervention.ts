@@ -12,8 +12,8 @@ import type { Way } from "../simulator/network.ts";
 import type { Action, Outside } from "./action.ts";
 
 /**
- * The kinds of choices that the simulator makes. A choice is encoded as words joined by dots, and the number says how
- * many of those words name its target. A message needs two: its sender and its receiver.
+ * The kinds of choices that the simulator makes. Each number says how many words an encoded choice needs to name what
+ * it is about. For example, a message needs two: its sender and its receiver.
  */
 const CHOICES = {
   message: 2,
@@ -38,7 +38,7 @@ export interface Choice {
    * What the choice is about, as words joined by dots: `n1.n2` for a message on that link, `n1.election` for a timer.
    */
   readonly on: string;
-  /** The index of this choice among those with the same `kind` and `on`, from 0. */
+  /** How many earlier choices had the same `kind` and `on`. For example, 0 means the first message on a link. */
   readonly nth: number;
   readonly value: number;
 }

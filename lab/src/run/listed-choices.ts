@@ -1,6 +1,6 @@
 /**
- * Sources of the simulator's choices for replays: one gives default results, one reads results from a recording, and
- * one makes such a recording.
+ * Three implementations of the simulator's choices that are used for replays. One gives default results, one records
+ * results, and one reads them back from a recording.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -116,8 +116,8 @@ export class ByQuestion<T> {
 }
 
 /**
- * A choice that the simulator makes repeatedly, such as the delay on one link. Holds its recorded results, and counts
- * how often it has been made.
+ * One recurring choice of the simulator, such as the delay of each message on one link. This holds the recorded results
+ * for that choice, and counts how often it has been made.
  */
 class Question {
   readonly values: Map<number, number> = new Map();
@@ -129,8 +129,8 @@ class Question {
 }
 
 /**
- * Replays recorded results by counting. For example, the nth message on a link gets the delay that was recorded for the
- * nth message on that link. Choices without any recorded result are not counted.
+ * Replays recorded choices by their order. For example, the nth message on a link gets the delay that was recorded for
+ * the nth message on that link. If nothing was recorded for a link, its messages are not even counted.
  */
 export class CountedAnswers implements Answers {
   private readonly questions: ByQuestion<Question>;
@@ -148,8 +148,8 @@ export class CountedAnswers implements Answers {
 }
 
 /**
- * Answers each choice with its recorded result. If there is none, the source `usual` answers, normally with the
- * default. `usual` is called in both cases, so that its sequence of random numbers does not shift.
+ * Gives each choice its recorded result. If none was recorded, the fallback `usual` decides, normally with the default.
+ * `usual` is called even if its result is not needed, so that its later random numbers stay the same.
  */
 export class ListedChoices implements Choices {
   private readonly size: number;
@@ -234,7 +234,10 @@ function timerWord(node: number, timer: string): string {
   return `${node} ${timer}`;
 }
 
-/** Passes each choice on to `inner`, and reports the result to `note` together with whether it is the default. */
+/**
+ * Records the simulator's choices. `inner` makes each choice, and the `note` callback is told the result and whether it
+ * equals the default.
+ */
 export class RecordingChoices implements Choices {
   private readonly nodes: readonly NodeId[];
   private readonly inner: Choices;

@@ -1,6 +1,6 @@
 /**
- * Derives from a run's description what is needed before it begins: its plan of faults, its budget of steps, and the
- * order of its actions.
+ * Prepares a simulation from its description: plans its faults, computes its limit on steps, and sorts its listed
+ * actions by time.
  */
 
 import { type NodeId, Random } from "@quorate/kernel";
@@ -18,7 +18,8 @@ export const BUDGET = 3_000_000;
 const SAFETY_MS = 20_000;
 
 /**
- * Returns the plan of a run's scenario, or `undefined` if the run only replays a list of decisions.
+ * Returns the faults and durations that the run's scenario plans, or `undefined` if the run only replays recorded
+ * decisions.
  * @throws RunError for an unknown scenario
  */
 export function planOf(run: Run, cluster: Cluster): Plan | undefined {
@@ -38,7 +39,8 @@ export function budgetOf({ safetyMs = 0 }: Run): number {
 }
 
 /**
- * Checks that the interventions name only known nodes, and returns the actions among them in the order of time.
+ * Checks that a run's listed decisions (interventions) name only known nodes. Returns those that are actions, sorted by
+ * time.
  * @throws RunError for an unknown node.
  */
 export function checked(

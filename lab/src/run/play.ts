@@ -59,8 +59,8 @@ export interface Outcome {
   readonly served: number;
   readonly marks: ReadonlyMap<string, number>;
   /**
-   * The run's actions, and all choices whose result was not the default, in order. Empty unless the `record` option is
-   * set.
+   * The decisions needed to replay this run, in order: its actions, and each choice that did not have its default
+   * result. The list is empty unless the `record` option is set.
    */
   readonly decisions: readonly Intervention[];
   /** The complete decision log. It is empty unless the `record` option is set. */
@@ -81,14 +81,17 @@ export interface Spectator extends Observer<Vocabulary, Process<Vocabulary>> {
 export interface PlayOptions {
   /** Whether to record every decision. */
   readonly record?: boolean;
-  /** Maximum number of recorded decisions, or of operations in a history. Default: {@link RECORDED}. */
+  /**
+   * Limits the memory for recording. It is the maximum number of decisions, and also of client operations in the
+   * history. Default: {@link RECORDED}.
+   */
   readonly recordedMost?: number;
   readonly spectator?: Spectator;
   /** Maximum number of steps in both phases. Default: {@link BUDGET}, more for a long run. */
   readonly budget?: number;
   /** Whether to record the clients' history. */
   readonly history?: boolean;
-  /** Whether to freeze all messages and records, which detects later changes of them but is slower. */
+  /** Whether to freeze all messages and records. This catches a protocol that modifies them later, but is slower. */
   readonly freeze?: boolean;
   /**
    * A recording of an earlier run to imitate. Each random choice gets the result that it had at about the same time in
@@ -96,8 +99,8 @@ export interface PlayOptions {
    */
   readonly past?: Past;
   /**
-   * The kinds of decisions that get their default result instead of a random one. This gives a run of the same scenario
-   * with fewer events.
+   * The kinds of choices, such as message delays, that get their default result instead of a random one. The scenario
+   * stays the same, but the run has fewer events.
    */
   readonly defaulted?: ReadonlySet<Concern>;
 }
@@ -106,11 +109,14 @@ export interface PlayOptions {
 const RECORDED = 2_000_000;
 /** Time that clients wait for a response. */
 const DEADLINE_MS = 3_000;
-/** After the faults, the interval at which convergence is checked and an operation is requested. */
+/**
+ * Once the faults have ended, the simulator checks at this interval whether the cluster has converged, and sends it an
+ * operation.
+ */
 const PROBE_MS = 100;
 /**
- * After the faults end, the run sends its own operations to probe the cluster, and numbers them from here. The clients'
- * operations have lower numbers, except in a long run.
+ * Once the faults have ended, the simulator sends operations of its own to see whether the cluster serves them. Their
+ * numbers start here, unless a long run's clients have already passed this number.
  */
 const PROBES = 1_000_000;
 
@@ -122,7 +128,7 @@ export function play(subject: Subject, run: Run, options: PlayOptions = {}): Out
   return new Play(subject, run, options).toTheEnd();
 }
 
-/** A nemesis or the clients, together with the time `at` which it acts next. */
+/** A fault injector (nemesis) or the simulated clients, with the time `at` of their next action. */
 interface Actor {
   at: number;
   readonly nemesis: Nemesis;
@@ -158,7 +164,7 @@ export class Play {
   private finding: Finding | undefined;
   /** The operations that are waiting for a response, by request id, the oldest first. */
   private readonly waiting: Map<RequestId, Asked> = new Map();
-  /** Responses of the current step. The workload receives them after the step. */
+  /** The responses that the current step has sent. They are passed to the workload once the step has ended. */
   private answers: { readonly op: number; readonly response: unknown }[] = [];
   private asked = 0;
   private served = 0;
@@ -262,7 +268,10 @@ export class Play {
     return this.finding;
   }
 
-  /** Replaces the run's list of actions. The actions up to the current time must stay the same. */
+  /**
+   * Replaces the list of actions while the simulation is running. The new list may differ from the old one only in the
+   * future.
+   */
   revise(interventions: readonly Intervention[]): void {
     this.listed = checked(interventions, this.cluster.nodes);
   }
@@ -293,7 +302,7 @@ export class Play {
     }
   }
 
-  /** Throws if the recorded decisions or the history, which grow with the run, have exceeded their limit. */
+  /** Throws if the run has recorded too many decisions or client operations, since both lists grow with its length. */
   private checkRecording(): void {
     const { recordedMost = RECORDED, history } = this.options;
     const entries = this.decisionLog?.entries.length ?? 0;
@@ -306,7 +315,7 @@ export class Play {
     );
   }
 
-  // External actions, and their times.
+  // Actions from outside the nodes, such as faults and client requests.
 
   private nextExternal(safetyMs: number): number {
     let next = Math.min(this.listed[this.nextListed]?.at ?? Infinity, this.nextProbe);
@@ -337,8 +346,8 @@ export class Play {
       return this.ask(action.node, action.op, action.words);
     }
     if (action.type !== "calm") return perform(simulation, action);
-    // Skip the liveness phase, because a Byzantine member can make the other nodes unavailable. Only a crash of another
-    // node counts as a violation.
+    // A Byzantine member may keep the cluster from making progress, so do not require it to recover. Such a run fails
+    // only if a correct node crashes.
     if (simulation.hostile.exist) {
       this.converged = true;
       return;
@@ -351,8 +360,8 @@ export class Play {
   }
 
   /**
-   * Creates the action that ends the faults. It picks the "core", a random subset of the nodes that must then converge.
-   * The core is often as small as possible, and has no node that is lost for good.
+   * Creates the action that ends the faults. It picks a random subset of the nodes, the "core", which must then
+   * converge. The core is often as small as the protocol allows, and never includes a node that has failed permanently.
    */
   private calmAction(simulation: AnySimulation): Action {
     const random = new Random(this.run.seed).fork(21);
@@ -368,8 +377,8 @@ export class Play {
   }
 
   /**
-   * Checks whether the nodes that must recover (the "core") have converged and served an operation since the faults
-   * ended. If not, sends them another operation.
+   * Called periodically after the faults have ended. Checks whether the nodes that must recover (the "core") have
+   * converged and served an operation. If not, it sends them another operation.
    */
   private probe(simulation: AnySimulation, now: number): void {
     const core = this.core!;
@@ -489,7 +498,8 @@ export class Play {
     const { workload, options } = this;
     const stepped = (node: NodeId, process: Process<Vocabulary>): void => {
       if (this.simulation.hostile.exist) return;
-      // A node whose disk was rolled back to an older copy may violate invariants, so only the other nodes are checked.
+      // Do not check invariants on a node whose disk was rolled back to an older copy, because the rollback itself may
+      // violate them.
       const { copies } = this.simulation;
       if (!copies.isRestored(node)) this.broken(this.invariants.stepped(node, process));
       this.broken(workload.stepped(node, process));

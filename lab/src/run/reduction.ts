@@ -1,7 +1,8 @@
 /**
- * Removes unnecessary decisions from a failing run (delta debugging, Zeller & Hildebrandt 2002). A choice that is
- * removed gets its default result. The remaining choices keep their results from the original run. They are matched by
- * time first (`timed-answers.ts`), and by counting if that makes no more progress.
+ * Removes unnecessary decisions from a failing run (delta debugging, Zeller & Hildebrandt 2002). A removed choice gets
+ * its default result, and all other choices reuse their results from the original run. At first, a choice takes the
+ * result recorded at about the same time (`timed-answers.ts`). When that removes nothing more, the nth choice takes the
+ * nth result instead.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -28,16 +29,19 @@ export function writtenDown(run: Run, { decisions, entries }: Outcome, finding: 
 }
 
 /**
- * How a shortened run finds the recorded result for each of its choices. A number matches choices by time, with that
- * tolerance in milliseconds. `counted` gives the nth choice the nth result.
+ * How a shortened run finds the recorded result for each of its choices. With a number, a choice takes a result that
+ * was recorded within that many milliseconds of it. With `counted`, the nth choice takes the nth result.
  */
 type Alignment = number | "counted";
 
-/** The ways of matching recorded results, in the order in which they are tried. */
+/**
+ * A shortened run reuses the original's random choices. These are the ways to pair its choices with the recorded ones,
+ * in the order in which they are tried.
+ */
 const ALIGNMENTS: readonly Alignment[] = [3, 30, "counted"];
 /**
- * While a failing run is shrunk, each attempt may take up to this multiple of the original's steps, because shorter
- * pauses allow more events.
+ * Each attempt to shrink a failing run may take this many times as many steps as that run. The slack is needed because
+ * nodes take more steps when their pauses are shortened.
  */
 const SLACK = 4;
 /**
@@ -47,7 +51,7 @@ const SLACK = 4;
 const SLACK_MS = 200;
 /** The shortest time span that shrinking tries to cut out of a run. */
 const SHORTEST_MS = 8;
-/** To find time spans to cut out, shrinking divides a run into at most this many. */
+/** Shrinking divides a run into time spans and tries to cut each one out. This is the maximum number of spans. */
 const MAX_SPANS = 64;
 
 const NOTHING: ReadonlySet<Entry> = new Set();
@@ -109,7 +113,10 @@ export class Reduction {
     );
   }
 
-  /** Calls `change` with halves of a list, quarters and so on, down to chunks of `least` elements. */
+  /**
+   * Calls `change` with each half of a list, then with each quarter, and so on. The smallest chunks have `least`
+   * elements.
+   */
   private inChunks<T>(
     least: number,
     list: () => readonly T[],
@@ -117,7 +124,7 @@ export class Reduction {
   ): void {
     let all = list();
     for (let size = all.length >> 1; size >= least; size >>= 1) {
-      // Start at the end, because no later decision depends on the last ones.
+      // Start at the end of the list, because removing a late decision cannot disturb the earlier ones.
       for (let end = all.length; end >= least; end -= size) {
         if (end > all.length) continue;
         if (change(all.slice(Math.max(0, end - size), end))) all = list();
@@ -130,7 +137,10 @@ export class Reduction {
     return this.keepIfSmaller(this.played(entries, finding.atMs, new Set(decisions)));
   }
 
-  /** Replaces several delays by one long delay. */
+  /**
+   * Tries to replace several recorded delays by a single one, which lasts from the start of the first to the end of the
+   * last.
+   */
   private mergeDelays(): void {
     const delays = (): readonly Answer[] => this.best.entries.filter(isDelay);
     this.inChunks(2, delays, (chunk) => {
@@ -211,8 +221,8 @@ export class Reduction {
     const options = { ...past, budget: this.maxSteps };
     const { invariant } = this.best.finding;
     if (this.stepBudget.play(run, options).finding?.invariant !== invariant) return undefined;
-    // Recording takes longer than the run itself, so an attempt is only recorded, in a second replay, once it is known
-    // to fail.
+    // The attempt has failed as wanted, so simulate it again and record it. The first simulation was not recorded,
+    // because recording takes longer than simulating.
     const outcome = this.stepBudget.play(run, { ...options, record: true });
     return outcome.finding && writtenDown(run, outcome, outcome.finding);
   }

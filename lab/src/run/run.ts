@@ -11,7 +11,10 @@ import type { Settings, Subject } from "../subject.ts";
 import { type Intervention, readToken, token } from "./intervention.ts";
 
 export interface Run {
-  /** The name of the simulated protocol. With another `version` of it, the same run may have a different result. */
+  /**
+   * The name of the simulated protocol. A run is only sure to have the same result if the protocol's `version` is the
+   * same too.
+   */
   readonly subject: string;
   readonly version: number;
   /** The values of all of the protocol's parameters. */
@@ -27,8 +30,8 @@ export interface Run {
    */
   readonly interventions: readonly Intervention[];
   /**
-   * The time in milliseconds at which the run ends, if it only replays a list of decisions. Other runs end as their
-   * scenario says.
+   * The time in milliseconds at which a replay of listed decisions ends. A run with random faults ends when its
+   * scenario says so.
    */
   readonly until: number | undefined;
   /** Duration of the faults in milliseconds. It overrides the scenario's duration. */

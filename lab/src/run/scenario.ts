@@ -29,7 +29,7 @@ import {
 import { NO_FAULTS, type Conditions } from "../simulator/conditions.ts";
 import type { Cluster, Subject } from "../subject.ts";
 
-/** The plan that a scenario creates for one run. */
+/** The network conditions, faults and durations that a scenario chooses for one simulation. */
 export interface Plan {
   readonly conditions: Conditions;
   readonly nemeses: readonly Nemesis[];
@@ -236,8 +236,8 @@ export const SCENARIOS: readonly Scenario[] = [
 ];
 
 /**
- * The scenarios that suit every protocol, and that a seed may select. {@link special} returns those that suit only some
- * protocols.
+ * The scenarios that suit every protocol. A seed picks from these if no scenario is given. {@link special} returns
+ * those that suit only some protocols.
  */
 export const COMMON: readonly Scenario[] = SCENARIOS.filter(({ isForLogs, isManual }) => {
   return isForLogs !== true && isManual !== true;

@@ -1,9 +1,9 @@
 /**
  * Shrinks a failing run. It records the run and removes unnecessary decisions (`reduction.ts`).
  *
- * If many decisions remain, it looks for a simpler run with the same violation. It repeats the scenario with other
- * seeds and less randomness, and reduces the short runs that fail. This can succeed where removing decisions does not,
- * because live fault injectors adapt to the run, whereas recorded actions have fixed times.
+ * If many decisions remain, it tries the same scenario with other seeds and less randomness, and shrinks any short run
+ * that fails in the same way. That can work where removing decisions does not. A recorded fault has a fixed time, and
+ * misses its moment if the run changes, whereas a fault injector reacts to what the cluster does.
  */
 
 import { invariant } from "@quorate/kernel";
@@ -41,8 +41,8 @@ const FEW = 10;
 /** Maximum number of other seeds to try. */
 const CALMER_SEEDS = 2_000;
 /**
- * When shrinking tries another seed, the run may take up to this multiple of the steps of the smallest failing run so
- * far.
+ * When shrinking tries another seed, it limits the new run's steps. The limit is this many times the steps of the
+ * smallest failing run so far.
  */
 const CALMER_STEPS = 2;
 /**
@@ -51,8 +51,8 @@ const CALMER_STEPS = 2;
  */
 const CALMER_LEAST_STEPS = 300;
 /**
- * When shrinking tries other seeds, it turns off frequent kinds of random decisions. A kind that occurred at most this
- * often stays on, because so few are easy to remove later.
+ * When shrinking tries other seeds, it turns off some kinds of randomness, such as message loss. It only does so for
+ * kinds that occurred more than this many times, because a few decisions are easy to remove later.
  */
 const SELDOM = 20;
 
@@ -83,8 +83,8 @@ class Shrinker {
   private readonly found: Written;
   private best: Written;
   /**
-   * The runs that have already been reduced, identified by seed and number of steps. The same run can come up twice,
-   * because turning off a kind of decision that never occurs changes nothing.
+   * Identifies the runs that have already been shrunk, by seed and number of steps, so that none is shrunk twice. Two
+   * attempts give the same run if they differ only in a kind of randomness that never occurs.
    */
   private readonly reduced: Set<string> = new Set();
 
@@ -101,7 +101,8 @@ class Shrinker {
 
   shrink(): Shrunk {
     this.best = this.reduce(this.found);
-    // Do not try other seeds for a livelock, because no run can show one in fewer steps.
+    // A livelock is only reported once the step budget is used up. No other seed could show it sooner, so do not try
+    // any.
     const isEndless = this.found.finding.invariant === "livelock";
     if (this.given.scenario !== LISTED && !isEndless) this.calmer();
     this.replay();
@@ -156,8 +157,8 @@ class Shrinker {
 }
 
 /**
- * Returns the combinations of random decisions to try turning off. It takes the kinds that occur often in `entries`,
- * and turns off all of them, all but one, all but two, or none.
+ * Returns the sets of random choices to try turning off. Only kinds of choices that occur often in `entries` are
+ * candidates. Each set contains all of them, all but one, all but two, or none.
  */
 function defaultedSets(entries: readonly Entry[]): readonly ReadonlySet<Concern>[] {
   const counts = new Map<Concern, number>();

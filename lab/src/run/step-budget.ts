@@ -1,4 +1,4 @@
-/** A budget of steps for replays. */
+/** Limits the total number of steps that shrinking may spend on replaying a failing run. */
 
 import type { Subject } from "../subject.ts";
 import { type Outcome, play, type PlayOptions } from "./play.ts";

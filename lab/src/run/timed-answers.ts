@@ -1,7 +1,7 @@
 /**
- * Gives each choice the result that it had in another run at about the same time. If results were matched by counting,
- * one extra or missing choice would shift all later ones. Periodic timers keep their times, however. So after a
- * decision has been removed, matching by time keeps the run similar to the original for longer.
+ * Replays a recorded run by giving each choice the result that was recorded at about the same time. The alternative is
+ * to give the nth choice the nth result, but then one extra or missing choice shifts all later ones. Periodic timers
+ * still fire at the same times after a decision is removed, so matching by time stays close to the original for longer.
  */
 
 import type { NodeId } from "@quorate/kernel";
@@ -11,8 +11,8 @@ import type { ChoiceKind } from "./intervention.ts";
 import { type About, type Answers, ByQuestion } from "./listed-choices.ts";
 
 /**
- * The recorded results of choices in chronological order, with one list for each kind of choice and each node, link or
- * timer.
+ * The recorded results of the simulator's choices, in chronological order. Each recurring choice, such as the delay on
+ * one link, has its own list.
  */
 type Lanes = ByQuestion<Answer[]>;
 
@@ -20,7 +20,7 @@ type Lanes = ByQuestion<Answer[]>;
 export interface Past {
   readonly lanes: Lanes;
   readonly gone: ReadonlySet<Entry>;
-  /** The tolerance for the time of a choice, in milliseconds. */
+  /** A choice may reuse a recorded result if their times differ by at most this many milliseconds. */
   readonly leewayMs: number;
 }
 

@@ -11,7 +11,10 @@ import { Agenda } from "./agenda.ts";
 
 export type AnySimulation = Simulation<Vocabulary, Process<Vocabulary>>;
 
-/** A workload's view of the run. It is created before the simulation, so `simulation` is set later. */
+/**
+ * The part of a simulation that a workload may use. It is created before the simulation, so its `simulation` field is
+ * set later.
+ */
 export class SimulationView implements RunView {
   simulation: AnySimulation | undefined;
   readonly marks: Map<string, number> = new Map();

@@ -4,7 +4,10 @@
  */
 
 interface Queue {
-  /** When the link will have sent everything that is queued. The unit is the time needed to send one byte. */
+  /**
+   * The time at which the link will have sent all queued messages. It is measured in units of the time that one byte
+   * takes to send.
+   */
   freeAt: number;
   /** The time at which the last message in the queue arrives, in milliseconds. */
   arrivesAt: number;

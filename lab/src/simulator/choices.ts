@@ -10,7 +10,10 @@ import { Random } from "@quorate/kernel";
 
 import { NO_FAULTS, type Conditions } from "./conditions.ts";
 
-/** Returned in place of a delay if a message, its duplicate or a hint never arrives. */
+/**
+ * Returned instead of a delay if something never arrives: a message, a duplicate of one, or a hint that a node is
+ * unreachable.
+ */
 export const LOST = -1;
 
 export interface Choices {
@@ -21,7 +24,7 @@ export interface Choices {
   message(from: number, to: number, crowded: boolean, now: number): number;
   /** Returns the delay of a duplicate of the last message, or {@link LOST} if there is no duplicate. */
   copy(from: number, to: number): number;
-  /** A timer's jitter, in `[0, range]`. */
+  /** Returns the random extra delay of a timer, in `[0, range]`. */
   jitter(node: number, timer: string, range: number): number;
   /** Duration of a node's next write. */
   write(node: number): number;
@@ -31,7 +34,7 @@ export interface Choices {
   busy(node: number): boolean;
   /** Result of `choose` for a node's process, in `[0, count)`. */
   choice(node: number, count: number): number;
-  /** How many of `unsynced` records survive a crash, the oldest first. */
+  /** Returns how many of a node's `unsynced` records survive its crash. The survivors are always the oldest ones. */
   kept(node: number, unsynced: number): number;
   /** Time until `node` receives a hint that `gone` is unreachable, or {@link LOST}. */
   hint(node: number, gone: number): number;
@@ -55,7 +58,7 @@ const EXPONENTIAL: readonly number[] = [
 ];
 const LONGEST = EXPONENTIAL.at(-1)!;
 
-/** Maximum variation of delays without faults. */
+/** Once the faults have ended, delays vary by at most this many milliseconds. */
 const FAIR_MS = 10;
 
 /**
@@ -71,7 +74,7 @@ export class SeededChoices implements Choices {
   private readonly choices: Random;
   private readonly crashes: Random;
   private readonly clocks: Random;
-  /** Used to compute the additional delay of each link. */
+  /** A random number from which the constant extra delay of each link is derived. */
   private readonly salt: number;
   private readonly clogged: Map<number, number> = new Map();
 

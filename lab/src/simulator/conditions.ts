@@ -17,9 +17,7 @@ export interface Conditions {
   readonly lossPermille: number;
   /** Duplicated messages, per thousand. */
   readonly duplicatePermille: number;
-  /**
-   * Out of a thousand messages, how many block their link. Nothing arrives on a blocked link for up to {@link clogMs}.
-   */
+  /** How many messages in a thousand block their link. Nothing then arrives on that link for up to {@link clogMs}. */
   readonly clogPermille: number;
   readonly clogMs: number;
   /** Maximum number of messages in flight on one directed link; further ones are lost. 0: no limit. */
@@ -38,9 +36,9 @@ export interface Conditions {
   readonly lostCheckpointPermille: number;
   /** Whether the first few unsynced records may survive a crash. */
   readonly tornWrites: boolean;
-  /** Whether other nodes sometimes get a hint that a crashed one is unreachable. */
+  /** Whether a crash is sometimes reported to the other nodes, as a hint that the node is unreachable. */
   readonly hints: boolean;
-  /** Maximum deviation of clock rates, in parts per thousand. Each clock has its own. */
+  /** Each clock runs too fast or too slow by its own random amount. This is the maximum, in parts per thousand. */
   readonly driftPermille: number;
   /** Upper limit for the random initial values of clocks. */
   readonly clockOffsetMs: number;

@@ -1,7 +1,7 @@
 /**
- * A node's simulated disk, which holds the records of a checkpoint and the records after it. In a crash it loses the
- * records that were not reported durable, except the first few if a write was torn. It can also be slow, stalled, full,
- * or damaged as a whole or in regions. Protocols may assume that it has no other faults (kernel K14).
+ * A node's simulated disk, which holds a checkpoint and the records after it. A crash loses the records that were not
+ * yet reported durable, although the oldest of them may survive (a torn write). The disk can also be slow, stalled or
+ * full, and it can be damaged as a whole or in parts. Protocols may assume that it has no other faults (kernel K14).
  */
 
 import type { DiskState, Position } from "@quorate/kernel";
@@ -10,7 +10,10 @@ import type { DiskState, Position } from "@quorate/kernel";
 export interface Substitute<R> {
   /** The record that the process recovers instead. */
   readonly record: R;
-  /** The record covers the indices of the replicated state from `from` up to, but not including, `to`. */
+  /**
+   * The lost record held part of the replicated state, such as log entries. Their indices run from `from` up to, but
+   * not including, `to`.
+   */
   readonly from: number;
   readonly to: number;
 }
@@ -42,7 +45,10 @@ export class Disk<R> {
   /** Whether a write is in progress. */
   writing = false;
   stalled = false;
-  /** Set if a write became due while the disk was stalled. It holds the log position up to which that write reaches. */
+  /**
+   * Set if a write should have completed while the disk was stalled. It is the log position of that write's last
+   * record.
+   */
   overdue: Position | undefined;
   /** Whether the next write fails, which stops the process. */
   full = false;
@@ -61,7 +67,8 @@ export class Disk<R> {
   }
 
   /**
-   * Records that a process starts from this disk. `incarnation` distinguishes starts from different copies of the disk.
+   * Records that a process starts from this disk. The node's start count, `incarnation`, tells two starts apart even if
+   * the disk was rolled back to the same copy for both.
    */
   start(incarnation: number): void {
     const starts = this.state.starts + 1;
@@ -108,7 +115,8 @@ export class Disk<R> {
   }
 
   /**
-   * The regions of the replicated state that can be corrupted on this disk, because it holds durable records for them.
+   * The regions (ranges of the replicated state) that can be corrupted on this disk. They are those for which it holds
+   * durable records.
    */
   get regions(): readonly number[] {
     const regions = new Set<number>();
@@ -121,8 +129,8 @@ export class Disk<R> {
   }
 
   /**
-   * Loses the bytes of all durable records that are completely in this region. The process detects
-   * it at its next start.
+   * Corrupts every durable record that lies entirely within this region of the replicated state. The process notices at
+   * its next start.
    */
   corrupt(region: number): void {
     const left = (record: R): R => {
@@ -152,7 +160,10 @@ export class Disk<R> {
   }
 }
 
-/** The region that contains a record completely, if there is one. */
+/**
+ * Returns the region (range of the replicated state) that a record lies in, or undefined if it does not lie within a
+ * single one.
+ */
 function regionOf(substitute: Substitute<unknown> | undefined): number | undefined {
   if (substitute === undefined) return undefined;
   const region = Math.floor(substitute.from / REGION_PLACES);

@@ -22,7 +22,7 @@ import type { SimulationOptions } from "./options.ts";
 
 export type HostEvent<V extends Vocabulary, P extends Process<V>> = SimEvent<Host<V, P>>;
 
-/** The part of the simulation that a node needs. */
+/** The methods of the simulation that a simulated node calls. */
 interface Simulation<V extends Vocabulary, P extends Process<V>> {
   readonly now: number;
   readonly options: SimulationOptions<V, P>;
@@ -128,7 +128,8 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
     const delay = this.clock.lasts(delayMs + jitter);
     this.simulation.observer?.armed?.(this.self, timer, this.simulation.now + delay);
     const armed = this.timers.get(timer);
-    // Most timers are set again before they are due, so the same event is reused.
+    // If the timer is already set, move its event instead of creating a new one. This is the common case, because most
+    // timers are reset before they fire.
     if (armed !== undefined && armed.at !== OUT) return this.simulation.reschedule(armed, delay);
     if (armed !== undefined) this.simulation.callOff(armed);
     this.timers.set(timer, this.simulation.schedule(delay, "timer", this, this.self, timer, 0));

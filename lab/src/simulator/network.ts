@@ -23,8 +23,8 @@ export class Network {
   private readonly severed: Set<number> = new Set();
   private partitions: Partition[] = [];
   /**
-   * For each node whose messages are being held back, the time at which they start to arrive again. This applies in
-   * both directions.
+   * For each node whose messages are being held back, the time at which they are released. Both its incoming and its
+   * outgoing messages are held.
    */
   private readonly clogs: Map<number, number> = new Map();
   /** Number of messages in flight on each link. Only maintained if links have a capacity. */

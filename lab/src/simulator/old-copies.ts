@@ -1,7 +1,7 @@
 /**
- * Simulates disks that are rolled back to an older copy. It keeps the copies, and tracks which position of each disk
- * the other nodes have seen since the first copy was taken. A rolled-back node exchanges no messages with nodes that
- * have seen a later position of its disk (kernel K21). The driver enforces this rule, and a planted bug can disable it.
+ * Simulates disks that are rolled back to an older copy. Nodes can detect a rollback, because they remember the latest
+ * log position that they have seen of each other's disks. They refuse to exchange messages with a node whose disk is
+ * now behind that position (kernel K21). The driver enforces this rule, and a planted bug can disable it.
  */
 
 import {
@@ -24,7 +24,7 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
    * disk's owner.
    */
   private readonly seen: Map<NodeId, Map<NodeId, DiskState>> = new Map();
-  /** For each rolled-back node, the process that its disk would have recovered just before the rollback. */
+  /** For each node whose disk was rolled back, a process recovered from the disk's content just before the rollback. */
   private readonly replaced: Map<NodeId, P> = new Map();
 
   /** @param isChecked - Whether nodes refuse to talk to a node whose disk was rolled back. */
@@ -38,7 +38,10 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
     this.copies.set(node, this.hosts.get(node)!.disk.copy());
   }
 
-  /** Returns whether every other node has seen a later position of a node's disk than the saved copy has. */
+  /**
+   * Returns whether all other nodes could detect a rollback to this node's saved copy, because each has seen the disk
+   * at a later position.
+   */
   isOutdated(node: NodeId): boolean {
     const copy = this.copies.get(node);
     if (copy === undefined) return false;
@@ -61,8 +64,8 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
   }
 
   /**
-   * Returns the process that a node's disk would have recovered just before its rollback, or `undefined` if it was not
-   * rolled back.
+   * Returns a process recovered from what a node's disk held just before its rollback, or `undefined` if the disk was
+   * not rolled back.
    */
   replacedProcess(node: NodeId): P | undefined {
     return this.replaced.get(node);
@@ -73,7 +76,10 @@ export class OldCopies<V extends Vocabulary, P extends Process<V>> {
     return this.replaced.has(node);
   }
 
-  /** Whether two nodes exchange messages. If so, the receiver records the position of the sender's disk. */
+  /**
+   * Whether `to` accepts a message from `from`, which it does not if a disk rollback is detected. If it accepts, it
+   * records the log position of the sender's disk.
+   */
   connects(from: NodeId, to: NodeId): boolean {
     if (this.copies.size === 0 || from === to) return true;
     if (this.isChecked && (this.refuses(from, to) || this.refuses(to, from))) return false;

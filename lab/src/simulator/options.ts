@@ -13,7 +13,7 @@ export interface SimulationOptions<
 > extends Partial<Conditions> {
   readonly seed: number;
   readonly nodes: readonly NodeId[];
-  /** Creates a node's process at each start. `release` is the number of upgrades of that node. */
+  /** Creates a node's process at each start. `release` counts how often that node has been upgraded. */
   readonly create: (id: NodeId, release: number) => P & Process<V>;
   /** Whether to freeze messages and records, which detects protocols that change them. */
   readonly freeze?: boolean;

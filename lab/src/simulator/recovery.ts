@@ -10,12 +10,16 @@ import type { Disk } from "./disk.ts";
 export class Recovery<V extends Vocabulary, P extends Process<V>> {
   private readonly disk: Disk<V["Record"]>;
   private readonly create: () => P;
-  /** The recovered process. It is created on first use, and later uses feed it only the new records. */
+  /**
+   * The process that the disk recovers to. It is created on first use and then cached, so later uses only replay the
+   * records added since.
+   */
   private recovered: P | undefined;
   /** Position of the last record that `recovered` has been given. */
   private position: Position = 0;
   /**
-   * The value of {@link Disk.replaced} when `recovered` was created. If the disk's value differs, recovery starts over.
+   * How often the disk's records had been replaced or lost ({@link Disk.replaced}) when `recovered` was created. If
+   * that count changes, `recovered` is outdated and is built again.
    */
   private replaced = 0;
 
@@ -39,7 +43,7 @@ export class Recovery<V extends Vocabulary, P extends Process<V>> {
     return process;
   }
 
-  /** Discards the recovered process, because another software release reads the disk from now on. */
+  /** Discards the cached process after an upgrade, because the new software may read the disk differently. */
   forget(): void {
     this.recovered = undefined;
   }

@@ -87,8 +87,8 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   }
 
   /**
-   * Returns the process as a node would recover it from its disk now. For a disk that was rolled back, it uses the
-   * content before the rollback. You must not change the result.
+   * Returns the process that a node would recover from its disk now. If the disk was rolled back, its content before
+   * the rollback is used. You must not change the result.
    */
   recovered(id: NodeId): P {
     return this.copies.replacedProcess(id) ?? this.host(id).recovery.process;
@@ -373,7 +373,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
 
   /**
    * Calls `onIdle`, and returns whether it did. If more events are due at the same time, the call is sometimes
-   * postponed, so that runs test batches of different sizes.
+   * postponed. The process then batches more input, so that batches of different sizes get tested.
    */
   private idle(host: Host<V, P>, process: P): boolean {
     const busy = this.queue.peek()?.time === this.now && this.choices.busy(host.index);
@@ -478,7 +478,10 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     return event;
   }
 
-  /** Moves an event in the queue, as if it were scheduled now. */
+  /**
+   * Moves a queued event to a new time. Among events with the same time, it is ordered as if it had just been
+   * scheduled.
+   */
   reschedule(event: HostEvent<V, P>, delay: number): void {
     this.queue.remove(event);
     event.time = this.now + delay;

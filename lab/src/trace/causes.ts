@@ -13,7 +13,7 @@ import type { TraceEvent } from "./trace.ts";
  */
 export function causesOf(events: readonly TraceEvent[]): readonly TraceEvent[] {
   const indexOfStep = new Map<number, number>();
-  /** For each event, the index of the last earlier event that changed the same node's state. */
+  /** For each event, the index of the event that last changed its node's state before it. */
   const before: (number | undefined)[] = [];
   const latest = new Map<NodeId, number>();
   for (const [i, event] of events.entries()) {

@@ -13,8 +13,8 @@ import type { Kind } from "../simulator/sim-event.ts";
 /** An effect of a step. */
 export type Effect =
   /**
-   * A sent message. `delays` has the time until each copy arrives, unless its link is blocked for longer. It is empty
-   * if the message is lost.
+   * A sent message. `delays` has the delay of each copy that will arrive, and is empty if the message is lost. A copy
+   * arrives later than that if its link is blocked.
    */
   | {
       readonly type: "send";

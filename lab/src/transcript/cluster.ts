@@ -27,7 +27,7 @@ export interface Pending<V extends Vocabulary> {
   readonly late: boolean;
 }
 
-/** Maximum number of deliveries before a cluster must become idle. */
+/** If the cluster has not become idle after this many message deliveries, the script fails. */
 const ENOUGH = 2_000;
 
 export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> implements NodeEnvironment<
@@ -115,7 +115,10 @@ export class ScriptedCluster<V extends Vocabulary, P extends Process<V>> impleme
     );
   }
 
-  /** Runs the `idle` command: ends the batch of inputs that `busy` began, so that the node's `onIdle` is called. */
+  /**
+   * Runs the script's `idle` command. After `busy`, a node's `onIdle` calls are held back so that its inputs form one
+   * batch. This ends the batch.
+   */
   idle(id: NodeId): void {
     const node = this.running(id);
     node.busy = false;

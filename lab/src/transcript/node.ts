@@ -204,8 +204,8 @@ export class TranscriptNode<V extends Vocabulary, P extends Process<V>> implemen
   }
 
   /**
-   * Performs an effect once the earlier records are durable, and prints `text` then. If the script is delaying disk
-   * writes, a line that says that the effect is waiting is printed now.
+   * Performs an effect once all earlier records are durable, and prints `text` at that time. If the script is holding
+   * back disk writes, it also prints now that the effect is waiting.
    */
   private perform(text: string, release: () => void): void {
     const printed = () => {

@@ -12,7 +12,10 @@ interface Sending {
 }
 
 export class Trace {
-  /** The violations and unexpectedly stopped nodes so far. They are collected even if a command's output is omitted. */
+  /**
+   * Describes each invariant violation and each unexpected stop of a node so far. They are collected even for commands
+   * that run `quietly`.
+   */
   readonly alarms: string[] = [];
   private lines: string[] = [];
   /** The most recently sent message. If the same message goes to more receivers next, they are added to its line. */

@@ -42,8 +42,8 @@ export class BlockSources {
   }
 
   /**
-   * Records that a node has announced a block. This replaces the node's previous offer, unless a fetch from that node
-   * is under way and has more requests to make.
+   * Records that a node has announced a block. This replaces the node's previous announcement, unless this node is in
+   * the middle of fetching several batches from it.
    */
   add(node: NodeId, offer: Offer): void {
     const source = this.sources.get(node) ?? { offer, askedAt: undefined, isSlow: false };
@@ -55,8 +55,8 @@ export class BlockSources {
   }
 
   /**
-   * Removes and returns the offer to fetch next, if there is one. If `isAwaited` is true, the caller must set a timeout
-   * that calls {@link expire}.
+   * Picks the announced block to fetch next, if there is one, and removes it. If the result's `isAwaited` is true, the
+   * caller must set a timeout that calls {@link expire}.
    */
   take(
     now: number,
@@ -101,7 +101,8 @@ export class BlockSources {
 }
 
 /**
- * Ranks a source; the lowest rank is asked first. Slow nodes come last, and a fetch in progress goes before a new one.
+ * Ranks a node that has announced blocks; the lowest rank is asked first. Slow nodes come last. Continuing a fetch goes
+ * before starting a new one.
  */
 function rankOf({ isSlow, offer }: Source): number {
   return (isSlow ? 2 : 0) + (offer?.from === undefined ? 1 : 0);

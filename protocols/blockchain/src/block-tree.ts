@@ -1,6 +1,6 @@
 /**
  * Holds the blocks since the last archived one. Competing blocks form a tree, and the canonical chain is the branch
- * that ends at the head. There are no forks up to the last final block.
+ * that ends at the head. The tree can only fork after the last final block.
  */
 
 import { invariant } from "@quorate/kernel";
@@ -136,7 +136,8 @@ export class BlockTree<S> {
     }
     this.rootHash = hash;
     this.root.isValid = true;
-    // During recovery from the log, the head and the final block still point to the old root.
+    // While the log is replayed after a restart, the head and the final block may still be the old root, which has just
+    // been removed. Move them to the new root.
     if (!kept.has(this.finalHash)) this.finalHash = hash;
     if (!kept.has(this.headHash)) this.headHash = hash;
   }

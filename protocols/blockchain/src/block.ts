@@ -14,13 +14,13 @@ export interface Header {
   readonly proposer: Address;
   readonly payloadHash: Hash;
   /**
-   * Hash of the consensus engine's state before this block. With it, a node or a light client can start verifying at
-   * any block.
+   * Hash of the consensus engine's state before this block. It lets a node or light client check a state that it got
+   * from someone else, and so start verifying at any block.
    */
   readonly stateHash: Hash;
   /** The engine-specific fields that the consensus rules check. The seal's `type` names the engine. */
   readonly seal: Seal;
-  /** Signatures over the block's hash. The hash therefore does not cover this field. */
+  /** Signatures over the block's hash. They are made after hashing, so the hash leaves this field out. */
   readonly proof: Proof;
 }
 

@@ -230,8 +230,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Sends this node's own block to its peers. The message leaves only once the block is on stable storage, so that the
-   * node cannot forget it in a crash and sign a competing one.
+   * Sends this node's own block to its peers, but only once the block is on disk. Otherwise a crash could make the node
+   * forget the published block and sign a competing one.
    */
   protected publish(ctx: Ctx, block: Block): void {
     for (const peer of this.peers) ctx.send(peer, { type: "block", block });
@@ -268,9 +268,9 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Returns the milliseconds until the next block may be proposed. This is normally at most one block period, so that
-   * one proposer with a fast clock does not delay every later block. The wait is longer only if the new block's
-   * timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore it.
+   * Returns the milliseconds until the next block may be proposed, which is one period after the head's timestamp. The
+   * wait is capped at one period, in case the head's proposer had a fast clock. The cap is lifted if the new block's
+   * timestamp would be more than `maxAheadMs` in the future, because other nodes would ignore that block.
    */
   protected untilNext(ctx: Ctx, periodS: number): number {
     const periodMs = periodS * 1000;
@@ -279,8 +279,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Adds a block that obeys the rules on top of the head. If this node proposed it, it is published once the execution
-   * layer has accepted it.
+   * Adds a block on top of the head. The block must obey the consensus rules. If this node proposed it, it is published
+   * once the execution layer has accepted it.
    */
   protected insert(ctx: Ctx, block: Block, hash: Hash): void {
     const { head } = this.tree;
@@ -337,7 +337,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
     if (block.height <= tree.final.block.height) return "known";
     const hash = hashOf(config.crypto, block);
     if (tree.get(hash) !== undefined) return "known";
-    // A block from the future can be dropped: a peer's next status message makes this node fetch it again.
+    // It is safe to drop a block whose timestamp is in the future. A peer's next status message will make this node
+    // fetch it again.
     if (this.invalid.has(hash) || this.isEarly(ctx, block)) return "unusable";
     const parent = tree.get(block.parent);
     if (parent === undefined) {
@@ -395,7 +396,9 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
 
   protected abstract onOwnTimer(ctx: Ctx, timer: OwnTimer): void;
 
-  /** Tells the peers about the head, which may be new to them. Called once all pending blocks are validated. */
+  /**
+   * Announces this node's head to other nodes, in case it is new to them. Called once all pending blocks are validated.
+   */
   protected announce(ctx: Ctx): void {
     this.sendStatus(ctx, this.peers);
   }
@@ -443,8 +446,8 @@ export abstract class ChainNode<S extends ConsensusState, C extends ChainConfig>
   }
 
   /**
-   * Answers another node's request for blocks. Blocks that have left the tree are read from the execution layer's
-   * archive.
+   * Answers another node's request for blocks. Old blocks are no longer in memory, so they are read from the execution
+   * layer's archive.
    */
   private onFetch(ctx: Ctx, to: NodeId, from: number): void {
     const { tree, config } = this;

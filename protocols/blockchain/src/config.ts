@@ -42,8 +42,8 @@ export interface ChainConfig {
   /** How long a node may take to answer a request for blocks, before it is asked again. */
   readonly fetchMs: number;
   /**
-   * If a request for blocks goes unanswered for this long, a second node is asked as well. This applies only if one
-   * message can carry all missing blocks. If the value is too low, blocks arrive twice.
+   * If a request for blocks goes unanswered for this long, a second node is asked as well. This is only done if all
+   * missing blocks fit into one message. If the value is too low, blocks arrive twice.
    */
   readonly hedgeMs: number;
   /**

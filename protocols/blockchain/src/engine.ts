@@ -36,8 +36,8 @@ import type { Block, BlockId } from "./block.ts";
 
 export type EngineOutput =
   /**
-   * Asks the execution layer to build the payload for a block with these fields, on the state after `parent`, which is
-   * the current head.
+   * Asks the execution layer to build the payload for a block with these fields. `parent` is the current head, and the
+   * payload must be valid in the state after it.
    */
   | {
       readonly type: "build";
@@ -60,8 +60,9 @@ export type EngineOutput =
       readonly offenders: readonly Address[];
     }
   /**
-   * The head is now `head`: the chain has lost the blocks `removed`, the newest first, and then gained `added`, the oldest
-   * first. All of `added` were valid. Blocks up to `finalized` are never removed by this node.
+   * Reports that the chain's head has moved to `head`. First undo the blocks in `removed`, which are listed newest
+   * first. Then apply those in `added`, which are listed oldest first and have all been validated. This node will never
+   * remove the blocks up to `finalized`.
    */
   | {
       readonly type: "head";
@@ -154,8 +155,8 @@ export interface Engine extends Process<EngineVocabulary> {
   readonly head: BlockId;
   readonly finalized: BlockId;
   /**
-   * Set when this node falls more than one batch of blocks behind a peer, and describes the last such time. `from` was
-   * the height of this node's head, and `to` the height of the peer's.
+   * Describes the last time that this node fell more than one batch of blocks behind a peer, if it ever did. `from` was
+   * this node's height then, and `to` was the peer's.
    */
   readonly catchUp: { readonly from: number; readonly to: number } | undefined;
   /** The validators that may propose and vote on the next block. Empty for proof of work. */

@@ -27,8 +27,8 @@ export interface ObservedVotes {
 }
 
 /**
- * How many blocks the invariants remember for comparison. It must exceed the distance by which nodes lag behind each
- * other.
+ * How many blocks the invariants remember for comparison. It must exceed the number of blocks by which one node can lag
+ * behind another.
  */
 const BLOCKS_MAX = 4_096;
 
@@ -145,7 +145,7 @@ class LocksAreKept implements Invariant<ObservedVotes> {
   readonly name = "stake-S3";
   readonly sentence =
     "a validator that has locked a block prevotes for another one only if that had a quorum in a later round";
-  /** Correct validators by the height, round and block that they have prevoted. */
+  /** For each height, round and block, the correct validators that have prevoted for it. */
   private readonly prevotes: BoundedMap<string, readonly Address[]> = new BoundedMap(BLOCKS_MAX);
   /** The last precommit of each validator, by height. */
   private readonly locks: BoundedMap<string, Pick<Vote, "hash" | "round">> = new BoundedMap(

@@ -148,8 +148,9 @@ export function isConsistent(
 }
 
 /**
- * Computes the roots of the old and the new tree from a consistency proof. `whole` holds the known old root. The
- * recursion passes it down only while the old tree may be a complete subtree of the new one.
+ * Recursively computes the roots of the old and the new tree from a consistency proof. A proof omits the old root if
+ * the old tree is a complete subtree of the new one, so `whole` supplies it. Once the recursion rules that case out,
+ * `whole` is undefined.
  */
 function bothRoots(
   hash: BytesHash,

@@ -29,8 +29,8 @@ export interface Proposal {
   /** The earlier round in which the block had a quorum of prevotes, or -1. */
   readonly validRound: number;
   /**
-   * Signature of this round's proposer. If a block from an earlier round is proposed again, that may differ from the
-   * block's own proposer.
+   * Signature of this round's proposer. That may not be the validator that created the block, because a block from an
+   * earlier round can be proposed again.
    */
   readonly signature: Signature;
 }
@@ -63,8 +63,8 @@ interface Executed {
 
 export type Timer =
   /**
-   * A periodic timer. The node sends its head to all peers, and to those gossip neighbours whose last announced head
-   * was different.
+   * A periodic timer on which the node announces its head. It tells all peers, and each gossip neighbour that last
+   * reported a different head.
    */
   | "status"
   /** The answer to `fetch` is late. */
@@ -82,7 +82,10 @@ export type Note =
   | { readonly type: "reorganised"; readonly height: number; readonly depth: number }
   /** Execution has refused the payload of a block. */
   | { readonly type: "invalid"; readonly height: number; readonly hash: Hash }
-  /** A peer's chain contradicts a block that is final on this node. One of the two chains has to be replaced. */
+  /**
+   * A peer's chain contradicts a block that is final on this node. The two nodes cannot agree again unless one of their
+   * chains is replaced.
+   */
   | { readonly type: "diverged"; readonly peer: NodeId }
   /** A peer has sent too many faulty messages or blocks, and is ignored for a time. */
   | { readonly type: "banned"; readonly peer: NodeId }

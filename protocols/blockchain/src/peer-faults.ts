@@ -1,6 +1,7 @@
 /**
  * Counts each peer's faults, and bans a peer for a while after too many. A fault is a message that no correct node
- * sends, or a block that the execution layer rejects. Such blocks are the most expensive kind of fault to detect.
+ * sends, or a block that the execution layer rejects. Rejected blocks cost this node the most, because it has to
+ * execute them first.
  */
 
 import { BoundedMap, type NodeId } from "@quorate/kernel";

@@ -91,8 +91,8 @@ export class Acceptor {
   }
 
   /**
-   * Transactions whose coordinator has restarted since it began them. A coordinator reports only on transactions since
-   * its latest start, so it will never tell the acceptor to forget these.
+   * The stored transactions whose coordinator has restarted since it began them. The coordinator no longer knows them,
+   * so it will never tell this acceptor that they have ended.
    */
   get orphans(): readonly TxId[] {
     return [...this.transactions.keys()].filter((tx) => this.latestEpochOf(tx) !== undefined);
@@ -106,9 +106,9 @@ export class Acceptor {
   }
 
   /**
-   * Records that a participant has finished a transaction whose coordinator has since restarted. When all participants
-   * have, the transaction is removed, because nobody will start another ballot for it. A transaction whose coordinator
-   * has not restarted must stay, since that coordinator may still start a ballot to learn the outcome.
+   * Records that a participant has finished a transaction whose coordinator has since restarted. Once all participants
+   * have, nobody will start another ballot, so the transaction is removed. This only applies after a restart, because a
+   * coordinator that still knows the transaction may start a ballot to learn its outcome.
    */
   endedAt(tx: TxId, participant: NodeId): void {
     const instances = this.transactions.get(tx);

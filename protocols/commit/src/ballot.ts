@@ -9,7 +9,9 @@ export interface Ballot {
   readonly leader: NodeId;
 }
 
-/** Ballot 0, in which every participant proposes the value of its own instance. It needs no phase 1. */
+/**
+ * Ballot 0, in which each participant proposes its own vote in its own Paxos instance. This ballot needs no phase 1.
+ */
 export const FIRST_BALLOT: Ballot = Object.freeze({ round: 0, epoch: 0, leader: "" });
 
 export function isLower(a: Ballot, b: Ballot): boolean {

@@ -40,7 +40,7 @@ export interface Branch {
   decider: NodeId | undefined;
 }
 
-/** A transaction's participants, and among them (`bound`) those that must be told the outcome. */
+/** A transaction's participants. `bound` lists those among them that must be told the outcome. */
 export type Parties = Pick<Poll, "participants" | "bound">;
 
 /**
@@ -75,7 +75,10 @@ export abstract class CommitNode implements AtomicCommit {
     return this.names.epoch;
   }
 
-  /** Time between retries. It grows with the number of unfinished transactions: retries must not fill a slow link. */
+  /**
+   * Time between retries. It grows with the number of unfinished transactions, so that their retries do not fill a slow
+   * link.
+   */
   protected get retryMs(): number {
     const retried = this.polls.size + this.announcements.size + this.branches.size;
     return this.config.retryMs * (1 + Math.floor(retried / RETRIES_AT_ONCE));
@@ -133,8 +136,8 @@ export abstract class CommitNode implements AtomicCommit {
         if (this.unfinished >= this.config.maxUnfinished) {
           return ctx.reply(id, { type: "rejected", reason: "overloaded" });
         }
-        // The reply waits until this node's restart count (`epoch`) is durable. The transaction's name contains it, and
-        // could otherwise be issued again after a restart (commit-C1).
+        // The new transaction's name contains this node's restart count (`epoch`). The reply waits until that count is
+        // on disk, because a crash could otherwise lead to the same name being issued twice (commit-C1).
         return ctx.reply(id, { type: "begun", tx: this.names.begin(ctx.self, ctx.now) });
       case "commit":
         return this.onCommitRequest(ctx, id, request.tx, request.participants);
@@ -242,8 +245,8 @@ export abstract class CommitNode implements AtomicCommit {
       this.resendLater(ctx, tx);
     }
     if (isRemembered || this.persistsPresumed) {
-      // The record lists all participants, so after a restart even those that voted no or read-only are told the
-      // outcome and acknowledge it.
+      // The record lists all participants, even those that voted no or read-only and need no outcome. After a restart,
+      // this node therefore tells them too, and they acknowledge.
       const waiting = isRemembered ? participants : [];
       this.write(ctx, { type: "decided", tx, outcome, participants: waiting });
     }
@@ -268,8 +271,8 @@ export abstract class CommitNode implements AtomicCommit {
   }
 
   /**
-   * Whether the presumed outcome, such as an abort under presumed abort, is written to the log even though nobody
-   * acknowledges it.
+   * Whether the coordinator logs an outcome even if it is the presumed one, which participants do not acknowledge.
+   * Under presumed abort, for example, this concerns aborts.
    */
   protected get persistsPresumed(): boolean {
     return false;
@@ -430,7 +433,8 @@ export abstract class CommitNode implements AtomicCommit {
     const fate = state === undefined ? this.ended.fateOf(tx) : undefined;
     if (fate !== undefined) return fate === "committed" || fate === "aborted" ? fate : undefined;
     this.enter(tx, [], "aborted");
-    // The refusal must be durable before the response leaves, so that this node cannot vote yes after a restart.
+    // Log the refusal before the response leaves. Otherwise this node could report an abort, restart, and then vote
+    // yes.
     this.write(ctx, { type: "refused", tx });
     this.settle(ctx, undefined, tx, "aborted");
     return "aborted";

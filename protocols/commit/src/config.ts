@@ -17,9 +17,9 @@ export interface CommitConfig {
   readonly maxUnfinished: number;
 
   /**
-   * A transaction that is not committed within this time after `begin` is aborted, on the assumption that its client
-   * has failed. A lower value lets participants delete the records of ended transactions sooner. If it is too low, long
-   * transactions are aborted.
+   * If the client has not asked to commit a transaction this long after `begin`, it is assumed to have failed and the
+   * transaction is aborted. A lower value lets participants delete the records of ended transactions sooner. If it is
+   * too low, long transactions are aborted.
    */
   readonly openMs: number;
 

@@ -55,8 +55,8 @@ export class EndedTransactions {
   }
 
   /**
-   * Returns the sequence number below which all transactions are known to have ended, for the coordinator and epoch of
-   * `tx`. Returns 0 if none is known.
+   * Returns the low-water mark (floor) of the coordinator that began `tx`, or 0 if none is known. All transactions from
+   * the same epoch as `tx` with a lower sequence number have ended.
    */
   floorOf(tx: TxId): number {
     const { coordinator, epoch } = parseTxId(tx)!;
@@ -81,8 +81,8 @@ export class EndedTransactions {
   }
 
   /**
-   * Returns what this node remembers about a coordinator's transactions. If the coordinator has restarted (a higher
-   * `epoch`), the record starts empty. Returns undefined if `epoch` is outdated.
+   * Returns what this node remembers about a coordinator's transactions. A higher `epoch` than before means that the
+   * coordinator has restarted, so the old data is discarded. For a lower `epoch`, the result is undefined.
    */
   private memoryOf({ coordinator, epoch }: TxName): Memory | undefined {
     const known = this.memories.get(coordinator);

@@ -14,8 +14,8 @@ function words(value: { readonly type: string }): string {
 }
 
 /**
- * Formats a value's fields. Strings and lists appear without the field's name, and so does a field that is named like
- * `type`. All other fields appear with their names.
+ * Formats a value's fields, each as its name and its value. The name is left out for strings and lists, and if it is
+ * the same as `type`.
  */
 function fieldsText(fields: object, type: string): string {
   const texts = Object.entries(fields).map(([name, field]: readonly [string, unknown]) => {

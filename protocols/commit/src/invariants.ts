@@ -13,8 +13,8 @@ type Observed = Pick<CommitNode, "branches" | "ended">;
 const TRANSACTIONS_MAX = 4096;
 
 /**
- * Checks that all clients and resources receive the same outcome for a transaction. It does not compare the nodes'
- * internal state, because a crash may revert that.
+ * Checks that all clients and resources receive the same outcome for a transaction. It looks only at outcomes that
+ * nodes have reported, because a crash may undo an outcome that a node has only in memory.
  */
 export class Agreement {
   static readonly invariant: Invariant<unknown> = {
@@ -51,7 +51,10 @@ class YesIsDurable implements Invariant<Observed> {
   }
 }
 
-/** In three-phase commit a reported state must be durable, because the leader counts quorums from these reports. */
+/**
+ * In three-phase commit, a participant must have its state on disk before it reports that state. The leader counts
+ * quorums from these reports, so a crash must not undo one.
+ */
 class StateIsDurable implements Invariant<Observed> {
   readonly name = "commit-T3";
   readonly sentence = "a participant persists its state before it reports it";
@@ -62,14 +65,16 @@ class StateIsDurable implements Invariant<Observed> {
     { branches }: Observed,
   ): string | undefined {
     if (message.type !== "state" || message.state === "prepared") return undefined;
-    // Any state on disk other than `prepared` is fine, because the participant may have moved on to an outcome since.
+    // The participant may have reached an outcome since it sent this report, so any later state on disk is fine. Only
+    // `prepared` shows that the reported state was not saved.
     if (branches.get(message.tx)?.state !== "prepared") return undefined;
     return `${node} reports ${message.tx} as ${message.state}, which is not on its disk`;
   }
 }
 
 /**
- * Creates the invariants for one run. The first, commit-AC1, is only a label: an {@link Agreement} does the checking.
+ * Creates the invariants for one simulation. The first one, commit-AC1, has only a name and checks nothing itself; an
+ * {@link Agreement} does that check.
  */
 export function commitInvariants(): readonly Invariant<Observed>[] {
   return [Agreement.invariant, new YesIsDurable(), new StateIsDurable()];

@@ -7,8 +7,8 @@ import type { Ballot } from "./ballot.ts";
 
 export type Message =
   /**
-   * Phase 1: asks a participant to prepare. `floor` lets it forget old transactions: those of this coordinator's epoch
-   * with a lower sequence number have ended, and will not be prepared again.
+   * Phase 1: asks a participant to prepare. `floor` tells the participant which old transactions it may forget. Those
+   * that this coordinator began since its last restart, with a sequence number below `floor`, have all ended.
    */
   | {
       readonly type: "prepare";
@@ -51,9 +51,9 @@ export type Message =
     } & Accepted)
   | ({ readonly type: "phase2b"; readonly tx: TxId } & Accepted)
   /**
-   * Paxos Commit: an acceptor asks a participant whether the transaction has ended there. The participant acknowledges
-   * if so. `epoch` shows that the coordinator has restarted since it began the transaction, so no further `prepare`
-   * will be sent.
+   * Paxos Commit: an acceptor asks whether a participant has finished the transaction, and gets an `ack` if so. `epoch`
+   * is the coordinator's current restart count. It proves that the coordinator has restarted since it began the
+   * transaction, and so will send no more `prepare` messages for it.
    */
   | { readonly type: "probe"; readonly tx: TxId; readonly epoch: number };
 
@@ -87,7 +87,7 @@ export type Record =
   | { readonly type: "prepared"; readonly tx: TxId; readonly participants: readonly NodeId[] }
   /** Three-phase commit: the coordinator has all votes, and is about to ask for pre-commits. */
   | { readonly type: "phaseTwo"; readonly tx: TxId; readonly participants: readonly NodeId[] }
-  /** Three-phase commit: this participant has entered a state after `prepared`. */
+  /** Three-phase commit: this participant has become pre-committed or pre-aborted. */
   | { readonly type: "pending"; readonly tx: TxId; readonly state: PendingState }
   /** This participant will not vote yes. */
   | { readonly type: "refused"; readonly tx: TxId }
@@ -103,7 +103,7 @@ export type Record =
       readonly epoch: number;
       readonly floor: number;
     }
-  /** Paxos Commit: this acceptor takes part in no lower ballot. */
+  /** Paxos Commit: this acceptor has promised to ignore all ballots lower than this one. */
   | {
       readonly type: "promised";
       readonly tx: TxId;

@@ -45,7 +45,8 @@ const ROUNDS_MAX = 10;
 const PROBE_RETRIES = 10;
 
 /**
- * The acceptors' responses in a transaction's latest ballot that this node is leading, or is following as a learner.
+ * Collects the acceptors' responses in a transaction's latest ballot. This node either leads that ballot or only learns
+ * its result.
  */
 interface Lead {
   readonly participants: readonly NodeId[];
@@ -129,7 +130,7 @@ export class PaxosCommit extends CommitNode {
     throw new MalformedInput("participants vote at the acceptors");
   }
 
-  // A higher ballot: the coordinator or a participant in doubt leads.
+  // Later ballots, which the coordinator or an in-doubt participant leads.
 
   protected override onVotesTimeout(ctx: Ctx, tx: TxId): void {
     // Stop retransmitting `prepare`, because a higher ballot decides without further votes.
@@ -143,8 +144,8 @@ export class PaxosCommit extends CommitNode {
   }
 
   /**
-   * How long a participant waits before it leads a ballot. The wait grows with each ballot, so that one leader gets the
-   * time to finish.
+   * How long an in-doubt participant waits before it starts a ballot of its own. The wait grows with each ballot, so
+   * that competing leaders eventually leave one of them enough time to finish.
    */
   protected override doubtMs(_ctx: Ctx, tx: TxId): number {
     const rounds = this.leads.get(tx)?.highestRound ?? 0;
@@ -154,8 +155,8 @@ export class PaxosCommit extends CommitNode {
   /** Starts a higher ballot with this node as its leader: sends phase 1a for all instances at once. */
   private takeOver(ctx: Ctx, tx: TxId, participants: readonly NodeId[]): void {
     const round = (this.leads.get(tx)?.highestRound ?? 0) + 1;
-    // The ballot includes this node's restart count (`epoch`), which is durable before the first message leaves (K4).
-    // So no ballot is used twice.
+    // The ballot includes this node's restart count (`epoch`), so it differs from all ballots before a restart. The
+    // count is on disk before the first message leaves (K4).
     const ballot = Object.freeze({ round, epoch: this.epoch, leader: ctx.self });
     this.lead(tx, participants, ballot);
     for (const node of this.acceptors) {
@@ -178,8 +179,9 @@ export class PaxosCommit extends CommitNode {
   }
 
   /**
-   * Returns the participants whose Paxos instances may already have decided `prepared`. They are the ones with that
-   * value in the highest ballot that the acceptors reported. The leader is free to propose `aborted` for all others.
+   * Returns the participants for which the leader must propose `prepared`, because that value may already be chosen.
+   * They are those with that value in the highest ballot that any acceptor reported. The leader proposes `aborted` for
+   * all others.
    */
   protected preparedIn(promises: readonly Accepted[]): readonly NodeId[] {
     let highest = promises[0]!.ballot;
@@ -211,7 +213,8 @@ export class PaxosCommit extends CommitNode {
     const { participants } = lead;
     const outcome = prepared.length === participants.length ? "committed" : "aborted";
     const { coordinator } = parseTxId(tx)!;
-    // The first ballot has no leader, so the coordinator announces the decision.
+    // Normally a ballot's leader announces the outcome. The first ballot has no leader, so the coordinator does that,
+    // and any other node just applies the outcome itself.
     if (ballot.round === 0 && coordinator !== ctx.self)
       this.onDecide(ctx, coordinator, tx, outcome);
     else this.decide(ctx, tx, outcome, { participants, bound: participants });
@@ -287,8 +290,8 @@ export class PaxosCommit extends CommitNode {
   }
 
   /**
-   * Asks the participants whether a transaction has ended. The acceptor must keep the votes while any participant is in
-   * doubt (commit-X5), and the coordinator cannot say, because it has restarted and forgotten the transaction.
+   * Asks the participants whether they have finished a transaction, so that this acceptor can forget it (commit-X5).
+   * Normally the coordinator reports that, but it has restarted and no longer knows the transaction.
    */
   private probe(ctx: Ctx, tx: TxId): void {
     const [instances, epoch] = [this.acceptor.get(tx), this.acceptor.latestEpochOf(tx)];

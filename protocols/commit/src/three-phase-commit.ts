@@ -129,7 +129,8 @@ export class ThreePhaseCommit extends CommitNode {
   }
 
   /**
-   * Counts acknowledgements. Once the transaction has ended at all participants, the leader resigns without deciding.
+   * Counts the participants that have already finished the transaction. If all have, there is nothing left to decide,
+   * so this node stops leading it.
    */
   protected override onAck(ctx: Ctx, from: NodeId, tx: TxId): void {
     super.onAck(ctx, from, tx);
@@ -174,8 +175,8 @@ export class ThreePhaseCommit extends CommitNode {
   }
 
   /**
-   * Handles an outcome from another node. A leader may get one in reply to its request for states, and then announces
-   * it to all participants.
+   * Handles an outcome from another node. If this node is leading the transaction, a participant may have sent the
+   * outcome instead of its state. This node then announces it to all participants.
    */
   protected override onDecide(ctx: Ctx, from: NodeId, tx: TxId, outcome: Outcome): void {
     const lead = this.leads.get(tx);

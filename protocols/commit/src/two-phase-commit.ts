@@ -84,8 +84,8 @@ export class TwoPhaseCommit extends CommitNode {
   }
 
   /**
-   * Under presumed commit, a commit must still be logged. Otherwise a restarted coordinator would find only the
-   * `collecting` record from before the vote, and abort the transaction.
+   * Under presumed commit, a commit must still be logged. Otherwise a restarted coordinator would find only the record
+   * that it had begun collecting votes, and would abort a committed transaction.
    */
   protected override get persistsPresumed(): boolean {
     return this.presumption === "commit";
@@ -103,8 +103,9 @@ export class TwoPhaseCommit extends CommitNode {
   // The participant.
 
   /**
-   * A read-only participant leaves the transaction at once. With cooperative termination it logs its vote first.
-   * Without that record it would abort after a restart, and tell the other participants so (commit-P6).
+   * Lets a participant that votes read-only leave the transaction at once. With cooperative termination, it logs that
+   * vote first. Otherwise it would think after a restart that it had never voted, and tell other participants that the
+   * transaction aborted (commit-P6).
    */
   protected override leavesReadOnly(ctx: Ctx, tx: TxId): boolean {
     if (this.cooperative) this.end(ctx, tx, "readOnly");

@@ -39,7 +39,8 @@ export class TxNames {
   }
 
   /**
-   * Returns the floor: the lowest sequence number of this epoch whose transaction has not ended.
+   * Returns the lowest sequence number among this coordinator's unfinished transactions since its last start.
+   * Participants may forget all transactions below this "floor".
    * @param undecided - Transactions that were closed and have not ended.
    */
   floor(undecided: Iterable<TxId>): number {

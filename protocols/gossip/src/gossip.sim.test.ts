@@ -101,7 +101,8 @@ for (let seed = 1; seed <= SEEDS; seed++) {
       starts.set(id, starts.get(id)! + 1);
       simulation.start(id);
     }
-    // Join all nodes again: every earlier join of a node may have failed, and the others may have restarted since.
+    // Make every node join again, because the cluster may have fallen apart. A node's earlier joins may all have
+    // failed, and the other nodes may have restarted since.
     for (const id of NODES) {
       simulation.request(id, { type: "join", addresses: NODES, replay: false }, () => {});
     }

@@ -1,7 +1,7 @@
 /**
  * The invariants of membership, checked from outside on a whole cluster. They are numbered in
- * docs/internals/protocols/gossip.md. They run after every step, so to stay fast they read only the records in which a
- * table differs from the initial members.
+ * docs/internals/protocols/gossip.md. They run after every step, so they must be fast. They therefore read only the
+ * member records that have changed since the start.
  */
 
 import type { Invariant, NodeId } from "@quorate/kernel";
@@ -44,7 +44,7 @@ const FIRST = 1;
 class OwnIncarnations implements Invariant<Serf> {
   readonly name = "gossip-I2";
   readonly sentence = "only the member itself increments its incarnation";
-  /** The highest incarnation that each member has announced, before restarts too. */
+  /** The highest incarnation number that each member has ever announced, even before a restart. */
   private readonly announced: Map<string, Incarnation> = new Map();
 
   check(node: NodeId, { swim }: Serf): string | undefined {
@@ -72,8 +72,8 @@ class IncarnationsIncrease implements Invariant<Serf> {
   readonly name = "gossip-I3";
   readonly sentence = "the incarnation of a present member never decreases in a table";
   /**
-   * For each node, the members' incarnation numbers in its table after its last step. A member that was dead or had
-   * left has 0.
+   * For each node, the incarnation numbers that it had for all members after its last step. A member that was dead or
+   * had left counts as 0.
    */
   private readonly known: Map<NodeId, ReadonlyMap<Name, Incarnation>> = new Map();
 

@@ -1,6 +1,6 @@
 /**
- * A {@link Wire} for simulations. Lengths are those of memberlist's encoding,
- * within a few bytes; payloads have an encoding of their own.
+ * A {@link Wire} for simulations. The message lengths that it reports are within a few bytes of memberlist's real ones.
+ * Payloads use a simpler encoding than Serf's.
  */
 
 import {
@@ -127,7 +127,8 @@ export const plainWire: Wire = Object.freeze({
   partBytes,
   packTags,
   unpackTags,
-  // JavaScript's regular expressions backtrack, so this is safe only among trusted members, as in a simulation.
+  // A hostile expression could make JavaScript's regular expressions backtrack for very long. So use this only among
+  // trusted members, as in a simulation.
   find(expression: string, tag: string): boolean | undefined {
     try {
       return new RegExp(expression).test(tag);

@@ -19,8 +19,8 @@ import { WebSocket } from "ws";
 import { CALL_NAMES } from "./gateway/calls.ts";
 
 const CALLS = {
-  // Anonymous clients may make the calls that concern their own session, or that show a lock's state without the file's
-  // contents.
+  // Anonymous clients may manage their own session. They may also look at a lock's state, since that does not reveal
+  // the file's contents.
   anonymous: "begin keepAlive keepAlives end close release lock check",
   user: "open get list set setAcl delete acquire setSequencer",
 };

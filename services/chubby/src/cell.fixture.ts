@@ -74,7 +74,10 @@ export async function startCell(t: TestContext, options: ServiceOptions = {}): P
 
 const clients = new WeakMap<TestContext, readonly Chubby[]>();
 
-/** Arranges for a client to be closed before the test's servers stop. Closed later, it would wait for a master. */
+/**
+ * Closes a client at the end of a test, before the servers stop. Otherwise its `close` would wait for a master that is
+ * gone.
+ */
 export function closeFirst(t: TestContext, client: Chubby): void {
   clients.set(t, [...(clients.get(t) ?? []), client]);
 }

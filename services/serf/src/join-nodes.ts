@@ -4,8 +4,8 @@ import { reasonOf } from "@quorate/service/settings";
 
 const RETRY_MS = 1000;
 /**
- * Interval between attempts to join the remaining nodes, once one node has answered. It is longer than the first
- * interval, because the nodes that are still missing may have been removed.
+ * Once this agent has joined one node, it retries the others at this longer interval. They may have been removed from
+ * the cluster, in which case they will never answer.
  */
 const SLOW_RETRY_MS = 10_000;
 /** Number of attempts to join before a warning. */

@@ -77,8 +77,8 @@ class NodeAgent {
         keyringFile,
         protocol: PROTOCOL,
       }),
-      // Serf's RPC protocol has no TLS, so the port listens only on loopback. It stays closed if the node uses a gossip
-      // key or requires client certificates, because it would bypass them.
+      // Serf's RPC protocol has no TLS, so its port listens only on loopback. If the node uses a gossip key or requires
+      // client certificates, the port is not opened at all, because it would offer a way around those checks.
       rpc:
         keyringFile !== undefined || host.clientCertificates === "required"
           ? undefined

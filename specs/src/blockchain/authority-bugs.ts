@@ -16,8 +16,8 @@ class PublishesBeforeDurable extends ProofOfAuthority {
 }
 
 /**
- * Planted bug: proposes a block without waiting for earlier blocks to be executed. After a restart, those may include
- * the node's own.
+ * Planted bug: proposes a block while earlier blocks are still waiting to be executed. After a restart, one of those
+ * may be its own, so it signs two blocks on the same parent.
  */
 class ProposesBeforeExecution extends ProofOfAuthority {
   protected override get isSettled(): boolean {

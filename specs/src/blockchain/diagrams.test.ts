@@ -112,7 +112,7 @@ function drawVotes(text: string, height: number): Recorder {
   });
   const diagram = new Recorder(nodes);
   const marks = new Map<number, Sent>();
-  /** Follows a step's causes backwards, and returns the first one that is drawn in the diagram. */
+  /** Follows a step's chain of causes backwards, and returns the nearest one that appears in the diagram. */
   const before = (step: number): Sent | undefined => {
     const cause = steps.get(step)?.cause ?? step;
     return cause < step ? (marks.get(cause) ?? before(cause)) : undefined;

@@ -265,8 +265,8 @@ export class Ledger<E extends Engine = Engine>
     for (const executed of this.execution.archiveUpTo(output.finalized)) {
       ctx.persist({ type: "archive", executed });
     }
-    // The engine persists its `archived` record after the blocks that were written above. So if that record survives a
-    // crash, the blocks do too (K14).
+    // The engine writes its `archived` record only after the blocks were written above. A crash loses only the end of
+    // the log, so if that record survives, the blocks do too (K14).
     this.next.push({ type: "archived", height });
   }
 

@@ -28,8 +28,8 @@ export class SelfishMiner extends ProofOfWork {
     const { height } = message.block;
     const lead = this.head.height - height;
     if (lead === 0) this.raceHeight = height;
-    // If this miner leads by more than one block, it only needs to publish its oldest withheld block, which is certain
-    // to stay in the chain.
+    // Another miner has found a block. If this miner is still more than one block ahead, it publishes only its oldest
+    // withheld block, which is certain to stay in the chain. Otherwise it publishes all of them.
     this.release(ctx, lead <= 1 ? this.head.height : height);
   }
 

@@ -54,7 +54,7 @@ export const proofOfWork: Subject<
       genesis,
       finalityDepth: settings["finalityDepth"]!,
       difficulty: DIFFICULTY,
-      // Every nonce is valid: the simulated search determines the time at which a block is found.
+      // Accept every nonce. The simulation does not hash anything; it only draws at random when each block is found.
       work: () => 0n,
     };
     const planted = workBugs.find((each) => each.bug.name === bug);

@@ -1,9 +1,9 @@
 /**
- * A server that demonstrates logical clocks. It has one key, which it stores in two ways: as the write with the
- * greatest timestamp, and as the siblings of a dotted version vector set. A vector clock stamps each event: a write,
- * the sending of a message, and its receipt.
+ * A server that demonstrates logical clocks. It stores one key in two ways, for comparison. One keeps only the write
+ * with the greatest timestamp. The other keeps all concurrent writes (siblings) in a dotted version vector set. A
+ * vector clock stamps each write, each send and each receipt.
  *
- * A server sends its data only when it is asked to, so a run has no events other than those that its actions cause.
+ * A server sends its data only when it is asked to, so nothing happens in a simulation except what its actions cause.
  */
 
 import { compareActors, DottedSet, VectorClock, type VersionVector } from "@quorate/clocks";
@@ -35,8 +35,8 @@ export type ServerRequest =
 type Step = ServerRequest | { readonly type: "receive"; readonly sent: EventId };
 
 /**
- * An event, with the server's vector timestamp and data after it. The server persists, reports and sends this same
- * value.
+ * An event, together with the server's vector timestamp and data right after it. One such value serves as the log
+ * record, the report and the message.
  */
 export type Event = EventId &
   Step & { readonly wallMs: number; readonly stamp: VersionVector; readonly copy: Copy };
@@ -83,7 +83,10 @@ export class Server implements Process<ServerVocabulary> {
     this.record(ctx, { type: "receive", sent: { node, number } });
   }
 
-  /** Writes a value. The client is assumed to have read all of this server's siblings, so the write replaces them. */
+  /**
+   * Writes a value. It replaces all concurrent values (siblings) on this server, because the client is assumed to have
+   * read them first.
+   */
   private write({ self: node, now: wallMs }: Ctx, value: string): void {
     const write = { node, number: this.events + 1, value, wallMs };
     const { siblings } = this.copy;

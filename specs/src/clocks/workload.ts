@@ -37,8 +37,8 @@ export const MARKS: readonly Mark[] = [
 export const VALUES: readonly string[] = ["pizza", "sushi", "curry", "tacos", "salad", "ramen"];
 
 /**
- * Each new event's timestamp is checked against this many of the latest events. Older events can be forgotten, because
- * they cannot lie on a causal path between two newer ones.
+ * Each new event's timestamp is compared with those of this many recent events. Forgetting older events is safe,
+ * because a causal chain between two recent events never passes through an older one.
  */
 const RECENT = 32;
 

@@ -64,7 +64,10 @@ export type Votes = readonly Vote[];
 export class Site implements Process<SiteVocabulary>, Embedding<SiteVocabulary, CommitVocabulary> {
   readonly part: CommitNode;
   private readonly votes: Votes;
-  /** The resource manager's no and read-only votes. It must store these itself, because the protocol does not. */
+  /**
+   * The transactions on which the resource manager has voted no or read-only. It must remember these votes itself,
+   * because the commit protocol does not store them.
+   */
   private readonly voted: Map<TxId, Vote> = new Map();
   /**
    * The clients' requests for which the protocol has not issued a transaction id yet. Each maps to the transaction's

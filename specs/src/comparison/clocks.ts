@@ -48,15 +48,16 @@ export const CLOCKS: readonly Clock[] = [
 ];
 
 /**
- * Returns how many events a node has. The number varies between nodes, because an interval tree clock would compress
- * equal counts.
+ * Returns how many events a node should have. Nodes get different numbers, because equal ones would let an interval
+ * tree clock compress its timestamp unrealistically well.
  */
 function eventsOf(node: number): number {
   return 1 + (node % 2);
 }
 
 /**
- * Forks a stamp among `count` nodes, starting at node `first`, applies each node's events, and joins the stamps again.
+ * Builds an interval tree clock's timestamp for `count` nodes, numbered from `first`. It forks `stamp` into one part
+ * per node, adds each node's events, and joins the parts again.
  */
 function afterEvents(stamp: IntervalStamp, first: number, count: number): IntervalStamp {
   if (count === 1) return eventsOf(first) === 1 ? stamp.event() : stamp.event().event();

@@ -1,6 +1,6 @@
 /**
- * Counts the costs of one transaction as the papers do. In particular, a write counts only if a message or the response
- * waits for it.
+ * Counts the messages, writes and delays of one transaction in the same way as the papers on commit protocols. In
+ * particular, a disk write counts only if it is forced, meaning that a message or the response waits for it.
  */
 
 import type { CommitNode, CommitVocabulary, Vote } from "@quorate/commit";
@@ -24,7 +24,10 @@ type Message = CommitVocabulary["Message"];
 class Counter {
   messages = 0;
   readonly writes: NodeId[] = [];
-  /** The nodes that have persisted records for which no message or response has waited yet. */
+  /**
+   * The nodes that have written log records which are not counted yet. A write only counts once a message or a response
+   * has to wait for it.
+   */
   readonly dirty: Set<NodeId> = new Set();
 }
 

@@ -1,6 +1,6 @@
 /**
- * Counts the messages and writes that one operation causes. The simulator reports the cause of each step, so heartbeats
- * and other periodic work, which begin with a timer, are not counted.
+ * Counts the messages and writes that one operation causes. It follows the simulator's chain of causes from the
+ * operation's first step. Heartbeats and other periodic work start from timers instead, so they are not counted.
  */
 
 import type { NodeId, Process, Vocabulary } from "@quorate/kernel";
@@ -26,7 +26,10 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
    */
   delays: Delays | undefined;
   private readonly contender: Contender<V, P>;
-  /** The steps that belong to the operation, by step number, each with the delays that led up to it. */
+  /**
+   * The simulator steps that the measured operation has caused, by step number. Each maps to the message and disk
+   * delays between the operation's start and that step.
+   */
   private readonly reached: Map<number, Delays> = new Map();
   private step = 0;
   private current: Delays | undefined;
@@ -47,7 +50,8 @@ export class Consequences<V extends Vocabulary, P extends Process<V>> implements
   }
 
   /**
-   * Records that the current step sends the operation's response. That ends the operation, unless it is a broadcast.
+   * Records that the current step sends the response to the measured operation. This ends the operation, except for a
+   * broadcast, which ends when it reaches the last node.
    */
   succeeded(): void {
     if (this.contender.isBroadcast !== true) this.end();

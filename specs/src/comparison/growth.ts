@@ -4,7 +4,10 @@
  */
 
 export interface Growth {
-  /** The polynomial, such as `4n - 4`. If none fits, it is a power of n estimated from the two largest clusters. */
+  /**
+   * The growth as a formula, such as `4n - 4`. If no polynomial fits exactly, it is a power of n that is estimated from
+   * the two largest clusters.
+   */
   readonly text: string;
   /** Predicts the number of messages for any cluster size. It is `undefined` if the measurements fit no polynomial. */
   readonly at: ((nodes: number) => number) | undefined;
@@ -28,7 +31,8 @@ export function growthOf(points: readonly Point[]): Growth | undefined {
     const at = (nodes: number): number => {
       return coefficients.reduce((sum, coefficient) => sum * nodes + coefficient, 0);
     };
-    // Any three points lie on some quadratic, so the remaining points show whether it is the right curve.
+    // The quadratic was fitted to three points, which always succeeds. Accept it only if it also matches all other
+    // points.
     if (others.every(([nodes, messages]) => at(nodes) === messages)) {
       return { text: polynomialText(coefficients), at };
     }

@@ -26,7 +26,10 @@ interface Spread {
    * time is `Infinity` if the node never got the block.
    */
   readonly delaysMs: readonly number[];
-  /** The fraction of the transactions sent by followers that their senders later saw in a block. */
+  /**
+   * Followers (nodes that produce no blocks) submit transactions. This is the fraction of them that the submitting node
+   * later saw in a block.
+   */
   readonly included: number;
 }
 

@@ -40,8 +40,8 @@ for (const [geography, nodes] of [
   const trips = all.map((node) => 2 * way(0, node));
   const majority = awaiting((nodes >> 1) + 1, trips);
   const [far, write] = [way(0, AWAY), geography.writeMs];
-  // The formulas do not model writes that queue behind each other on one disk. So protocols in which a node writes for
-  // several roles are tested with instant writes.
+  // The expected latencies ignore that writes on one disk queue behind each other. That matters if a node writes for
+  // several roles, so such protocols are tested with instant writes.
   const withoutWrites = { ...geography, writeMs: 0 };
   const where = `${nodes} nodes, up to ${2 * far} ms from the leader`;
   const of = (name: string, read?: string) => measure(name, nodes, geography, read);
@@ -49,8 +49,8 @@ for (const [geography, nodes] of [
   test(`a log writes in a round trip to a majority and one write: ${where}`, () => {
     const commit = majority + write;
     assert.deepEqual(of("Zab"), [commit, far + commit + far, commit + far]);
-    // Raft and Multi-Paxos tell a follower the commit index only once that follower has acknowledged the entry, or with
-    // an earlier heartbeat.
+    // In Raft and Multi-Paxos, a follower learns of the commit after it has acknowledged the entry, unless a heartbeat
+    // tells it sooner.
     const acknowledged = Math.max(commit, 2 * far + write);
     const isInTime = (sentMs: number) => sentMs >= commit && sentMs <= acknowledged;
     for (const name of ["Raft", "Multi-Paxos"]) {

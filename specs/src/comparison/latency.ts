@@ -20,8 +20,8 @@ export interface Latency {
 }
 
 /**
- * Number of timed operations per client. For a lock, they alternate between acquire and release, so the number is even
- * and leaves the lock free for the other client.
+ * Number of operations to time for each client. With a lock, they alternate between acquire and release. The number is
+ * even, so that the lock ends up free for the other client.
  */
 const SAMPLES = 6;
 /**
@@ -59,8 +59,8 @@ interface Run {
   readonly responseMs: number;
   readonly everywhereMs: number;
   /**
-   * The distant client's latency. It is only set for blockchains, where one block includes the transactions of both
-   * clients.
+   * The latency for the client that is far from the proposer. It is only set for blockchains, where one block serves
+   * both clients, so that one measurement yields both latencies.
    */
   readonly awayMs?: number;
 }

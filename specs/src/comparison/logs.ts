@@ -1,5 +1,5 @@
 /**
- * Raft, Multi-Paxos and Zab in the protocol comparison. Each runs below the `Replica` that every service uses, and the
+ * Raft, Multi-Paxos and Zab in the protocol comparison. Each is wrapped in a `Replica`, as it is in every service. The
  * measured operation is that a leader commits a command.
  */
 
@@ -19,15 +19,16 @@ import { encode, type NodeId } from "@quorate/kernel";
 import { type Measured, measured } from "./measured.ts";
 
 /**
- * Election timeouts are spread over this much time per node, so that even in a large cluster one node becomes a
- * candidate first.
+ * The random range of election timeouts grows by this much for each node. So even in a large cluster, one node usually
+ * times out well before the others.
  */
 const ELECTION_MS_PER_NODE = 50;
 
 export const LOGS: readonly Measured[] = [
   ordered("Raft", "Ongaro 2014", "raft", 1_000),
   ordered("Multi-Paxos", "Lamport 2001", "paxos", 1_000),
-  // Zab is measured with fewer nodes, because every node first votes for itself and sends that vote to all others.
+  // Zab is measured with fewer nodes than the others, because its election takes a quadratic number of messages: every
+  // node sends its vote to all others.
   ordered("Zab", "Junqueira et al. 2011", "zab", 100),
 ];
 

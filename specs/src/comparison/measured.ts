@@ -48,8 +48,8 @@ export interface Measured extends About, Timed {
   /** Returns how many members may crash permanently while the others still serve. The leader is crashed first. */
   readonly toleratedCrashes: (nodes: number) => number;
   /**
-   * The failover time: the median time from a leader's crash during an operation until the other nodes serve again. It
-   * is `Infinity` if they never do.
+   * Returns the median failover time. The leader is crashed in the middle of an operation, and the time runs until the
+   * other nodes serve again. It is `Infinity` if they never do.
    */
   readonly interruptionMs: (nodes: number) => number;
 }
@@ -129,8 +129,8 @@ function toleratedCrashes<V extends Vocabulary, P extends Process<V>>(
     const { leader, members } = trial;
     const others = members.filter((member) => member !== leader);
     for (const member of [leader!, ...others].slice(0, crashes)) trial.simulation.crash(member);
-    // The cluster counts as available only if as many operations succeed as it has members. One would not be enough,
-    // because a blockchain's signer can add a single block without the others.
+    // Require as many successful operations as there are members. A single success would not prove that the cluster is
+    // available, because a blockchain's signer can add one block without the others.
     if (!members.every(() => trial.serve())) return crashes - 1;
   }
   return nodes - 1;
@@ -143,8 +143,8 @@ function interruptionMs<V extends Vocabulary, P extends Process<V>>(
 ): number {
   const { cost, trial } = costOf(contender, nodes, seed);
   const { simulation, members, leader } = trial;
-  // Crash the leader just before it receives the last message that it needs. If the clients are on separate nodes, the
-  // response to them is one more message delay, which is subtracted too.
+  // Crash the leader just before the last message that it needs arrives. Each message or write takes a millisecond, so
+  // that is 1 ms before the operation would end. It is 2 ms if the response has to travel to a separate client node.
   const left = contender.clients === undefined ? 1 : 2;
   trial.request({});
   simulation.runFor(Math.max(0, cost.delays.messages + cost.delays.writes - left));

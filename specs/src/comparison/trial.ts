@@ -53,8 +53,8 @@ const RETRY_MS = 20;
 const GIVE_UP_MS = 60_000;
 
 /**
- * A network in which every message takes a millisecond. As in production, a node handles all input that is due at the
- * same time before it sends anything.
+ * A network in which every message takes a millisecond. If several inputs reach a node at once, it handles them all as
+ * one batch before it sends anything, as in production.
  */
 export class LocalNetwork extends SeededChoices {
   constructor(seed: number, writeMs: number = 1) {
@@ -72,7 +72,7 @@ export class Trial<V extends Vocabulary, P extends Process<V>> {
   readonly simulation: Simulation<V, P>;
   private succeeded = 0;
 
-  /** Starts the cluster, and runs it until it is at rest after its first operations. */
+  /** Starts the cluster, runs a few warm-up operations, and waits until the cluster is idle. */
   constructor(
     contender: Contender<V, P>,
     nodes: number,

@@ -9,7 +9,7 @@
 import { Doc, resolveCursor, SharedText, snapshotOf } from "@quorate/crdt/document";
 import type { Context, NodeId, Process, RequestId, VocabularyOf } from "@quorate/kernel";
 
-/** Identifies a character: the number of its author's node, and the author's count of earlier characters. */
+/** Identifies a character by its author's node number, and by how many characters that author had typed before it. */
 export interface CharacterId {
   readonly client: number;
   readonly clock: number;
@@ -55,7 +55,8 @@ export class TextReplica implements Process<TextVocabulary> {
   private readonly peers: readonly NodeId[];
 
   constructor(self: NodeId, nodes: readonly NodeId[]) {
-    // Tombstones keep their characters, as in a document with a history, so that they can be shown.
+    // Keep the content of deleted characters (tombstones) instead of garbage-collecting it, so that it can be
+    // displayed.
     this.doc = new Doc({ client: nodes.indexOf(self) + 1, collects: false });
     this.text = this.doc.root("text", SharedText);
     this.peers = nodes.filter((node) => node !== self);

@@ -21,8 +21,8 @@ const BUGS: readonly Planted<readonly [NodeId, readonly NodeId[]], TextReplica>[
   planted(
     "sends-before-durable",
     "no replica uses its client id after a crash that lost changes which it had sent (document-D1)",
-    // The bug may also show as a crash (`stops`). A restarted document throws if a peer sends it characters under its
-    // own ids that it does not remember creating.
+    // The bug may also show up as a crash (`stops`). After a restart, a peer may send the node characters that it
+    // created and then forgot, and the document throws when it sees them.
     ["document-I1", "stops"],
     ["crash-unsynced"],
     (place) => new SendsBeforeDurable(...place),

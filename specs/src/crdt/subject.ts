@@ -90,8 +90,8 @@ export const crdt: Subject<ShopVocabulary, ShopReplica> = {
     const make = BUGS.find((each) => each.bug.name === bug)?.make ?? replicaAt;
     return {
       nodes,
-      // All but two replicas may be lost. A replica needs one other to send it an initial state, and can then serve on
-      // its own. Clocks only drive timeouts, so they may drift and jump.
+      // All but two replicas may be lost. A replica needs just one peer, from which it gets its initial state, and can
+      // serve alone after that. Clocks only drive timeouts, so they may drift and jump.
       tolerates: {
         lost: Math.max(0, count - 2),
         driftPermille: 100,

@@ -72,8 +72,8 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
   }
 
   /**
-   * If a crash has lost changes, forgets which value belongs to each version. The lost changes were never sent, so the
-   * node may reuse their versions for other values.
+   * If a crash has lost changes, clears the checker's table of the value for each version. The restarted node may give
+   * the same versions to different changes. That is legal, because the lost changes were never sent.
    */
   stopped(node: NodeId, _kept: number, lost: number): void {
     this.unsynced.delete(node);
@@ -81,8 +81,8 @@ export class CrdtWorkload implements Workload<ShopVocabulary, ShopReplica> {
   }
 
   /**
-   * Checks that equal versions have equal values. A replica combines a batch of edits into one change, so its value
-   * only matches its version once it has persisted that change.
+   * Checks that replicas with equal versions have equal values. A replica's value is only checked once it has persisted
+   * its latest edits, because it advances its version only then, once for the whole batch.
    */
   stepped(node: NodeId, replica: ShopReplica): Broken | undefined {
     const position = this.changed.get(node);

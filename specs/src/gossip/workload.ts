@@ -33,8 +33,8 @@ export const MARKS: readonly Mark[] = [
 ];
 
 /**
- * To detect duplicates, the checker remembers this many delivered events per node. That is enough, because a node
- * remembers fewer and rejects all older events.
+ * To detect duplicate deliveries, the checker remembers this many events per node. That is enough, because a node
+ * itself remembers fewer events and rejects any that are older.
  */
 const EVENTS_MAX = 4096;
 

@@ -28,8 +28,8 @@ interface Task {
   readonly id: RequestId;
   readonly operation: Operation;
   /**
-   * For a read, the number under which the client's cache has registered it. The cache needs that number when it stores
-   * the answer.
+   * For a read, the number that the client's cache assigned to it when it began. The cache needs that number back when
+   * it stores the answer.
    */
   readonly read: number;
   readonly begunAt: number;
@@ -147,7 +147,8 @@ export class ClientNode implements Process<CellVocabulary> {
   /** Detects a change of the session's state and reports it as a note. On expiry, it drops the lock and the handles. */
   private observe(ctx: Ctx): void {
     const state = this.session?.state(ctx.now) ?? "expired";
-    // The client may learn of a new session so late that it has already expired.
+    // The answer that begins a session may arrive so late that the session has already expired. Drop it in that case
+    // too.
     if (state === "expired") this.session = undefined;
     if (state === this.state) return;
     const wasJeopardy = this.state === "jeopardy";

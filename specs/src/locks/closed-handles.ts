@@ -1,9 +1,9 @@
 /**
- * Checks that a closed handle stays closed (locks-H1). If it were reopened, the cell would have forgotten the changes
- * made through it, and would execute a delayed duplicate of one again.
+ * Checks that a closed handle stays closed (locks-H1). Closing a handle discards its record of executed changes. If a
+ * delayed `open` reopened it, a delayed duplicate of a change could therefore execute twice.
  *
- * Real clients repeat calls, but real connections do not duplicate them. The simulator's network does, so only the
- * model checker's models use this check.
+ * Only the model checker's models use this check. The simulator's network duplicates messages, which real connections
+ * never do, so it would report violations that cannot happen.
  */
 
 import type { Broken } from "@quorate/kernel";

@@ -98,8 +98,8 @@ export class ServerNode implements Process<CellVocabulary>, Embedding<CellVocabu
   }
 
   onIdle(ctx: Ctx): void {
-    // Repeat until nothing new happens, so that the requests that the master makes in response are handled in the same
-    // batch.
+    // The replica's outputs may make the master send it new requests. Repeat until there are none, so that those
+    // requests join the same batch.
     do this.replica.onIdle(new Embedded(ctx, this));
     while (this.finish(ctx));
   }

@@ -18,8 +18,8 @@ type OperationsView = Pick<RunView, "now" | "mark" | "wantsHistory">;
 
 const KEYS = 4;
 /**
- * The checker remembers this many rejected proposals, to verify that none is committed later. That is more than a log
- * can hold at once.
+ * The checker remembers this many rejected proposals, to verify that none of them is committed later. That is enough,
+ * because a log never holds this many entries at once.
  */
 const REFUSED = 1 << 15;
 

@@ -39,8 +39,8 @@ export function acceptsOldCopies(...breaks: readonly string[]): Bug {
 }
 
 /**
- * Correct nodes' messages obey certain rules, and a receiver must reject a message that breaks one (kernel K20). This
- * creates one planted bug per rule, with which the receiver crashes instead.
+ * Creates one planted bug for each rule that valid messages obey. A correct receiver rejects a message that breaks the
+ * rule (kernel K20). With the bug, the receiver crashes instead.
  */
 export function stopping<C, V extends Vocabulary, P extends Process<V>>(
   rules: readonly string[],

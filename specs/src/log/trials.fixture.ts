@@ -22,7 +22,10 @@ import { testInvariants, testPlantedBugs } from "../trials.fixture.ts";
 const SEEDS = Number(process.env["QUORATE_SEEDS"] ?? 60);
 
 export interface Trials {
-  /** For each rare planted bug, a seed that finds it early; see {@link testPlantedBugs}. */
+  /**
+   * For each planted bug that few seeds reveal, a seed at which to start the search so that it ends soon. See {@link
+   * testPlantedBugs}.
+   */
   readonly examSeeds?: { readonly [bug: string]: number };
   /**
    * The planted bugs on which to test that long failing runs can be shrunk. Each has a seed that finds it. See {@link
@@ -57,8 +60,8 @@ export function testLog(
   );
   testSnapshots(name, subject);
   testPlantedBugs(subject, examSeeds);
-  // Skip the shrinking tests when few seeds are requested, because each takes seconds. `quorate exam` shows shrunk runs
-  // in any case.
+  // The shrinking tests take seconds each, so skip them in a quick test run with few seeds. `quorate exam` also
+  // exercises shrinking.
   if (SEEDS >= 60) testShrinking(subject, longSeeds);
   testRecordedRuns(name, subject, folder);
 }
@@ -80,7 +83,9 @@ function testRepair(name: string, subject: Subject): void {
   });
 }
 
-/** Tests a scenario that exists to inject one kind of action. Most of its runs must actually perform that action. */
+/**
+ * Tests that a scenario really injects the fault that it was written for. Most of its seeds must perform that action.
+ */
 function testAction(
   title: string,
   subject: Subject,
@@ -116,7 +121,10 @@ function testSnapshots(name: string, subject: Subject): void {
   });
 }
 
-/** The maximum number of decisions in a shrunk run, so that people can still read it. */
+/**
+ * A shrunk failing run may have at most this many decisions (faults and non-default choices), so that people can still
+ * read it.
+ */
 const LEGIBLE = 30;
 /** The budget of steps for shrinking a run. It is a tenth of what `quorate exam` allows. */
 const SHRINK_BUDGET = 1_000_000;

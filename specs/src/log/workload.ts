@@ -13,8 +13,8 @@ import type {
   ObservedLog,
   OrderedLog,
 } from "@quorate/consensus";
-// Not imported from the package's index, which would make the lab's web page load the replica and all three logs for
-// its first screen.
+// Import this file directly rather than through the package's index. The index would make the lab's web page load the
+// replica and all three consensus engines before it can show anything.
 import { members } from "@quorate/consensus/quorum";
 import type { Broken, NodeId, Random } from "@quorate/kernel";
 import type { Settled, Workload, RunView } from "@quorate/lab";
@@ -24,8 +24,8 @@ import { Operations } from "./operations.ts";
 import { LogMaintenance } from "./maintenance.ts";
 
 /**
- * The checker keeps this many extra committed entries, so that it can verify late responses. Fewer entries than this
- * can be committed while a client waits.
+ * The checker keeps this many committed entries beyond its other needs, so that it can still verify a response that
+ * arrives late. The log never grows by this much before a client times out.
  */
 const ANSWERED_ENTRIES = 4_096;
 
@@ -57,8 +57,8 @@ export class LogWorkload<
     const { keepEntries, leases, successors } = options;
     this.simulation = simulation;
     this.options = options;
-    // Remember enough entries for two checkpoints, because a node restarts from the earlier one if a crash interrupted
-    // the last.
+    // Remember the entries back to a node's second-to-last checkpoint. The node restarts from that one if it crashes
+    // while writing the last.
     this.committed = new BoundedHistory(4 * keepEntries + ANSWERED_ENTRIES);
     this.maintenance = new LogMaintenance(simulation, keepEntries);
     this.operations = new Operations(simulation, nodes, leases, successors);
@@ -98,7 +98,7 @@ export class LogWorkload<
     return log.commitIndex > this.committed.last ? this.advanced(log) : undefined;
   }
 
-  /** Records the entries that this node has committed and that no other node had committed before. */
+  /** Records the entries that this node is the first to commit. */
   private advanced({ term, commitIndex, log }: P): Broken | undefined {
     while (this.committed.last < commitIndex) {
       const entry = log.at(this.committed.last + 1);

@@ -1,14 +1,14 @@
 /**
- * A reference model that computes the values that the mesh must have from all writes of a run. The model prunes
- * nothing: it keeps every single increment, and for each write the writes that replaced it.
+ * A reference model of the mesh. From all writes of a simulation, it computes the values that each replica should have.
+ * Unlike the mesh, it never discards anything: it keeps every increment, and remembers which writes replaced which.
  */
 
 import type { Actor, Dot } from "@quorate/clocks";
 import { type Generation, isPruned, type MeshRequest, type Replica, typeOf } from "@quorate/mesh";
 
 /**
- * How many changes a replica has applied from each actor (one start of a member). Actors that have been pruned are
- * included.
+ * The changes that a replica has applied, as a count for each actor. An actor is one member between two restarts. The
+ * counts include actors that the mesh has since pruned.
  */
 export type History = ReadonlyMap<Actor, number>;
 
@@ -34,8 +34,8 @@ export class MeshModel {
   private readonly places: Map<string, KeyHistory> = new Map();
   private readonly unchecked: Set<string> = new Set();
   /**
-   * The mesh prunes ended actors in rounds, called generations. For each generation's id, this holds how many changes
-   * of each pruned actor were kept.
+   * An actor is one member between two restarts, and the mesh prunes ended actors in rounds called generations. This
+   * maps each generation's id to the number of changes that it kept from each pruned actor.
    */
   private readonly generations: Map<number, History> = new Map([[0, new Map()]]);
 
@@ -129,7 +129,10 @@ function listText(writes: readonly Pick<Written, "value">[]): string {
     .join(" ")}]`;
 }
 
-/** Returns an actor for which `history` has fewer changes than `other`, if there is one. */
+/**
+ * Returns an actor (one member between two restarts) from which `history` has fewer changes than `other`, if there is
+ * one.
+ */
 export function lacks(history: History, other: History): Actor | undefined {
   for (const [actor, counter] of other) if ((history.get(actor) ?? 0) < counter) return actor;
   return undefined;

@@ -1,6 +1,6 @@
 /**
- * Describes the mesh to the simulator. The pruning period is about as short as the faults, so that members get pruned
- * and then return.
+ * Describes the mesh to the simulator. The time after which the mesh prunes a silent member is set to about the length
+ * of a fault. That tests members that are pruned and then return.
  */
 
 import { type Format, plainText } from "@quorate/kernel";

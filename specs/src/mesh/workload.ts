@@ -50,7 +50,10 @@ const KEYS = ["a", "b", "c", "d"];
 const NAME_BITS = 12;
 /** A replica's values are checked after this many changes, and whenever it merges another replica's state or prunes. */
 const CHECK_EVERY = 16;
-/** How often the workload checks for lagging replicas: this many times within the longest lag that is allowed. */
+/**
+ * The workload samples the replicas to detect whether one lags too far. It takes this many samples within the longest
+ * lag that is allowed.
+ */
 const SAMPLES = 8;
 
 /** What the workload has observed of one node. */
@@ -82,16 +85,16 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
   private hasLagged = false;
   private broken: Broken | undefined;
   /**
-   * The pending requests that wait for replication. Each has the node's last write before the request, and the number
-   * of replicas that must confirm that write.
+   * The pending requests that wait until a node's writes are replicated. Each entry has the node's last write before
+   * the request, and the number of replicas that must confirm it.
    */
   private readonly waits: Map<
     number,
     { node: NodeId; actor: Actor; counter: number; replicas: number }
   > = new Map();
   /**
-   * What the replicas must converge to, set when the faults stop. They must have all changes in `history`, and must
-   * have pruned the `ended` actors, which were no longer running.
+   * The goal of convergence, which is set when the faults stop. Every replica must get all changes in `history`. It
+   * must also prune the actors in `ended`, which are earlier starts of members that no longer run.
    */
   private target: { readonly history: History; readonly ended: readonly Actor[] } | undefined;
 
@@ -105,8 +108,8 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     const before = this.nodes.get(node);
     const history = this.model.historyOf(replica);
     const actor = before && lacks(history, before.durable);
-    // Do not report a lost change if any replica has lagged too far in this run. The mesh may then have discarded the
-    // change legitimately.
+    // A change is missing. Report that only if no replica has lagged too far in this simulation, because the mesh is
+    // allowed to discard changes after such a lag.
     if (actor !== undefined && !this.hasLagged)
       this.report("mesh-I5", `${node} lost changes of ${actor}`);
     this.nodes.set(node, {
@@ -256,8 +259,8 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
   }
 
   /**
-   * Detects whether a running replica lags. It does if it lacks a change that another running replica has, and that
-   * change is at least as old as the oldest sample.
+   * Sets `hasLagged` if a running replica is too far behind. That is the case if it lacks a change that already existed
+   * at the oldest sample, although another running replica has it.
    */
   private detectLag(): void {
     const running = [...this.nodes].filter(([node]) => this.run.process(node) !== undefined);

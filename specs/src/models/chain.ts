@@ -130,7 +130,8 @@ export function stakeModel(
     network: "merging",
     disk: "instant",
     format: ledgerFormat,
-    // Each correct validator begins only one height. Resend timers never fire, because no message is lost.
+    // Limit the timer that starts a height to one firing per correct validator, because the model has only one height.
+    // Retransmission timers never fire, because no message is lost.
     budgets: {
       crashes,
       timeoutsOf: {

@@ -122,8 +122,8 @@ class IdealServers implements Process<CellVocabulary> {
   private eventsOf(ctx: Ctx, member: Member): readonly (() => void)[] {
     const events: (() => void)[] = [];
     const isFormer = member.isLeader && member !== this.newest;
-    // Skip the clock ticks of a deposed leader that has already stopped acting as master. It would only ask to be the
-    // master again.
+    // Do not offer a clock tick to a deposed leader that has already stopped acting as master. On a tick, it would only
+    // try to become the master again.
     if (!isFormer || member.server.master !== undefined) {
       events.push(() => this.run(ctx, member, (step) => member.server.onTick(step)));
     }

@@ -30,8 +30,8 @@ export interface LogParameters {
   readonly timers?: Readonly<Record<string, number>>;
   readonly proposals: number;
   /**
-   * Number of learners that a membership change promotes to voters. Each leader receives the request for this change
-   * before any other proposal.
+   * Number of learners that the model's membership change promotes to voters. Each leader is asked to make this change
+   * before it gets any other proposal.
    */
   readonly joins?: number;
   /** Number of initial voters that the model's membership change removes, starting with the last. */
@@ -61,8 +61,9 @@ export interface LogEngine<L extends LogVocabulary, P extends OrderedLog<L>, C> 
   settings(initial: InitialMembers, appendBytes: number | undefined): C;
   make(settings: C): P;
   /**
-   * Define this if a process can know of a higher term than its own. `of` returns the highest term that it knows, and
-   * `name` is the engine's word for a term (`term`, `ballot` or `epoch`).
+   * Define this if a node can know of a higher term than the one that it is in. `of` returns the highest term that the
+   * node knows, and the search's bound on terms applies to that. `name` is the engine's word for a term (`term`,
+   * `ballot` or `epoch`).
    */
   readonly reached?: { readonly name: string; of(log: P): number };
   /** Types of the messages that only an elected leader sends. */

@@ -14,7 +14,9 @@ function planted(name: string): CreateRaft {
   return (config) => found.make(config);
 }
 
-/** The slowest guided search. Quick test runs skip it, because the simulator's mutation tests find its bug, too. */
+/**
+ * The planted bug with the slowest search. Quick test runs skip it, because the simulator's tests also find that bug.
+ */
 const LONG = "campaigns-before-durable";
 const isLong = Number(process.env["QUORATE_SEEDS"] ?? 20) >= 20;
 

@@ -19,8 +19,8 @@ const RAFT: LogEngine<RaftVocabulary, Raft, RaftConfig> = {
   format: raftFormat(),
   settings(initial, appendBytes) {
     const config = raftDefaults(initial);
-    // Turn off the breaking of ties between candidates. The model loses no runs by that, because abandoning a pre-vote
-    // has the same effect as losing its answers.
+    // Turn off the option that makes one of two tied candidates abandon its pre-vote. The search misses nothing by
+    // that, because it already covers the case that the candidate's answers are lost, which has the same effect.
     return { ...config, appendBytes: appendBytes ?? config.appendBytes, breaksTies: false };
   },
   make: (config) => new Raft(config),

@@ -28,8 +28,8 @@ const ZAB: LogEngine<ZabVocabulary, Zab, ZabConfig> = {
   },
   make: (config) => new Zab(config),
   reached: { name: "accepted epoch", of: ({ log }) => log.acceptedEpoch },
-  // This list leaves out the messages of Zab's synchronisation phase, because a leader needs them to become
-  // established.
+  // An election-only model drops the message types in this list. The messages of Zab's synchronisation phase are not
+  // listed, because an elected leader needs them to take office.
   leaders: ["propose", "inform", "commit", "upToDate", "ping"],
   markOf: ({ type }) => type,
   marks: ["looking", "elected"],
@@ -52,8 +52,8 @@ export function establishedLeader(model: ZabModel): readonly Action<ZabVocabular
 }
 
 /**
- * Returns the steps to a state with two rival leaders. First a leader is established, and only one of its followers
- * persists its entry. That follower is then elected, but has not begun discovery yet.
+ * Returns the steps to a state with two rival leaders. The first leader proposes an entry, which only one follower
+ * persists. That follower is then elected as a second leader, but has not begun Zab's discovery phase yet.
  * @throws RangeError for fewer than three nodes, or if no command can be proposed.
  */
 export function electedRival(model: ZabModel): readonly Action<ZabVocabulary>[] {

@@ -96,7 +96,10 @@ class ReportsChosenOnly extends MultiPaxos {
   }
 }
 
-/** A context for a planted bug: its promises report only the values that the acceptor knows to be chosen. */
+/**
+ * A context for a planted bug. It alters an acceptor's promises so that they report only values known to be chosen,
+ * instead of all accepted values.
+ */
 class ChosenOnly extends ForwardingContext<MultiPaxosVocabulary> {
   override send(to: NodeId, message: MultiPaxosVocabulary["Message"]): void {
     if (message.type !== "promise") return super.send(to, message);

@@ -85,8 +85,8 @@ const parameters: Parameters = {
 };
 
 /**
- * The window for snapshot transfers in bytes. It is smaller than most snapshots here, so that a transfer needs several
- * windows.
+ * Maximum unacknowledged bytes in a snapshot transfer. It is smaller than most snapshots in these simulations, so that
+ * a transfer takes several round trips.
  */
 const TRANSFER_BYTES = 500;
 

@@ -180,8 +180,8 @@ export class ReplicaWorkload implements Workload<JournalVocabulary, JournalRepli
         this.session = { name: response.session, sequence: 0, command: "" };
         return { type: "served" };
       case "rejected":
-        // Only a command without a session (named "x…") is certain never to execute after a rejection. A session's
-        // command may have been executed when it was submitted earlier.
+        // After a definite rejection, the command must never execute. Check that only for commands without a session,
+        // whose names start with "x". A command with a session may be a retry, and an earlier try may have executed.
         if (request.type === "execute" && response.definite && request.command.startsWith("x")) {
           this.rejected.set(request.command, true);
         }

@@ -43,8 +43,8 @@ class NeverOlder extends History {
 }
 
 /**
- * Planted bug: a node leads with an older history. Both election and discovery prefer the newest history, so both must
- * be broken for the bug to have an effect.
+ * Planted bug: a node with an outdated history can become the leader. Both the election and the discovery phase
+ * normally prevent that, so this class breaks both.
  */
 export class LeadsWithOlderHistory extends Zab {
   protected override onNotification(ctx: Ctx, from: NodeId, m: Message<"notification">): void {

@@ -57,8 +57,8 @@ function lower(low: Map<number, number>, node: number, value: number): void {
 }
 
 /**
- * Returns a shortest cycle within the component `knot` whose first edge has a type in `first`, and whose other edges
- * have types in `then`.
+ * Returns a shortest cycle within the strongly connected component `knot`. The cycle's first edge must have one of the
+ * types in `first`, and all its other edges one of the types in `then`.
  */
 export function cycle(
   graph: Graph,

@@ -60,7 +60,7 @@ function listEdges(list: List, committed: ReadonlySet<number>, add: Add): void {
     const because = `${text(key)}: ${text(order[i - 1])}, then ${text(order[i])}`;
     add(writerOf(order[i - 1]), writerOf(order[i]), "ww", because);
   }
-  // Elements that no read has seen are placed at the end of the list's order.
+  // An element that no read has seen must have been appended after all elements that were read.
   const read = new Set(order.map(nameOf));
   const unread = [...appends.values()].filter(
     ({ element, transaction }) => !read.has(nameOf(element)) && committed.has(transaction),
@@ -90,7 +90,10 @@ function nextAppends(
   return next === undefined ? [] : [next];
 }
 
-/** Returns a minimal set of edges for the real-time order: each call is linked only to the latest returns before it. */
+/**
+ * Returns edges that say which transaction returned before another was called. To keep them few, each call is linked
+ * only to the latest returns before it. The other pairs follow by transitivity.
+ */
 function realTime(transactions: readonly Transaction[]): readonly (readonly [number, number])[] {
   const moments: { readonly time: number; readonly isReturn: boolean; readonly index: number }[] =
     [];
@@ -100,7 +103,7 @@ function realTime(transactions: readonly Transaction[]): readonly (readonly [num
     if (ret === undefined || ret === null || status === "info") continue;
     moments.push({ time: ret, isReturn: true, index });
   }
-  // At equal times calls come first, since intervals are closed.
+  // If a call and a return have the same time, put the call first, so that the two transactions count as overlapping.
   moments.sort((a, b) => a.time - b.time || Number(a.isReturn) - Number(b.isReturn));
   const pairs: [number, number][] = [];
   let latest: readonly number[] = [];

@@ -93,7 +93,7 @@ export function judgeIsolation(
   return { verdict, anomalies, rulesOut };
 }
 
-/** The most severe kind of cycle in a component. */
+/** Finds the most severe kind of dependency cycle in one strongly connected component of the graph. */
 function worst(
   graph: Graph,
   knot: ReadonlySet<number>,

@@ -18,7 +18,8 @@ export type Element = string | number | boolean;
 export type ListKey = string | number;
 
 /**
- * One operation of a transaction: an append or a read. A read has `null` in place of the list if its result is unknown.
+ * One operation of a transaction: an append to a list, or a read of a list. If a read's result is unknown, it is given
+ * as `null`.
  */
 export type MicroOperation =
   | readonly ["append", ListKey, Element]

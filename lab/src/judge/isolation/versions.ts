@@ -49,14 +49,14 @@ export interface List {
   order: readonly Element[];
   /** The append of each element, keyed by `nameOf(element)`. */
   readonly appends: Map<string, Append>;
-  /** Reads of committed transactions, with the length of the list that they saw. */
+  /** The committed transactions' reads of this list, each with the number of elements that it saw. */
   readonly reads: { readonly transaction: number; readonly length: number }[];
 }
 
 export interface Observed {
   readonly lists: ReadonlyMap<string, List>;
   readonly findings: readonly ReadFinding[];
-  /** Committed transactions: those that returned, and those with visible effects. */
+  /** The transactions that count as committed. They either reported success, or had their appends seen by a read. */
   readonly committed: ReadonlySet<number>;
 }
 

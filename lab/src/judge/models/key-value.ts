@@ -1,10 +1,9 @@
 /**
- * One key of a key-value store: get, put, del, append and compare-and-set on a
- * register that may be absent.
+ * The model of one key in a key-value store, with get, put, del, append and compare-and-set. The key may be absent.
  *
- * The state is a text with its hash. The hash is computed from left to right, so an append takes
- * time only for the new part, and the JavaScript engine concatenates the text only when it is
- * compared with one of equal hash.
+ * The state is a text together with its hash. The hash is computed from left to right, so an append only has to hash
+ * the new part. Texts are compared only if their hashes are equal, so the JavaScript engine rarely has to join their
+ * parts.
  */
 
 import { unreachable } from "@quorate/kernel";
@@ -115,7 +114,7 @@ function append(state: Content, text: string): Content {
 
 function casTraits(from: string, to: string, swapped: boolean | undefined): Traits {
   if (swapped === false) return { effect: `not ${from}`, readOnly: true, avoids: from };
-  // The length of `from` is included so that the two joined names are unambiguous.
+  // The name joins two values. It includes the length of `from`, so that different pairs cannot give the same name.
   return {
     effect: `cas ${from.length} ${from} ${to}`,
     readOnly: from === to,

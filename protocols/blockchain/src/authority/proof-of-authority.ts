@@ -115,8 +115,8 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
   }
 
   /**
-   * Returns this node's address if it may sign the next block. It may not while another block awaits validation,
-   * because that block might become the head.
+   * Returns this node's address if it may sign the next block, and otherwise undefined. The node may not sign while any
+   * block awaits validation, because that block might become the new head.
    */
   private proposerOfNext(ctx: Ctx): Address | undefined {
     const address = this.config.signer?.address;
@@ -141,9 +141,9 @@ export class ProofOfAuthority extends ChainNode<AuthorityState, AuthorityConfig>
   }
 
   /**
-   * Signs the payload that the execution layer has built. If it is not this signer's turn and the payload was slow to
-   * build, the signer waits first. The in-turn signer may just be slower still, and every node would then have to
-   * execute both blocks (authority-L1).
+   * Signs the payload that the execution layer has built. If the build was slow and it is another signer's turn, this
+   * node waits first, because that signer is probably still building too. Signing at once would produce two competing
+   * blocks, and every node would have to execute both (authority-L1).
    */
   private onBuilt(ctx: Ctx, built: Built): EngineResponse {
     const { signer, wiggleMs } = this.config;

@@ -42,8 +42,9 @@ interface Batch {
 /** If a node does not deliver a transaction within this time, the next node that announced it is asked. */
 const WANT_MS = 500;
 /**
- * How long this node remembers a received transaction. During that time it serves the transaction to others and does
- * not request it again. The time is limited because the transaction pool may drop it.
+ * How long this node remembers a received transaction. During that time it serves the transaction to others, and does
+ * not request it again. It must forget eventually, so that it can fetch the transaction again if its pool has dropped
+ * it.
  */
 const KNOWN_MS = 10_000;
 /**

@@ -42,8 +42,8 @@ type GossipOutput =
   /** The neighbours have changed. Pass this output on to the engine, which accepts it as a request. */
   | { readonly type: "neighbours"; readonly neighbours: readonly NodeId[] }
   /**
-   * Transactions from another node, to be offered to the local transaction pool. They are only passed on after a
-   * `spread` request.
+   * Transactions received from another node. Offer them to the local transaction pool. They are not gossiped further
+   * until you send a `spread` request for them.
    */
   | {
       readonly type: "transactions";

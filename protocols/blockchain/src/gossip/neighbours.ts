@@ -127,8 +127,8 @@ export class Neighbours implements Embedding<GossipVocabulary, ViewVocabulary> {
 }
 
 /**
- * A context whose `self` is the given name. It is needed because nodes outside a cluster reach a member by its address,
- * not by its member name.
+ * A context that gives HyParView another name as its `self`. HyParView passes that name on to other nodes, and nodes
+ * outside the cluster can reach a member only by its address, not by its member name.
  */
 class Renamed extends Embedded<GossipVocabulary, ViewVocabulary> {
   private readonly name: NodeId;

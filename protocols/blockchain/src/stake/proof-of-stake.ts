@@ -111,8 +111,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /**
-   * Resets the state for a new height. Does nothing if this node is already at that height, for example after it
-   * recovered votes for it from disk.
+   * Resets the voting state for a new height. It does nothing if this node is already at that height, which happens
+   * when it has recovered that height's votes from disk.
    */
   private enter(height: number): void {
     if (height === this.height) return;
@@ -176,8 +176,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
     this.timing.clear();
     this.isOverdue = false;
     this.draft = undefined;
-    // Drop the blocks of earlier rounds, except Tendermint's lockedValue and validValue. This is safe because any block
-    // that can still be decided is locked by a correct validator.
+    // Drop the blocks of earlier rounds, except Tendermint's lockedValue and validValue. No block that can still be
+    // decided is lost, because some correct validator is locked on it and so keeps it.
     this.proposals.forget(round, [this.valid?.hash, this.locked?.hash]);
     for (const timer of ["propose", "prevoteTimeout", "precommitTimeout"] as const) {
       ctx.cancelTimer(timer);
@@ -303,7 +303,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
    */
   protected onOwnTimer(ctx: Ctx, timer: OwnTimer): void {
     if (!this.isReady(ctx) || this.step === "decided") return;
-    // Before the first round, any timer but `propose` is left over from the previous height.
+    // This height's first round has not begun, so every timer except `propose` is left over from the previous height.
+    // Ignore it.
     if (this.step === "waiting" && timer !== "propose") return;
     switch (timer) {
       case "propose":
@@ -311,8 +312,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
       case "proposeTimeout":
         if (this.step !== "propose") return;
         this.isOverdue = true;
-        // No proposal has come, but the proposer may just be slow to build its block. So this node builds a block too
-        // before it prevotes nil, which gives the proposer about the time that it needs.
+        // No proposal has come, but the proposer may still be building its block. To estimate how long that takes, this
+        // node builds a block itself, and prevotes nil only once that build has finished.
         if (this.proposals.of(this.round) === undefined) this.build(ctx);
         return this.progress(ctx);
       case "prevoteTimeout":
@@ -451,8 +452,8 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /**
-   * Records the votes of one message. Returns false if the sender must be faulty, because a correct node relays only
-   * votes that it has verified, and only a few per validator.
+   * Records the votes of one message. Returns false if the message has too many votes or a forged one. The sender must
+   * then be faulty, because a correct node verifies votes before it relays them.
    */
   private countAll(ctx: Ctx, votes: readonly Vote[]): boolean {
     if (votes.length > VOTES_EACH * this.seats.length) return false;
@@ -498,19 +499,22 @@ export class ProofOfStake extends ChainNode<StakeState, StakeConfig> {
   }
 
   /**
-   * Sends a message to all peers. It leaves only once this node's votes are on stable storage, so that the node cannot
-   * contradict them after a crash.
+   * Sends a message to all peers, but only once this node's votes are on disk. Otherwise a crash could make the node
+   * forget a vote that it has sent, and cast a different one.
    */
   protected broadcast(ctx: Ctx, message: Message): void {
     for (const peer of this.peers) ctx.send(peer, message);
   }
 
-  /** Sends nothing: the other validators decide the block from the votes themselves. */
+  /**
+   * Unlike the other engines, proof of stake does not send a finished block. The other validators already have its
+   * proposal, and decide it from the votes.
+   */
   protected override publish(): void {}
 
   /**
-   * Sends nothing, because peers that are about to decide the same block would fetch it needlessly. The next periodic
-   * status message carries the new head.
+   * Does not announce a new head at once. Peers that are about to decide the same block would react by fetching it
+   * needlessly. The next periodic status message carries the head instead.
    */
   protected override announce(): void {}
 

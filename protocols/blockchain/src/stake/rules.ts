@@ -103,8 +103,8 @@ export class StakeRules implements Rules<StakeState> {
     const { round, signatures } = proof;
     const signers = new Set(signatures.map(({ signer }) => signer));
     const voters = before.validators.filter(({ address }) => signers.has(address));
-    // Reject duplicate signatures and those of non-validators. Otherwise any node could inflate a block by signing it
-    // with keys of its own.
+    // Reject duplicate signatures and those of non-validators. Otherwise any node could make a block arbitrarily large
+    // by adding signatures.
     if (signatures.length !== voters.length) return false;
     if (!isQuorum(before.validators, ({ address }) => signers.has(address))) return false;
     const signed = votedHash(crypto, chain, { kind: "precommit", height, round, hash });
@@ -133,8 +133,8 @@ export function offendersOf({ evidence }: StakeSeal): readonly Address[] {
 }
 
 /**
- * Returns the validators whose signatures this block lacks. The next block lists them as absent. The list is cut short
- * if the remaining validators would not form a quorum.
+ * Returns the validators that did not sign this block, for the next block to list as absent. Absence can get a
+ * validator removed, so the list is limited: the validators that are not on it must still form a quorum.
  */
 export function absentFrom({
   block,
@@ -148,8 +148,8 @@ export function absentFrom({
   for (const { address } of validators) {
     if (present.has(address)) continue;
     absent.add(address);
-    // A validator that has just joined had no chance to sign this block. Leave a validator off the list if the rest
-    // would otherwise not be a quorum.
+    // The signers alone may not be a quorum of the current set, because validators that have just joined could not sign
+    // this block. So take this validator off the list again if those not listed would fall short of a quorum.
     if (!isQuorum(validators, (each) => !absent.has(each.address))) absent.delete(address);
   }
   return [...absent];

@@ -12,7 +12,7 @@ export interface Seat extends Validator {
 }
 
 /**
- * A new validator's proposer priority starts at -9/8 of the total power, and this is the numerator. Starting low means
+ * A new validator's proposer priority starts this many eighths of the total voting power below zero. Starting low means
  * that nobody gets to propose sooner by leaving and rejoining.
  */
 const NEWCOMER_EIGHTHS = 9;
@@ -71,7 +71,7 @@ function first(seats: readonly Seat[]): Seat {
   return seats.reduce((best, seat) => (seat.priority > best.priority ? seat : best));
 }
 
-/** Bounds the distance between priorities. */
+/** Scales all proposer priorities down if the highest and the lowest are more than `limit` apart. */
 function rescale(seats: readonly Seat[], limit: number): readonly Seat[] {
   const priorities = seats.map(({ priority }) => priority);
   const ratio = Math.ceil((Math.max(...priorities) - Math.min(...priorities)) / limit);

@@ -7,9 +7,7 @@ import type { Validator, Vote, VoteKind } from "../seals.ts";
 import type { Address, Hash } from "../crypto.ts";
 import { hasCorrect } from "./validators.ts";
 
-/**
- * Limits how many votes for future rounds are kept per validator. It does not matter how far ahead those rounds are.
- */
+/** For each validator, at most this many votes are kept for rounds that this node has not reached yet. */
 const VOTES_AHEAD = 100;
 
 export class VoteBook {
@@ -55,7 +53,7 @@ export class VoteBook {
     return [...blocks.values()];
   }
 
-  /** The highest round that a correct validator has reached, as far as votes show. */
+  /** Returns the highest round that, judging by the votes received, at least one correct validator has reached. */
   reached(validators: readonly Validator[]): number {
     const ahead = new Set<Address>();
     for (const round of [...this.rounds.keys()].toSorted((a, b) => b - a)) {

@@ -7,7 +7,7 @@ import type { Rules } from "../rules.ts";
 import { adjusted, type Difficulty, targetOf, workOf } from "./targets.ts";
 import type { WorkState } from "../state.ts";
 
-/** What the rules need of a header. */
+/** The header fields that the proof-of-work rules read. */
 export interface Stamped {
   readonly timestamp: number;
   readonly bits: number;

@@ -6,8 +6,8 @@ export function workOf(target: bigint): bigint {
 }
 
 /**
- * Reads the compact form `bits`: an exponent to base 256 in the first byte, then a mantissa with a sign.
- * Returns undefined for numbers that are no target: 0, negative ones, and those of more than 256 bits.
+ * Decodes a target from Bitcoin's compact form `bits`. The first byte is an exponent to base 256, and the rest is a
+ * signed mantissa. Returns undefined if the result is 0, negative, or longer than 256 bits.
  */
 export function targetOf(bits: number): bigint | undefined {
   const exponent = Math.floor(bits / 0x1_00_00_00);

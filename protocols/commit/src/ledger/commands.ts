@@ -27,8 +27,8 @@ export type LedgerCommand =
       readonly type: "commit";
       readonly tx: TxId;
       /**
-       * Identifies this try at committing. If the client repeats its request at another node, that is a different
-       * attempt.
+       * Identifies this commit request. If the client repeats its request at another node, the repetition gets a
+       * different id.
        */
       readonly attempt: string;
       readonly key: string;
@@ -68,7 +68,7 @@ const ABORT_REASONS = [
   "expired",
   /** A transaction with the same idempotency key has committed; `by` names it. */
   "repeated",
-  /** The transaction was begun under another ledger (transaction log), as its name shows. */
+  /** The transaction's name shows that it belongs to a different transaction log (ledger). */
   "foreign",
   /** A participant is not registered (any more); `by` names it. */
   "unknownParticipant",

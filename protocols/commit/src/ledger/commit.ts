@@ -32,7 +32,10 @@ export interface Attempt {
   readonly decidedBy: string | undefined;
   /** The transaction's time limit, as a deadline on the driver's monotonic clock. */
   readonly deadlineMs: number;
-  /** The transaction's branch at each participant. Each was begun under the name that {@link nameAt} returns. */
+  /**
+   * The transaction's part (branch) at each participant. {@link nameAt} gives the name under which the participant
+   * knows it.
+   */
   readonly branches: ReadonlyMap<string, Reply<ResourceBranch>>;
   /** Whether the transaction has used a key space (a key-value store) of this cluster or another. */
   readonly hasKeys: boolean;
@@ -53,12 +56,13 @@ export interface CommitDriver {
   readonly timers: Timers;
   readonly participants: Pick<Resources, "get">;
   /**
-   * Begins an empty branch at the database that decides the transaction. The branch serves only to record the decision.
+   * Begins an empty transaction at the database that decides the outcome. It is needed if the application did no work
+   * there, because the database must still commit something to record the decision.
    */
   begin(decider: string): Reply<ResourceBranch>;
   /**
-   * Without a cluster, each database acts as its own transaction log (ledger). This returns the ledger name of a
-   * database that the transaction uses. It is only defined in that mode.
+   * Returns the name of the transaction log (ledger) that a database keeps. This method only exists without a cluster,
+   * where each database logs its own decisions.
    */
   ledgerOf?(name: string): string | undefined;
   /**
@@ -89,8 +93,8 @@ export type Ending =
   | { readonly type: "unknown"; readonly tx: TxId };
 
 /**
- * Timeouts of a commit's final steps. A step may run up to `beyondMs` past the transaction's deadline, because a known
- * outcome and released locks are worth a short wait. Each step's limit is earlier than the next one's, so a step that
+ * Timeouts for the last steps of a commit. A step may run up to `beyondMs` past the transaction's deadline, because it
+ * is worth a short wait to learn the outcome and release locks. Later steps may run further past it, so a step that
  * hangs leaves time for the rest.
  */
 const STEPS = {
@@ -112,8 +116,8 @@ export class Commit {
   private readonly attempt: Attempt;
   private readonly driver: CommitDriver;
   /**
-   * The transaction's branch at each participant. If the database that decides the transaction had no work, an empty
-   * branch is added for it.
+   * The transaction's part (branch) at each participant. If the application did no work at the deciding database, an
+   * empty branch is added there to record the decision.
    */
   private readonly branches: Map<string, Reply<ResourceBranch>>;
   /** Prepares that have begun, by participant. */
@@ -163,8 +167,9 @@ export class Commit {
   private *chooseDecider(): Task<string | undefined> {
     const { key, decidedBy, hasKeys, deadlineMs } = this.attempt;
     const { branches, driver } = this;
-    // A transaction with a single branch can let that branch's commit be the decision. This is ruled out if there is an
-    // idempotency key: the key is stored with the transaction's name, and the name already says who decides.
+    // If only one database takes part, its own commit can be the decision. But that changes the transaction's name,
+    // which says who decides. So it is not done with an idempotency key, because the key is stored with the original
+    // name.
     const [only] = branches.size === 1 && key === "" && !hasKeys ? branches.keys() : [];
     if (only !== undefined && (yield* this.canDecide(only))) return only;
     if (decidedBy === undefined || (branches.size === 0 && !hasKeys)) return undefined;
@@ -201,8 +206,8 @@ export class Commit {
     try {
       answer = yield* withDeadline(driver.timers, deadlineMs, wait(driver.commit()));
     } catch (error) {
-      // The commit request may still reach the ledger (the cluster's transaction log), so the client must not abort on
-      // its own. It asks the ledger to abort instead.
+      // The commit request got no answer, but it may still succeed, so the client must not roll back on its own. It
+      // asks the cluster to abort instead, and the answer tells it the real outcome.
       answer = yield* orElse(wait(driver.abort(this.deadlineOf("resolve"))), undefined);
       answer &&= { ...answer, reason: "unavailable" };
       cause = error;
@@ -246,8 +251,8 @@ export class Commit {
   }
 
   /**
-   * Returns the transaction's name for the case that the database `decider` decides it. The name includes the ledger
-   * (transaction log) that holds the decision.
+   * Returns the name that the transaction has if the database `decider` decides it. The name says which transaction log
+   * (ledger) holds the decision.
    */
   private idAt(decider: string): TxId {
     const { id, decidedBy } = this.attempt;

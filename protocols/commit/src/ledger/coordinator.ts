@@ -49,7 +49,10 @@ export type Executed = LedgerResult | { readonly type: "unanswered"; readonly re
 export interface LedgerReplica {
   readonly ledger: Ledger;
   readonly isLeader: boolean;
-  /** The time of day against which deadlines are judged: this node's clock, or the ledger's time if that is ahead. */
+  /**
+   * The time of day against which deadlines are judged. It is this node's clock, or the replicated log's time if that
+   * is later.
+   */
   readonly nowMs: number;
   execute(command: LedgerCommand): Reply<Executed>;
   /** Brings {@link ledger} up to date with all decisions made before this call. Replies whether that succeeded. */
@@ -115,8 +118,8 @@ export class Coordinator<Work = unknown> {
   }
 
   /**
-   * Returns an explanation if `tx` belongs to another ledger, and otherwise "". A foreign transaction may have
-   * committed elsewhere, so it must not be reported as aborted.
+   * Returns an explanation if `tx` belongs to another transaction log (ledger), and otherwise "". Such a transaction
+   * may have committed there, so it must not be reported as aborted.
    */
   whyForeign(tx: TxId): string {
     const { name } = this.ledger;
@@ -135,8 +138,8 @@ export class Coordinator<Work = unknown> {
   private *decide({ tx, key, participants, keyspaces }: CommitRequest<Work>): Task<CommitAnswer> {
     const { ledger } = this;
     if (ledger.name === "") return { outcome: "unknown", reason: "the ledger has no name yet" };
-    // Refuse a transaction that is named for another ledger (transaction log). Recovery ignores such names, so a branch
-    // prepared under one would never be finished.
+    // Refuse a transaction whose name belongs to another transaction log (ledger). This cluster's recovery ignores such
+    // transactions, so anything prepared for one would never be finished.
     const reason = this.whyForeign(tx);
     if (reason !== "") return { outcome: "unknown", reason };
     const names = [...keyspaces.keys()];
@@ -153,16 +156,16 @@ export class Coordinator<Work = unknown> {
         ? { type: "commit", tx, attempt, key, participants: all }
         : { type: "abort", tx };
     const result = yield* this.execute(command);
-    // Answer the client without waiting for the key-value stores to apply the outcome. That is safe because a read of a
-    // prepared key waits for it.
+    // Answer the client without waiting for the key-value stores to apply the outcome. The client still sees its
+    // writes, because a read of a prepared key blocks until the outcome is applied.
     this.settle(tx, names, result);
     const answer = answerOf(result);
     return answer.outcome === "aborted" ? (refusal ?? answer) : answer;
   }
 
   /**
-   * Refuses a transaction whose idempotency key has already committed. The ledger checks that too, but checking early
-   * avoids prepares that could end in a conflict.
+   * Refuses a transaction if an earlier one with the same idempotency key has committed. The ledger checks this again
+   * when it decides. Checking first avoids needless prepares, which could fail with a conflict.
    */
   private checkKey(tx: TxId, key: string): Refusal | undefined {
     const earlier = this.ledger.committedWith(key);

@@ -12,9 +12,11 @@ import { type LedgerClock, sleep, type Timers, withDeadline } from "./timers.ts"
 const RETRY_MS = 100;
 
 /**
- * Returns the outcome of a transaction that a database decides. The result is undefined while the client may still
- * commit it, or if the database is not registered. It may also stay undefined after a day, because the marker row may
- * have been removed by then, so a missing row no longer proves an abort.
+ * Asks the database that decides a transaction for its outcome. The result is undefined in three cases:
+ *
+ * - The client may still commit the transaction.
+ * - The database is not registered.
+ * - No commit is recorded, but the transaction is so old (about a day) that the record may have been deleted.
  * @param clock - The clock of the ledger.
  * @param isOver - Aborts the transaction if it has not committed yet.
  * @throws if the database does not answer
@@ -33,8 +35,8 @@ export function* outcomeAt(
     (yield* wait(decider.committed([branch.tx]))).has(branch.tx) ||
     // The client or an administrator may have aborted the transaction before its deadline.
     (!mayBeForgotten(tx, clock.nowMs) && (yield* wait(decider.isRefused?.(branch.tx))) === true);
-  // After a restart, a database may show committed rows that its synchronous replica does not have yet. So ask through
-  // `decide`, which waits for the replica.
+  // Get the outcome from `decide`, even if a committed row was just seen. After a restart, a database may show rows
+  // that its synchronous replica does not have yet, and `decide` waits until it has them.
   const outcome = isDue ? yield* wait(decider.decide?.(branch.tx)) : undefined;
   return outcome === "aborted" && mayBeForgotten(tx, clock.nowMs) ? undefined : outcome;
 }

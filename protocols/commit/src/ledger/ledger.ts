@@ -56,11 +56,11 @@ import { REMEMBERED_MS, RetainedKeys } from "./retained-keys.ts";
 import { LedgerReader, LedgerRows, type LedgerSnapshot } from "./snapshot.ts";
 
 /**
- * Limits the ledger's memory. It applies to the sum of finished decisions and of idempotency keys that outlive their
- * decisions.
+ * Maximum number of entries that the ledger keeps for finished transactions. Each decision counts as one, and so does
+ * each idempotency key that is kept after its decision was dropped.
  */
 const REMEMBERED = 1_000_000;
-/** Number of decisions that {@link sweep} examines after each command. */
+/** After each command, {@link sweep} checks this many of the oldest decisions to see whether they can be dropped. */
 const SWEPT = 4;
 /**
  * If a participant turns out to have lost a commit, recovery checks this many of its most recent commits. The ledger
@@ -68,7 +68,8 @@ const SWEPT = 4;
  */
 const CHECKED = 10_000;
 /**
- * Decisions with equal lists of branches share one list, to save memory. This is the size of the cache of such lists.
+ * Many decisions have equal lists of branches, so they share one copy to save memory. At most this many distinct lists
+ * are cached for sharing.
  */
 const SHARED_LISTS = 1000;
 
@@ -87,8 +88,8 @@ export class Ledger implements StateMachine<LedgerResult> {
   /** Decisions whose branches have all ended, in the order in which they finished. */
   private readonly finished: Map<TxId, Decision> = new Map();
   /**
-   * The oldest entry of {@link finished}, and an iterator positioned after it. The iterator is kept because a new one
-   * would have to skip all deleted entries each time.
+   * Caches the oldest entry of {@link finished}. The next field is an iterator over the entries after it. That iterator
+   * is reused, because a new one would first have to skip all deleted entries.
    */
   private oldest: Decision | undefined;
   private younger: Iterator<Decision, undefined> | undefined;
@@ -96,16 +97,19 @@ export class Ledger implements StateMachine<LedgerResult> {
   private readonly keys: Map<string, TxId> = new Map();
   private retained = new RetainedKeys();
   /**
-   * For each participant, its recent commits, from which {@link confirmedAt} selects. Each set holds at most 2 ×
-   * `CHECKED`. Not stored in snapshots.
+   * For each participant, the recent transactions that recovery has seen committed there, at most 2 × `CHECKED`. {@link
+   * confirmedAt} reads this. It is not stored in snapshots.
    */
   private readonly confirmed: Map<string, Set<TxId>> = new Map();
-  /** For each participant, the latest decision whose commit was ever confirmed there. Not stored in snapshots. */
+  /**
+   * For each participant, the most recently decided transaction that recovery has ever seen committed there. It is not
+   * stored in snapshots.
+   */
   private readonly latest: Map<string, Pick<Decision, "tx" | "timeMs">> = new Map();
   private readonly branchLists = new BoundedMap<string, Decision["branches"]>(SHARED_LISTS);
   /**
-   * Old decisions are dropped, and this is the latest deadline among them. If an unknown transaction's deadline is no
-   * later, it may have committed, so it is reported as forgotten rather than aborted.
+   * The latest deadline of any transaction whose decision has been dropped. An unknown transaction with a
+   * deadline up to this time may be one of those. It is therefore reported as forgotten, not as aborted.
    */
   private forgottenMs = 0;
   /** The sum of the checksums of all decisions, modulo 2^32. */
@@ -145,8 +149,8 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   /**
-   * Returns the most recent transactions whose commit recovery has confirmed at this participant, in the order of their
-   * decisions.
+   * Returns the most recent transactions that recovery has seen committed at this participant, in the order in which
+   * they were decided.
    */
   confirmedAt(name: string): readonly TxId[] {
     return Array.from(this.confirmed.get(name) ?? [], (tx) => this.decision(tx))
@@ -278,8 +282,8 @@ export class Ledger implements StateMachine<LedgerResult> {
     const state = this.state(tx);
     if (state === "forgotten") return { type: state };
     if (state === "aborted") return aborted("expired");
-    // A deadline this far ahead must come from another clock. Record the refusal, because a duplicate of this command
-    // could arrive later, when the deadline looks plausible.
+    // No valid deadline is this far ahead, so it must come from a different clock. Record the refusal. Otherwise a
+    // delayed duplicate of this command could commit later, once the deadline looks plausible.
     if (deadlineMs > this.timeMs + 2 * MAX_TIMEOUT_MS) return this.refuse(tx, "foreign");
     const unknown = participants.find((name) => {
       return !name.startsWith(KEYSPACE) && !this.participants.has(name);
@@ -313,8 +317,8 @@ export class Ledger implements StateMachine<LedgerResult> {
   private report({ tx, participant, state }: BranchReport): void {
     const decision = this.decision(tx);
     if (decision === undefined) {
-      // The ledger has no decision, so the transaction counts as aborted. The report only matters if it contradicts
-      // that (`contrary`), which means that an administrator committed one of the branches.
+      // The ledger has no decision, so the transaction counts as aborted. Ignore the report unless it says that the
+      // participant committed anyway (`contrary`), which only an administrator can have caused.
       if (state !== "contrary") return;
       return this.recordAbort(tx, [{ participant, state }]);
     }
@@ -359,8 +363,8 @@ export class Ledger implements StateMachine<LedgerResult> {
   }
 
   /**
-   * Interns a list of branches: if other decisions already use an equal list, returns that one. A list of its own would
-   * take half of a decision's memory.
+   * Returns a shared copy of a list of branches, if another decision already has an equal list. Without sharing, these
+   * lists would take half of the decisions' memory.
    */
   private shared(branches: Decision["branches"]): Decision["branches"] {
     let name = "";
@@ -384,8 +388,8 @@ export class Ledger implements StateMachine<LedgerResult> {
       if (!isOld && this.finished.size <= REMEMBERED) return;
       const deadlineMs = parseTxId(tx)?.deadlineMs ?? 0;
       if (deadlineMs >= this.timeMs) {
-        // This decision must stay until its deadline. Move it to the end, so that it does not keep younger ones from
-        // being dropped.
+        // The transaction's deadline has not passed, so its decision cannot be dropped yet. Move it to the end of the
+        // queue, so that it does not block the decisions behind it.
         this.record(decision);
         continue;
       }

@@ -17,8 +17,8 @@ import type { TxId } from "../outcome.ts";
 export const MAX_TIMEOUT_MS = 3_600_000;
 
 /**
- * A wildcard that matches the ledger (transaction log) name of any database, but not of a cluster. It also works as an
- * SQL `LIKE` pattern. A database's ledger name has nine characters, and a cluster's at most eight.
+ * A pattern that matches the name of any transaction log (ledger) that a database keeps. Those names have nine
+ * characters, whereas a cluster's ledger name has at most eight. The pattern also works in SQL's `LIKE`.
  */
 export const DATABASE_LEDGERS = "_________";
 
@@ -63,8 +63,8 @@ export function branchId(tx: TxId, participant: string): string {
 }
 
 /**
- * A database keeps the row that records a commit for a day, and a transaction takes at most an hour. So the row is sure
- * to exist for 23 hours after the transaction's deadline.
+ * For this long after a transaction's deadline (23 hours), the row that records its commit is sure to still exist. A
+ * database keeps that row for a day, and the commit happens at most an hour before the deadline.
  */
 const KNOWN_MS = 82_800_000;
 

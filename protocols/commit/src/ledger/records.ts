@@ -51,8 +51,8 @@ export interface Decision {
   readonly tx: TxId;
   readonly outcome: Outcome;
   /**
-   * Identifies the commit request that succeeded, or is "" after an abort. A client may have retried, and key-value
-   * stores commit only the work that this request prepared.
+   * Identifies the commit request that succeeded, or is "" after an abort. If the client retried, several requests may
+   * have prepared writes in key-value stores. Only this request's writes are committed.
    */
   readonly attempt: string;
   /** Time of the decision, by the replicated log's clock. */
@@ -76,7 +76,7 @@ export function isFinished({ branches }: Decision): boolean {
   return branches.every(({ state }) => state === "done" || state === "abandoned");
 }
 
-/** Whether recovery has seen the commit at a participant. */
+/** Whether recovery has verified that this transaction committed at the participant `name`. */
 export function isConfirmedAt({ branches }: Decision, name: string): boolean {
   return branches.some(({ participant, state }) => participant === name && state === "done");
 }

@@ -25,8 +25,8 @@ export interface Recoverable {
 /** A registered participant. Each branch writes a marker row there, which is visible if and only if it has committed. */
 export interface Resource extends Recoverable {
   /**
-   * Checks that the server is the primary. It is needed for databases whose replicas also answer {@link inDoubt},
-   * because a commit that a replica lacks may be delayed and not lost.
+   * Checks that the server is the primary. Implement this for databases whose replicas also answer {@link inDoubt}. A
+   * replica may simply lag, so recovery must not report the commits that it lacks as lost.
    * @throws if the server may be a replica
    */
   checkPrimary?(): Reply<void>;
@@ -42,9 +42,9 @@ export interface Resource extends Recoverable {
    */
   forget(txs: readonly TxId[], ageMs: number): Reply<void>;
   /**
-   * Returns the outcome of a transaction that this participant decides, and aborts the transaction if it has not
-   * committed yet. The call always writes, so it waits until a synchronous replica has the outcome. Only participants
-   * with {@link ResourceBranch.commit} have this method.
+   * Returns the outcome of a transaction that this participant decides. If the transaction has not committed yet, the
+   * call aborts it. The call always writes to the database, which makes it wait until any synchronous replica has the
+   * outcome too. Only participants with {@link ResourceBranch.commit} have this method.
    */
   decide?(tx: TxId): Reply<Outcome>;
   /**
@@ -67,7 +67,7 @@ export interface Resources {
 
 /** A marker row. Each branch inserts one in its database, so the row exists exactly if the branch has committed. */
 export interface Marker {
-  /** The name stored in the row, without the suffix that names this database. */
+  /** The transaction's name as stored in the row, but without the suffix that names this database. */
   readonly tx: TxId;
   /** Whether this database decided the transaction, so that the row records the decision. */
   readonly isDecision: boolean;

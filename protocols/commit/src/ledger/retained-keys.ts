@@ -1,8 +1,8 @@
 /**
- * Keeps idempotency keys that may have expired too early. The ledger drops a decision and its key after a day by the
- * log's time, and a single command from a node with a wrong clock can make that time jump forward. The ledger cannot
- * tell such a jump from a long period without commands. So after either, it keeps the dropped keys here until a day has
- * passed without another jump.
+ * Keeps idempotency keys that may have expired too early. The ledger drops a key after a day by the log's time, but one
+ * command from a node with a wrong clock can make that time jump forward. So after a jump, dropped keys are kept here
+ * until a day has passed without another jump. A long period without commands looks the same, and is treated as a jump
+ * too.
  */
 
 import { checksumOf, type Codec, struct, text } from "@quorate/kernel";
@@ -32,8 +32,8 @@ export class RetainedKeys {
   /** The retained keys, in the order in which the ledger dropped them. */
   private readonly keys = new Map<string, RetainedKey>();
   /**
-   * An iterator positioned before the oldest of {@link keys}. It is kept because a new one would have to skip all
-   * deleted entries each time.
+   * An iterator whose next item is the oldest of {@link keys}. It is reused, because a new iterator would first have to
+   * skip all deleted entries.
    */
   private oldest: Iterator<string, undefined> | undefined;
 

@@ -59,8 +59,8 @@ export function start<T>(task: Task<T>): Reply<T> {
   const onError = (error: unknown): void => resume(() => task.throw(error));
   const resume = (step: typeof next): void => {
     next = step;
-    // If the reply was ready at once, let the running loop below take the next step, because recursion would overflow
-    // the stack.
+    // A reply that is already there calls back while the loop below is still running. Leave the next step to that loop,
+    // because recursing for many such replies would overflow the stack.
     if (isRunning) return;
     isRunning = true;
     while (next !== undefined) {
@@ -84,7 +84,7 @@ export function start<T>(task: Task<T>): Reply<T> {
 export function wait<T>(reply: Reply<T>): Task<T>;
 export function wait<T>(reply: Reply<T> | undefined): Task<T | undefined>;
 export function* wait<T>(reply: Reply<T> | undefined): Task<T | undefined> {
-  // `start` resumes a task with the value of the reply that it has yielded.
+  // The cast is safe because `start` resumes the task with the value of the reply that it yielded.
   return reply === undefined ? undefined : ((yield reply) as T);
 }
 

@@ -13,15 +13,18 @@ import type { Chooser } from "../swim/random-members.ts";
 import { type Coordinate, DIMENSIONS } from "./coordinate.ts";
 
 const ERROR_MAX = 1.5;
-/** Weight of a sample for the error estimate and for the position (c_e and c_c in the paper). */
+/**
+ * How strongly one measured round trip changes the error estimate (c_e in the Vivaldi paper). The next constant does
+ * the same for the position (c_c).
+ */
 const ERROR_GAIN = 0.25;
 const POSITION_GAIN = 0.25;
 const ADJUSTMENT_WINDOW = 20;
 const HEIGHT_MIN = 1e-5;
 const FILTER_SAMPLES = 3;
 /**
- * Vivaldi's "gravity" pulls coordinates towards the origin. At this distance from the origin, in seconds, the pull is
- * one second.
+ * Vivaldi's "gravity" pulls coordinates towards the origin, and grows with their distance from it. A coordinate that is
+ * this many seconds from the origin is pulled by one second.
  */
 const GRAVITY_RHO = 150;
 const RTT_MAX_SECONDS = 10;

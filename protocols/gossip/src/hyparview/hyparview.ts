@@ -106,7 +106,10 @@ export class HyParView implements Process<ViewVocabulary> {
     }
   }
 
-  /** Removes the node from both views. If it is alive, a shuffle brings it back. */
+  /**
+   * Removes an unreachable node from both the active and the passive view. If it is alive after all, a later shuffle
+   * brings it back.
+   */
   onUnreachable(ctx: Ctx, node: NodeId): void {
     if (this.requested?.node === node) this.requested = undefined;
     this.passive.delete(node);
@@ -126,7 +129,8 @@ export class HyParView implements Process<ViewVocabulary> {
   private onForwardJoin(ctx: Ctx, from: NodeId, newcomer: NodeId, ttl: number): void {
     if (newcomer === ctx.self) return;
     if (ttl <= 0 || this.active.size <= 1) {
-      // The walk ends here. Links are symmetric, so tell the newcomer to add this node as well.
+      // The join announcement's random walk ends at this node, which takes the newcomer as a neighbour. Links are
+      // symmetric, so tell the newcomer to add this node as well.
       if (!this.active.has(newcomer))
         ctx.sendEagerly(newcomer, { type: "neighbour", urgent: true });
       return this.admit(ctx, newcomer);
@@ -145,8 +149,8 @@ export class HyParView implements Process<ViewVocabulary> {
 
   private onNeighbourReply(ctx: Ctx, from: NodeId, accepted: boolean): void {
     if (this.requested?.node === from) this.requested = undefined;
-    // If the node has rejected the request, do not ask another until the keep-alive timer fires. Asking at once could
-    // loop, because every other node may have enough neighbours.
+    // After a rejection, wait for the next keep-alive timer before asking another node to be a neighbour. If every node
+    // is full, asking at once would loop without pause.
     if (accepted) this.admit(ctx, from);
   }
 

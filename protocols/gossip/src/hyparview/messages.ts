@@ -16,7 +16,8 @@ export type ViewMessage =
   /** DISCONNECT: the sender has removed the receiver from its active view. */
   | { readonly type: "disconnect" }
   /**
-   * SHUFFLE: a sample of `origin`'s views on a random walk. The last node on the walk replies with a sample of its own.
+   * SHUFFLE: carries a sample of the nodes that `origin` knows. The message takes a random walk, and the last node on
+   * the walk replies with a sample of its own.
    */
   | {
       readonly type: "shuffle";

@@ -44,7 +44,8 @@ export type PhiVocabulary = VocabularyOf<{
   Message: { readonly type: "beats"; readonly beats: Beats; readonly ask: boolean };
   Timer: "beat";
   /**
-   * How many times this node has started. It makes the heartbeat counts after a restart higher than all earlier ones.
+   * How many times this node has started. Heartbeat counts are based on this number, so that they keep increasing after
+   * a restart.
    */
   Record: { readonly starts: number };
   Output: { readonly type: "gone" | "back"; readonly node: NodeId };

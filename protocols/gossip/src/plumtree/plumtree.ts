@@ -49,8 +49,8 @@ export interface PlumtreeConfig {
   /** How long a node waits after a GRAFT before it asks the next node. About one round trip is enough. */
   readonly regraftMs: number;
   /**
-   * A link outside the broadcast tree replaces a link in it if messages arrive over it in fewer hops, by more than this
-   * margin.
+   * If a link outside the broadcast tree announces a message after fewer hops than the tree needed, that link is a
+   * shortcut. It replaces the tree's link if it saves more than this many hops.
    */
   readonly shortcutHops: number;
   /** Number of message ids that are kept to recognize duplicates. */
@@ -116,7 +116,10 @@ export class Plumtree
     BroadcastId,
     readonly { readonly node: NodeId; readonly hops: number }[]
   > = new Map();
-  /** Ids for the next IHAVE batch (the paper's lazyQueue), each with the node that it came from. */
+  /**
+   * The message ids to announce in the next IHAVE batch (the paper's lazyQueue). Each has the neighbour from which the
+   * message came.
+   */
   private pending: { readonly id: BroadcastId; readonly hops: number; readonly from: NodeId }[] =
     [];
 
@@ -211,8 +214,8 @@ export class Plumtree
     this.deliver(ctx, id, payload, hops, from);
     this.turnEager(from);
     if (shorter === undefined || shorter.node === from) return;
-    // A neighbour outside the tree announced this message after far fewer hops. So add that neighbour's link to the
-    // tree, and remove the sender's (§3.8).
+    // A neighbour outside the tree announced this message, and its path was much shorter than the tree's. So put that
+    // neighbour's link into the tree in place of the sender's (§3.8).
     this.turnEager(shorter.node);
     ctx.sendEagerly(shorter.node, { type: "graft", id: undefined });
     this.turnLazy(from);
@@ -342,7 +345,10 @@ export class Plumtree
     ctx.replyEagerly(id, response);
   }
 
-  /** New links belong to the tree until they turn out to be redundant. */
+  /**
+   * Handles a change in HyParView's neighbours. A link to a new neighbour starts as part of the broadcast tree, and is
+   * pruned later if it turns out to be redundant.
+   */
   output(_ctx: Ctx, change: ViewVocabulary["Output"]): void {
     if (change.type === "neighbourUp") {
       this.eager.add(change.node);

@@ -21,8 +21,8 @@ export interface SerfConfig extends SwimConfig {
   readonly userQuietMs: number;
 
   /**
-   * For how many Lamport clock ticks events are remembered, to recognize duplicates. `queryBuffer` does the same for
-   * queries.
+   * To recognize duplicates, a node remembers the user events of this many recent Lamport times. `queryBuffer` does the
+   * same for queries.
    */
   readonly eventBuffer: number;
   readonly queryBuffer: number;
@@ -52,7 +52,10 @@ export interface SerfConfig extends SwimConfig {
    * of failed members divided by the number of alive ones.
    */
   readonly reconnectMs: number;
-  /** How long to keep an announcement of a join or leave (an "intent") by a node that is not in the member list. */
+  /**
+   * A node may hear that another has joined or is leaving (an "intent") before it lists that node as a member. It keeps
+   * such an intent for this long.
+   */
   readonly intentMs: number;
   /** Maximum number of join and leave announcements ("intents") kept for nodes that are not in the member list. */
   readonly intentsMax: number;
@@ -61,8 +64,8 @@ export interface SerfConfig extends SwimConfig {
   readonly leaveBroadcastMs: number;
 
   /**
-   * Whether this node stops if another node has the same name, and most members know the name under the other's
-   * address.
+   * Whether to resolve name conflicts. If another node claims this node's name, the members are asked which address
+   * owns it. This node stops if the majority names the other.
    */
   readonly resolveConflicts: boolean;
 

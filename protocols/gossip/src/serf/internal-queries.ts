@@ -76,9 +76,9 @@ export function packKeyAnswer(wire: Wire, answer: KeyAnswer, maxBytes: number): 
 }
 
 /**
- * Decides by majority who owns a name that two nodes claim (gossip-G55). Returns `undefined` if most responses say that
- * this node, at the address `self`, owns it. Otherwise returns the rival's address, or `self` if no response names a
- * rival.
+ * Counts the members' answers about which address owns a name that two nodes claim (gossip-G55). Returns `undefined` if
+ * the majority names this node, whose address is `self`. Otherwise this node has lost, and the result is the rival's
+ * address, or `self` if no answer names a rival.
  */
 export function nameOwner(
   wire: Wire,

@@ -84,8 +84,8 @@ test("a join intent that arrives before its member is alive does not change the 
   const harness = harnessAfterLeave();
   receiveUser(harness, { type: "join", ltime: 7, node: "b" });
   assert.equal(status(harness, "b"), "left");
-  // The reported time must not grow. Otherwise a node that lists b as alive since time 7 would list it as leaving since
-  // time 8.
+  // The time reported for b's leave must not grow to that of its later join. Otherwise a node that knows b as alive
+  // since time 7 would take the leave for a newer one.
   assert.equal(sentLTime(harness, "b"), 4);
   harness.receive("b", aliveMessage("b", 2));
   assert.equal(status(harness, "b"), "alive");
@@ -96,8 +96,8 @@ test("push/pulls do not increase the time of a leave, so that later intents coun
   const harness = harnessAfterLeave();
   for (let times = 0; times < 5; times++) exchange(harness, { b: sentLTime(harness, "b")! }, ["b"]);
   assert.equal(sentLTime(harness, "b"), 4);
-  // A receiver adds one to a leave's time. HashiCorp's agents do not subtract it again when they send, so the time
-  // grows with each exchange.
+  // In a push/pull, the receiver adds one to a leave's time. HashiCorp's agents pass that higher time on, so among them
+  // it grows with each exchange.
   exchange(harness, { b: 8 }, ["b"]);
   receiveUser(harness, { type: "leave", ltime: 6, node: "b", prune: true });
   assert.equal(status(harness, "b"), undefined);
@@ -164,8 +164,8 @@ test("a node announces its join if a push/pull has a later intent about it", () 
     harness.fire("gossip");
     const joins = userMessages(harness).filter((body) => body.type === "join");
     assert.ok(joins.length > 0);
-    // The node's join must have a later time than the leave that it refutes. A leave received in a push/pull gets the
-    // time 10.
+    // The node must announce its join with a later time than the leave that it refutes. The push/pull says 9, and a
+    // receiver adds one to a leave's time, so that leave has the time 10.
     for (const join of joins) assert.ok(join.ltime >= 10 + left.length);
     harness.runFor(5000);
     harness.take();

@@ -85,9 +85,9 @@ function joinedEntry(
 }
 
 /**
- * Returns the Lamport time to report for a member that has not left. It is always later than the member's last leave,
- * even if this node made up the time of that leave. HashiCorp's agents need this: if a leave reaches them after the
- * member has returned, they list the member as leaving until they see a later time.
+ * Returns the Lamport time that a push/pull reports for a member that has not left. It is always later than the
+ * member's last leave, even if this node only guessed that leave's time. HashiCorp's agents need this. If they hear of
+ * a leave after the member has returned, they list it as leaving until they see a later time.
  */
 function presenceLTime({ statusLTime, leaveLTime }: Entry): LTime {
   return Math.max(statusLTime, leaveLTime + 1);
@@ -177,8 +177,8 @@ export class MemberList {
     if (entry.status !== "alive" && entry.status !== "leaving") return [];
     const left = entry.status === "leaving" || record.state === "left";
     const status = left ? "left" : "failed";
-    // If the member left without announcing it, make up a Lamport time for the leave that is later than all its
-    // announcements.
+    // The member has left, but this node received no announcement with a Lamport time for that. So make up a time that
+    // is later than all of the member's earlier announcements.
     const lacksIntent = left && entry.status === "alive";
     const leaveLTime = lacksIntent ? presenceLTime(entry) + 1 : entry.leaveLTime;
     const gone: Entry = { ...entry, record, status, leaveLTime, goneAt: now };
@@ -255,8 +255,8 @@ export class MemberList {
 
   /**
    * Returns the Lamport time of each member's latest join or leave, for a push/pull. As in Serf, the receiver adds one
-   * to the time of a leave, so one is subtracted here. Otherwise the time would grow with each exchange, and override
-   * later joins.
+   * to the time of a leave, so one is subtracted here. Otherwise a leave's time would grow with each exchange, until it
+   * overrode a later join.
    */
   statusLTimes(): readonly (readonly [Name, LTime])[] {
     return [...this.entries].map(([name, entry]) => {
@@ -280,14 +280,14 @@ export class MemberList {
     const isSelf = node === this.config.name;
     const entry = this.entries.get(node);
     if (left) {
-      // The sender lists the member as left, but may have missed its return. So believe the sender about another member
-      // only if this node lists that member as failed.
+      // The sender says that the member has left, but it may have missed the member's return. So accept that only if
+      // this node lists the member as failed. A claim about this node itself is passed on, so that it can be refuted.
       if (!isSelf && entry?.status !== "failed") return NOTHING;
       return this.onIntent({ type: "leave", ltime: ltime + 1, node, prune: false }, now, isStaying);
     }
     if (entry?.status === "left" && ltime >= entry.leaveLTime) {
-      // The sender has missed this member's leave, and would accept it only with a later Lamport time. So move the
-      // leave's time past the sender's.
+      // The sender has missed this member's leave, and would ignore it because its own Lamport time for the member is
+      // no older. So give the leave a later time, which the next push/pull will carry.
       this.entries.set(node, { ...entry, leaveLTime: ltime + 1 });
     }
     const result = this.onIntent({ type: "join", ltime, node }, now, isStaying);
@@ -312,8 +312,8 @@ export class MemberList {
   }
 
   /**
-   * Removes a member at once, because its leave intent asked for pruning. The intent's time is remembered, so that a
-   * duplicate is recognized as old.
+   * Removes a member from the list at once, because its leave announcement asked for that. The announcement's Lamport
+   * time is remembered, so that a duplicate of it is ignored.
    */
   private prune(name: Name, ltime: LTime, now: number): readonly MemberEvent[] {
     const events = this.remove(name);

@@ -120,8 +120,8 @@ export class Queries {
   }
 
   /**
-   * Gossips a new query further, and delivers it if this node matches its filters. An internal query is returned
-   * instead of delivered, for `Serf` to answer.
+   * Handles a query. If it is new, it is gossiped further, and delivered to the application if this node matches its
+   * filters. One of Serf's internal queries is not delivered but returned, so that the caller can answer it.
    */
   onQuery(ctx: Ctx, swim: Swim, query: Query): Query | undefined {
     const { ltime, id, filters } = query;
@@ -177,7 +177,10 @@ export class Queries {
     ctx.replyEagerly(request, { type: "done" });
   }
 
-  /** Sends a response to the query's source, and through `relayFactor` members (gossip-G54). */
+  /**
+   * Sends a response to the node that asked the query. In case that packet is lost, it also sends copies by way of
+   * `relayFactor` other members (gossip-G54).
+   */
   send(ctx: Ctx, swim: Swim, query: Query, ack: boolean, payload: Uint8Array): void {
     const { ltime, id, source: destination, sourceNode: destinationName, relayFactor } = query;
     const from = this.config.name;

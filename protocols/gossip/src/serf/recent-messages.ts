@@ -11,7 +11,7 @@ interface Slot<T> {
   readonly messages: readonly T[];
 }
 
-/** The buffer holds at most this many messages per Lamport time on average, which bounds its memory. */
+/** Bounds the buffer's memory. In total, it holds at most this many messages for each Lamport time that it covers. */
 const MESSAGES_PER_SLOT = 8;
 
 export class RecentMessages<T> {

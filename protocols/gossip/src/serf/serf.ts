@@ -301,8 +301,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   private onForceLeave(ctx: Ctx, id: RequestId, node: Name, prune: boolean): void {
-    // The node need not be in the member list, if this node has recently heard of its join or leave. Other members may
-    // still list a node that this one has removed.
+    // Accept a node that is not in the member list, as long as this node recently heard of its join or leave. This node
+    // may have removed it already while other members still list it.
     if (!this.members.hasTraceOf(node)) return refuse(ctx, id, `no member is called ${node}`);
     const intent: LeaveIntent = {
       type: "leave",
@@ -316,8 +316,9 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   /**
-   * Tries to reconnect to a random failed member, with probability failed/alive. So the cluster as a whole tries each
-   * failed member about once per interval (gossip-G46).
+   * Tries to reconnect to a random failed member. It only does so with a probability of the number of failed members
+   * divided by the number of alive ones. That way, the whole cluster tries each failed member about once per interval
+   * (gossip-G46).
    */
   private onReconnect(ctx: Ctx): void {
     ctx.setTimer("reconnect", this.config.reconnectMs);
@@ -352,8 +353,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
   }
 
   /**
-   * Leaves SWIM's membership if a leave was requested. Called once Serf's announcement of the leave has been gossiped,
-   * or the time allowed for that has passed.
+   * Completes a requested leave by leaving SWIM's membership. It is called once Serf's own leave announcement has been
+   * gossiped, or has timed out.
    */
   private leave(ctx: Ctx): void {
     const requests = this.leaveRequests;
@@ -386,8 +387,8 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     for (const [node, ltime] of state.statusLTimes) {
       const hasLeft = left.has(node);
       this.apply(ctx, this.members.mergeStatus(node, ltime, hasLeft, ctx.now, this.isStaying));
-      // Stop trying to rejoin through this member from the snapshot file. The cluster knows it, but it is not in this
-      // node's list, so it must have left or failed while this node was down.
+      // If this member is one from the snapshot file that this node is still trying to reach, stop trying. The cluster
+      // knows the member but did not report it as alive, so it left or failed while this node was down.
       if (this.snapshot.forget(node)) this.write(ctx, { type: "notAlive", name: node });
     }
     if (ignorePast) this.events.ignoreBefore(state.eventLTime);
@@ -487,16 +488,16 @@ export class Serf implements Process<SerfVocabulary>, Embedding<SerfVocabulary, 
     if (this.swim.members.present > 1 || !this.isStaying) return;
     const next = this.snapshot.next(this.name, ctx.self);
     if (next === undefined) return;
-    // Accept past user events in this exchange. The Lamport times saved in the snapshot file filter out those that this
-    // node delivered before its restart.
+    // Ask for past user events too, so that this node gets those that it missed while it was down. Events that it
+    // delivered before its restart are filtered out by the Lamport times in the snapshot file.
     this.reconnect(ctx, next.address);
     ctx.setTimer("rejoin", next.pause ? this.config.reconnectMs : SNAPSHOT_MS, SNAPSHOT_MS);
   }
 
   /**
-   * Tries to contact one more member from the snapshot file, although this node has already rejoined. Otherwise the
-   * nodes could form separate clusters after all of them have restarted (gossip-G48). The attempts end after
-   * `reconnectTimeoutMs`.
+   * Tries to contact another member from the snapshot file, even though this node has already rejoined through one. If
+   * all nodes restart, each might otherwise rejoin only a few others, and the cluster would stay split (gossip-G48).
+   * The attempts end after `reconnectTimeoutMs`.
    */
   private reconnectToPrevious(ctx: Ctx): void {
     const expired = this.snapshot.expire(ctx.now, this.config.reconnectTimeoutMs);

@@ -10,7 +10,10 @@ import type { SerfRecord } from "./vocabulary.ts";
 /** Serf's three clocks: times of the next intent, event and query. */
 export type ClockTimes = readonly [intents: LTime, events: LTime, queries: LTime];
 
-/** Interval at which changed clocks are written to disk. It also paces the attempts to rejoin. */
+/**
+ * Interval at which the Lamport clocks are written to disk if they have changed. It is also the usual pause between two
+ * attempts to rejoin.
+ */
 export const SNAPSHOT_MS = 500;
 
 export class Snapshot {
@@ -41,8 +44,8 @@ export class Snapshot {
   }
 
   /**
-   * Gives up on all remaining members once `timeoutMs` has passed since the first call. Returns the members that it
-   * gave up on.
+   * Stops trying to reach the snapshot's members once `timeoutMs` has passed since this method was first called.
+   * Returns the members that were never reached.
    */
   expire(now: number, timeoutMs: number): readonly Name[] {
     if (!this.hasPrevious || now - (this.reconnectsSince ??= now) <= timeoutMs) return [];

@@ -31,11 +31,11 @@ export type SerfRequest =
       readonly id: number;
       readonly payload: Uint8Array;
     }
-  /** Turns a failed member into one that left; with `prune`, removes it. */
+  /** Marks a failed member as having left. With `prune`, the member is removed from the list altogether. */
   | { readonly type: "forceLeave"; readonly node: Name; readonly prune: boolean }
   /** Performs a key operation at every member and collects the results. */
   | { readonly type: "key"; readonly operation: KeyOperation; readonly key: Uint8Array }
-  /** The result of a `keyRequest` at this node. */
+  /** The driver reports the result of a `keyRequest` output, which it has performed on this node's keyring. */
   | {
       readonly type: "keyDone";
       readonly ltime: LTime;
@@ -58,7 +58,10 @@ export type SerfResponse =
   | SwimResponse
   /** The event is queued for gossip. */
   | { readonly type: "sent"; readonly ltime: LTime }
-  /** The query was sent. Its responses follow as outputs with this time and id, and then `queryDone`. */
+  /**
+   * The query was sent. Each response follows as an output with this Lamport time and id. A `queryDone` output marks
+   * the end.
+   */
   | {
       readonly type: "asked";
       readonly ltime: LTime;
@@ -115,8 +118,8 @@ export type SerfOutput =
     }
   | { readonly type: "queryDone"; readonly ltime: LTime; readonly id: number }
   /**
-   * Another node has this node's name, and most members know the name under that node's address. The driver must stop
-   * this node.
+   * Another node uses this node's name, and most members say that the name belongs to that other node. The driver must
+   * stop this node.
    */
   | { readonly type: "nameTaken"; readonly by: Address };
 

@@ -1,10 +1,10 @@
 /**
- * Messages that wait to be gossiped, each in a limited number of packets (SWIM
- * §4.1; memberlist's TransmitLimitedQueue).
+ * A queue of messages to gossip. Each message is sent in a limited number of packets (SWIM §4.1; memberlist's
+ * TransmitLimitedQueue), and replaces any queued message with the same key.
  *
- * Messages with the fewest transmissions go first, so that new ones spread before
- * old ones are repeated. Among these the longest go first, since they fit into
- * fewer gaps, then the newest. A message replaces the one with the same key.
+ * Messages that were sent the fewest times go first, so that new ones spread before old ones are repeated. On a tie,
+ * the longest goes first, because shorter ones can still fill the rest of the packet. If that ties too, the newest goes
+ * first.
  */
 
 import type { Part } from "./messages.ts";
@@ -102,8 +102,8 @@ export class BroadcastQueue {
 }
 
 /**
- * Binary search: counts how many of the first `end` entries are shorter than `bytes`, or equally long and not newer
- * than `order`. Entries are sorted by length, then by age.
+ * Finds by binary search where an entry with the length `bytes` and the sequence number `order` belongs among the first
+ * `end` entries. Entries are sorted by length, and those of equal length from oldest to newest.
  */
 function countUpTo(
   entries: readonly Broadcast[],

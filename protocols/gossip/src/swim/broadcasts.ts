@@ -20,8 +20,8 @@ type Ctx = Pick<Context<SwimVocabulary>, "now" | "choose" | "setTimer" | "note">
 const PACKET_OVERHEAD = 2;
 
 /**
- * Membership messages normally go into a packet first, and user events last. In one of this many packets, the order is
- * reversed.
+ * Membership messages normally go into a packet first, and user events last. Once in this many packets the order is
+ * reversed, so that user events are not starved.
  */
 const TURNS = 4;
 
@@ -93,8 +93,8 @@ export class Broadcasts {
     const overhead = PACKET_OVERHEAD + PART_OVERHEAD * parts.length;
     const { members, intents, queries, events } = this;
     this.turn = (this.turn + 1) % TURNS;
-    // Reverse the order now and then. After many joins or failures, membership messages and intents would otherwise
-    // fill every packet for minutes.
+    // Now and then, fill the packet from the lowest-priority queue first. After many joins or failures, membership
+    // messages would otherwise crowd out queries and user events for minutes.
     const queues =
       this.turn === 0 ? [events, queries, intents, members] : [members, intents, queries, events];
     let left = packetBytes - overhead - used;

@@ -54,9 +54,9 @@ export interface SwimConfig {
   readonly gossipToTheDeadMs: number;
 
   /**
-   * Minimum time for which a dead member stays in the member table. If a node forgets the member before all others have
-   * heard of its death, a full state exchange (push/pull) brings it back. Two such nodes can keep a dead member alive
-   * for ever. Memberlist removes members after `gossipToTheDeadMs`.
+   * Minimum time for which a dead member stays in the member table. If a node forgets the member too early, a full
+   * state exchange (push/pull) with a node that has missed the death brings it back as alive. Two nodes can keep
+   * reviving it for each other in this way. Memberlist removes members after `gossipToTheDeadMs`.
    */
   readonly deadMemoryMs: number;
 
@@ -67,8 +67,8 @@ export interface SwimConfig {
   readonly retransmitMult: number;
 
   /**
-   * How many extra times queries and user events are transmitted, because no probe repairs their loss. Without extras,
-   * one delivery in 130 fails in a cluster of nine, even if no packet is lost.
+   * Queries and user events are transmitted this many times more than membership messages, whose loss later probes can
+   * repair. With 0, one delivery in 130 fails in a cluster of nine, even if no packet is lost.
    */
   readonly retransmitExtra: number;
 
@@ -83,8 +83,8 @@ export interface SwimConfig {
   readonly suspicionMult: number;
 
   /**
-   * Multiplies the timeout of a suspicion that nobody has confirmed, because the accuser may itself be faulty. 1
-   * disables Lifeguard's dynamic suspicion timeouts.
+   * A suspicion that no other member has confirmed lasts this many times the shortest timeout, because the single
+   * accuser may itself be faulty. A value of 1 disables Lifeguard's dynamic suspicion timeouts.
    */
   readonly suspicionMaxMult: number;
 
@@ -104,15 +104,15 @@ export interface SwimConfig {
   readonly pushPullMs: number;
 
   /**
-   * Whether pings are used to repair lost gossip. A ping from an unknown node then triggers a full state exchange
-   * (push/pull), and a sender that is believed dead is told so. Memberlist waits for the next regular push/pull
-   * instead.
+   * Whether pings are used to repair lost gossip. If a ping comes from an unknown node, this node exchanges its full
+   * state with it (push/pull). If it comes from a node that is listed as dead, this node tells it so. Memberlist does
+   * neither, and waits for the next regular push/pull.
    */
   readonly repairByPing: boolean;
 
   /**
-   * Whether late timers are taken as a sign that this node was stalled or its host suspended. Acks missed during a
-   * stall then do not count against other members. Memberlist does count them.
+   * Whether this node takes a late timer as a sign that it was stalled itself. If so, it does not suspect a member
+   * whose ack it missed during the stall. Memberlist suspects the member regardless.
    */
   readonly noticesStalls: boolean;
 

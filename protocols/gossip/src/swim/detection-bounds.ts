@@ -12,8 +12,8 @@ export interface DetectionBounds {
   /** The earliest that any node declares the member dead: one failed probe plus the shortest suspicion timeout. */
   readonly minMs: number;
   /**
-   * The time by which all nodes have declared the member dead, at the latest. By then each node has probed it, and so
-   * confirmed the suspicion.
+   * The latest time by which all nodes have declared the member dead. It allows time for every node to probe the member
+   * and confirm the suspicion.
    */
   readonly maxMs: number;
   /** The earliest that the member is declared dead if nobody confirms the suspicion. */

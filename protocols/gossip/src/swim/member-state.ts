@@ -147,13 +147,15 @@ export class MemberStates {
     const same =
       sameBytes(message.meta, self.meta) && sameVersions(message.versions, self.versions);
     if (message.incarnation === self.incarnation && same) return;
-    // This node sent the message before a restart, so override it with the current metadata and a higher incarnation.
+    // This alive message is about this node, and dates from before its restart. Override it by announcing the current
+    // metadata with a higher incarnation.
     this.refute(ctx, message.incarnation);
   }
 
   /**
-   * Handles a suspect message, unless its incarnation is outdated. It starts a suspicion of an alive member, or
-   * confirms a running one, which shortens the timeout (gossip-G11).
+   * Handles a message that a member is suspected, unless its incarnation number is outdated. If the member was alive, a
+   * suspicion starts. If it was already suspected, the message counts as a confirmation and shortens the timeout
+   * (gossip-G11).
    */
   onSuspect(ctx: Ctx, message: Suspect): void {
     const { node, incarnation, from } = message;
@@ -187,7 +189,7 @@ export class MemberStates {
     if (suspicion === undefined || known?.state !== "suspect") return;
     const dueAt = ctx.now + suspicion.remainingMs(ctx.now);
     if (!suspicion.extended && wasStalled(this.config, ctx.now, dueAt)) {
-      // This node was stalled, so the member's refutation may be waiting in its input.
+      // This node was stalled, so the member's refutation may have arrived without being read yet. Extend the timeout.
       suspicion.extended = true;
       this.awareness.adjust(ctx, 1);
       return ctx.setTimer(`suspicion:${node}`, this.config.probeIntervalMs);
@@ -198,8 +200,8 @@ export class MemberStates {
   }
 
   /**
-   * Handles a dead message about an alive or suspect member, unless its incarnation is outdated. If the member sent it
-   * itself, it is a leave (gossip-G13).
+   * Handles a message that declares an alive or suspected member dead, unless its incarnation number is outdated. If
+   * the member sent the message itself, it has left rather than failed (gossip-G13).
    */
   onDead(ctx: Ctx, message: Dead): void {
     const { node, incarnation, from } = message;

@@ -19,8 +19,8 @@ export interface InitialMembers {
 }
 
 /**
- * A member whose current record differs from the one that the table started with. Either record is `undefined` if the
- * member was or is absent.
+ * A member whose record has changed since the table was created, with its old and its current record. The old one is
+ * `undefined` for an added member, and the current one for a removed member.
  */
 export interface Difference {
   readonly name: Name;

@@ -2,8 +2,9 @@
  * The order in which members are probed: a shuffled round robin (SWIM §4.3), which bounds the time until a crash is
  * detected.
  *
- * It is a lazy Fisher–Yates shuffle of the member table's slot numbers. Each draw performs one step, and only displaced
- * numbers are stored. A slot that is added during a round is as likely to come next as any other remaining one.
+ * The member table's slot numbers are shuffled lazily. Each draw performs one step of a Fisher–Yates shuffle, and only
+ * the numbers that have moved are stored. A member that is added during a round has the same chance to come next as any
+ * other that is still unprobed.
  */
 
 import type { Chooser } from "./random-members.ts";

@@ -20,7 +20,10 @@ export interface Probe {
   readonly incarnation: Incarnation;
   readonly startedAt: number;
   readonly endsAt: number;
-  /** How many of the members asked for an indirect ping support nacks. */
+  /**
+   * The number of nacks to expect if the target does not answer. One should come from each member that was asked to
+   * ping it indirectly and that supports nacks.
+   */
   readonly nacksExpected: number;
   readonly nacks: number;
   /** Whether the direct ping has timed out, so that indirect pings were sent. */
@@ -45,8 +48,8 @@ export class Probing {
   }
 
   /**
-   * Called when the probe timer fires. Moves the time of the next probe past `now`, skipping any probes that were due
-   * during a long one.
+   * Called when the probe timer fires. Moves the next probe to the first interval boundary after `now`. If the last
+   * probe took several intervals, the probes missed meanwhile are skipped.
    */
   advance(now: number, intervalMs: number): void {
     while (this.nextAt <= now) this.nextAt += intervalMs;

@@ -91,8 +91,8 @@ export class Exchanges {
 }
 
 /**
- * The factor by which the push/pull interval is stretched in a cluster of n = `known` members: 1 up to 32 members, and
- * ceil(log2 n - 5) + 1 above.
+ * Larger clusters exchange their full states less often. This returns the factor for the push/pull interval with n =
+ * `known` members: 1 for up to 32, and ceil(log2 n - 5) + 1 for more.
  */
 export function pushPullScale(known: number): number {
   return known <= 32 ? 1 : doublings(known) - 5 + 1;

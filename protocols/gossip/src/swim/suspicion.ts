@@ -37,7 +37,8 @@ export class Suspicion {
     this.incarnation = incarnation;
     this.startedAt = now;
     const confirmationsMax = Math.max(0, suspicionMult - 2);
-    // If the cluster is too small to provide that many confirmations, expect none and use the minimum timeout.
+    // If the cluster has too few other members to confirm the suspicion `confirmationsMax` times, expect no
+    // confirmations and use the minimum timeout at once.
     this.confirmationsMax = present - 2 < confirmationsMax ? 0 : confirmationsMax;
     this.minMs = suspicionMinMs(config, known);
     this.maxMs = suspicionMaxMult * this.minMs;

@@ -194,8 +194,8 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
     const { name: node, address, incarnation } = target;
     const ping: Ping = { type: "ping", seq, node, source: this.source(ctx) };
     if (target.state === "alive" || !buddySystem) return this.sendPart(ctx, address, ping);
-    // Send the suspicion along with the ping, and no other broadcast, so that the suspect can refute it at once
-    // (Lifeguard's buddy system, gossip-G22).
+    // The target is already suspected, so tell it that along with the ping. It can then refute at once (Lifeguard's
+    // buddy system, gossip-G22). No other gossip is added to this packet.
     const parts: Part[] = [ping, { type: "suspect", node, incarnation, from: name }];
     ctx.sendEagerly(address, { type: "packet", parts, checksum: supports(target, "checksum") });
   }
@@ -259,9 +259,9 @@ export class Swim implements Process<SwimVocabulary>, FailureDetector {
   }
 
   /**
-   * Ends a probe that got no ack by packet, and suspects the target unless it answered over a stream or this node was
-   * stalled. Each missing nack worsens this node's health score, because it suggests that this node is the one at fault
-   * (gossip-G21).
+   * Ends a probe that got no ack by packet. The target is suspected, unless it answered over a stream or this node was
+   * stalled. The members that pinged the target indirectly should each have sent a nack. Every missing nack worsens
+   * this node's health score, since it suggests that this node's own connection is at fault (gossip-G21).
    */
   protected onProbeEnd(ctx: Ctx): void {
     const { probe } = this.probing;

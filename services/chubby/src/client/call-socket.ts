@@ -26,8 +26,8 @@ interface Pending {
 /** Timeout for opening the connection. */
 const CONNECT_MS = 3000;
 /**
- * When a call times out, the client checks the connection's other calls. If the node has answered none for this long,
- * it counts as failed.
+ * When a call times out, the client checks whether the node has answered any other call within this time. If not, it
+ * treats the node as failed and closes the connection.
  */
 const SILENT_MS = 1000;
 
@@ -94,14 +94,14 @@ export class CallSocket {
       const number = ++this.last;
       const onTimeout = (): void => {
         if (!this.pending.has(number)) return;
-        // Give up on the node unless it has answered some call very recently. It may have failed, and sending it a
-        // second KeepAlive could take longer than the session's lease lasts.
+        // The call has timed out. If the node has not answered other calls recently either, treat it as failed and
+        // close the connection. Trying it again could take so long that the session's lease expires.
         const isSilent = performance.now() - this.answeredAt >= Math.min(waitMs, SILENT_MS);
         if (isSilent) this.end(new Error(`${this.endpoint} does not answer`));
         else this.settle(number, { status: 503, body: { code: "unavailable", error: "" } });
       };
-      // Defer the timeout by one turn of the event loop. After the process was paused, timers fire before the answers
-      // that arrived meanwhile are read.
+      // Wait one more turn of the event loop before timing out. If this process was paused, the answer may already have
+      // arrived, but Node runs timers before it reads sockets.
       const timer = setTimeout(() => setImmediate(onTimeout), waitMs);
       this.pending.set(number, { resolve, reject, timer });
       const more = authorization === undefined ? [] : [authorization];

@@ -116,7 +116,7 @@ test("waiting for a lock can be given up", async (t) => {
 });
 
 test("a write does not make a client that waits for the lock its holder", async (t) => {
-  // A short hold time makes clients repeat their waiting calls often.
+  // The master holds a waiting call for only 50 ms before it answers, so clients must repeat such calls often.
   const { client } = await setUp(t, { settings: { ...SETTINGS, holdMs: 50 } });
   const [holder, other] = [client(), client()];
   const held = await holder.lock("/x");

@@ -215,7 +215,8 @@ export class Chubby {
       try {
         return await this.call("open", retries === 0 ? body : { ...body, retries }, repetition);
       } catch (error) {
-        // Increase the session's retry counter, because the caller may repeat this `open`.
+        // The caller may repeat this `open`. Increase the session's retry counter now, so that the repetition makes the
+        // cell refuse any delayed copy of this try.
         if (hasReason(error, "unreachable")) session.retries++;
         // `staleRequest` means that another `open` with a higher retry number has overtaken this one. Send this one
         // again with the current number.
@@ -252,9 +253,9 @@ export class Chubby {
   }
 
   /**
-   * Writes a file, such as the current leader's address, only while `lock` is held. A late write therefore cannot
-   * overwrite the next holder's. Resolves to whether the lock is still held. If it is not, the file may or may not have
-   * been written before the loss.
+   * Writes a file, such as the current leader's address, but only while `lock` is held. So a delayed write cannot
+   * overwrite what the lock's next holder has written. Resolves to whether the lock is still held. If it is not, the
+   * write may or may not have happened before the lock was lost.
    * @throws ChubbyError if the write fails although the lock is held, or if no master answers. After `unreachable`, the file
    *   may have been written, or may still be while the lock is held.
    * @example
@@ -272,8 +273,8 @@ export class Chubby {
       await file.write(contents);
       return lock.isHeld;
     } catch (error) {
-      // Check with the servers whether the lock is still held, because the write's refusal may arrive before the event
-      // that reports the loss.
+      // The write has failed. Ask the cell whether the lock is still held, because the event that reports its loss may
+      // not have arrived yet.
       if (lock.isHeld && (await this.check(lock.sequencer))) throw error;
       return false;
     } finally {
@@ -337,7 +338,7 @@ export class Chubby {
     if (live?.hasExpired === true) {
       this.live = undefined;
       this.session = undefined;
-      // End the old session's locks now, because its timer may fire late.
+      // End the expired session's locks now, rather than waiting for its timer, which may fire late.
       live.expire();
     }
     this.session ??= this.begin(patienceMs).catch((error: unknown) => {
@@ -400,8 +401,8 @@ export class Chubby {
       try {
         return await file.close();
       } catch (error) {
-        // If no master is reachable, keep trying. The session may survive the outage, and would then still hold the
-        // lock.
+        // No master is reachable, so keep trying to close the file. If the client gave up and the session survived the
+        // outage, the lock would stay held.
         if (!hasReason(error, "unreachable")) throw error;
         if (file.hasExpired) return;
       }
@@ -414,8 +415,8 @@ export class Chubby {
   }
 
   /**
-   * Rechecks all held locks after a failover, because the event that a lock was broken may have been lost with the old
-   * master.
+   * Asks the new master after a failover whether each held lock is still valid. An administrator may have broken one,
+   * and the old master may have failed before reporting that.
    */
   private checkLocks(): void {
     for (const file of this.files.values()) void file.checkLock().catch(() => {});

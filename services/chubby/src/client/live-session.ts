@@ -27,15 +27,15 @@ export interface SessionListener {
 }
 
 /**
- * The master may deliberately delay its answer to a call. The client waits this much longer than that delay before it
- * times out.
+ * The master deliberately holds some calls, such as KeepAlives, before it answers. The client's timeout is that holding
+ * time plus this margin.
  */
 export const ANSWER_MS = 1000;
 
 /**
- * How long `close` keeps trying to end the session. This must outlast an election, because a new master renews every
- * session that was not ended. The session's locks would then stay held, and changes in the whole cell would wait for
- * its lease to expire.
+ * How long `close` keeps trying to end the session. This must outlast an election. Otherwise the new master would renew
+ * the abandoned session, and its locks would stay held until the lease expired. Changes to any file could be delayed
+ * for that long too.
  */
 const CLOSE_MS = 3000;
 

@@ -79,8 +79,8 @@ export class Mirror {
     const place = this.placeOf(path);
     const file = await this.source.read(path);
     const old = await target.read(place);
-    // Only an open directory delivers events. So if the mirrored path is a file or does not exist, poll it. Polling is
-    // cheap, because the cache answers until the path changes.
+    // The client can only subscribe to a directory. So if the mirrored path is a file or does not exist, poll it
+    // instead. That is cheap, because the client's cache answers until the path changes.
     if (path === this.options.from && file?.stat.isDirectory !== true) {
       setTimeout(() => this.note(path), RETRY_MS).unref();
       if (file !== undefined && isSame(file.stat, old?.stat)) return;

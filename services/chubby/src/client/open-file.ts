@@ -1,7 +1,7 @@
 /**
- * A client's handle on an open file or directory. Changes through it are sent one after the other. Each is executed
- * only once, because a retry keeps its sequence number. As a consequence, later changes wait while the handle waits for
- * its lock.
+ * A client's handle on an open file or directory. Changes through one handle are numbered and sent one at a time. A
+ * retry keeps its number, so each change is executed only once. Acquiring the lock counts as a change, so later changes
+ * wait until the lock is granted.
  */
 
 import { pause } from "@quorate/calls";
@@ -56,7 +56,10 @@ export class OpenFile {
   private sequence = 0;
   private readonly changes = new OneAtATime();
   private lock: HeldLock | undefined;
-  /** Counts how often the lock was released, lost or became uncertain. `take` uses it to detect an outdated answer. */
+  /**
+   * Counts how often the lock was released, lost or became uncertain. If the count changes during an `acquire` call,
+   * `take` knows that the answer may be outdated.
+   */
   private losses = 0;
   private isPoisoned = false;
 
@@ -196,7 +199,8 @@ export class OpenFile {
   async release(): Promise<void> {
     this.endLock();
     await this.changes.run(() => {
-      // End the lock again, because a call queued before this one may have acquired it meanwhile.
+      // Mark the lock as ended a second time. An `acquire` that was queued before this release may have obtained it
+      // meanwhile.
       this.endLock();
       return this.send("release", {}, ++this.sequence);
     });
@@ -233,8 +237,8 @@ export class OpenFile {
    */
   async close(): Promise<void> {
     this.endLock();
-    // Refuse further calls now. A later `acquire` could overtake the `close` request, and would report a lock that the
-    // `close` then ends.
+    // Refuse further calls from now on. Otherwise a later `acquire` could overtake the `close` request and succeed,
+    // just before the `close` releases that lock again.
     this.poison();
     const { handle, session } = this;
     await this.calls.call("close", { session: session.name, handle });
@@ -274,7 +278,8 @@ export class OpenFile {
     const { generation } = answer;
     const sequencer = sequencerText({ mode, generation, path });
     if (this.lock?.sequencer === sequencer && this.lock.isHeld) return this.lock;
-    // End any earlier lock of this handle, because the event that reports its loss may not have arrived yet.
+    // If this handle still has an earlier lock, mark it as ended. That lock was lost, but the event that says so may
+    // not have arrived yet.
     this.lock?.end();
     this.lock = new HeldLock(
       sequencer,
@@ -320,8 +325,8 @@ export class OpenFile {
       // may then be outdated.
       if (answer.type === "waiting" || losses !== this.losses) continue;
       if (this.session.isValid) return this.hold(answer, mode);
-      // The session's lease is in doubt ("jeopardy"), so do not return the lock yet. Another client could get it before
-      // this lock's `signal` aborts.
+      // The lock was granted, but the session's lease is in doubt ("jeopardy"). The session may expire and the lock
+      // pass to another client without this one noticing. So wait and ask again instead of returning the lock.
       await pause(JEOPARDY_MS);
     }
   }

@@ -50,7 +50,10 @@ const SOCKET_PATH = "/chubby";
 const PENDING_BYTES = 16 << 20;
 /** Estimated memory of one call, in addition to its request's bytes. */
 const CALL_BYTES = 1 << 10;
-/** Maximum bytes of answers to encode at a time. The limit is needed because a short call can have a long answer. */
+/**
+ * At most this many bytes of answers are encoded at a time. Without a limit, many small requests for large files could
+ * fill the memory.
+ */
 const WRITE_BYTES = 256 << 10;
 /** The WebSocket close code for a client that breaks the protocol (policy violation). */
 const REFUSED = 1008;
@@ -106,7 +109,10 @@ class ServedConnection {
   private readonly connection: ClientSocket;
   private readonly caller: Caller;
   private pendingBytes = 0;
-  /** Answers that are not encoded yet. Their calls count as pending. */
+  /**
+   * Answers that are ready but have not been encoded and written yet. Their calls still count towards the connection's
+   * memory limit.
+   */
   private readonly answers: PendingAnswer[] = [];
   /**
    * Whether a write of the pending answers is already scheduled, either for the end of this tick or for after the

@@ -22,7 +22,8 @@ const MOST_SESSION_CHARS = 64;
 /** Stop validating at the first issue, because a hostile body could have hundreds of thousands. */
 const FIRST_ISSUE = { abortEarly: true };
 
-// These are single custom checks instead of pipelines, for speed: every call has several such fields.
+// Every call has several fields like these, so each is validated by one custom check. A pipeline of standard checks
+// would be slower.
 const whole = v.custom<number>(isWhole, "must be a whole number");
 const session = v.custom<string>(
   (value) => typeof value === "string" && value.length <= MOST_SESSION_CHARS,
@@ -33,7 +34,8 @@ const path = v.pipe(
   v.startsWith("/", 'must begin with "/", such as /a/b'),
   v.check(isPath, 'must be a path such as /a/b, without "//", "." and ".."'),
 );
-// All three ACL names are required, so that an omitted name cannot grant a right to everyone.
+// An ACL must name a list for each of its three rights. If one could be omitted, a client might grant that right to
+// everyone by accident.
 const aclName = v.pipe(v.string(), v.regex(/^[\w.-]{0,100}$/));
 const acl = v.strictObject({ read: aclName, write: aclName, change: aclName });
 const contents = v.pipe(
@@ -47,8 +49,8 @@ const change = { ...handle, sequence: v.pipe(whole, v.minValue(1)) };
 const generation = v.optional(whole);
 
 /**
- * Returns a schema for an array whose entries come from `words`. The array may have at most as many entries as `words`,
- * because every entry costs time on every replica.
+ * Returns a schema for an array whose entries come from `words`. The array may be no longer than `words`, because a
+ * client could otherwise repeat entries to slow down every replica.
  */
 function setOf<const Words extends readonly string[]>(words: Words) {
   return v.pipe(v.array(v.picklist(words)), v.maxLength(words.length));

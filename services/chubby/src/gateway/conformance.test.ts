@@ -38,8 +38,8 @@ class Client implements GatewayClient {
   }
 
   /**
-   * Makes a change that invalidates no cache. Any other change could block, because this test's clients send no
-   * KeepAlives.
+   * Makes a change that invalidates no client's cache. The master would wait for clients to acknowledge an invalidation
+   * in a KeepAlive, and this test's clients send none.
    */
   write(): Promise<Reported> {
     const on = { session: this.session, handle: 1, sequence: ++this.sequence };

@@ -11,8 +11,8 @@ import {
 import type { LockListing, Participant } from "@quorate/service/things";
 
 /**
- * Lists the held locks on files that the principals may list and read. An exclusive holder is shown under the name that
- * it wrote into the file, as is Chubby's convention (Burrows 2006, §2.6).
+ * Lists the held locks, but only on files that the caller (`principals`) may list and read. By Chubby's convention, an
+ * exclusive holder writes its name into the file, and that name is shown (Burrows 2006, §2.6).
  */
 export function heldLocks(
   cell: Cell,

@@ -7,7 +7,10 @@ import { TLSSocket } from "node:tls";
 import type { Caller } from "./call-port.ts";
 
 export class Identities {
-  /** Principals by the SHA-256 of their tokens, so that the duration of a look-up reveals nothing about a token. */
+  /**
+   * Maps the SHA-256 of each token to the name that it authenticates. Tokens are hashed so that the duration of a
+   * look-up reveals nothing about them.
+   */
   private readonly principals = new Map<string, string>();
   /**
    * Caches each client's authenticated names, because reading certificates and hashing tokens is slow. Names from a

@@ -102,7 +102,7 @@ test("clients of a proxy keep their connections during a fail-over", async (t) =
   await pause(SETTINGS.holdMs);
   assert.ok(sockets().every((socket, i) => socket === before[i]));
   assert.ok(clients.every(({ isCertain }) => isCertain));
-  // Batches must stay small, because the master answers a whole batch of KeepAlives as soon as it has news for one of
-  // its clients.
+  // Batches must stay small. As soon as the master has an event for one client, it answers all KeepAlives in that
+  // client's batch.
   assert.ok(Math.max(...sizes) <= 20, `${Math.max(...sizes)} together`);
 });

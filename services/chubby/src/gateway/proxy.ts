@@ -42,8 +42,8 @@ const MOST_TOGETHER = 20;
  */
 const WAIT_MS = SESSION_DEFAULTS.leaseMs + ANSWER_MS;
 /**
- * Timeout of a batch of KeepAlives. It is shorter than the clients' timeout, so that the proxy has moved on to another
- * node by the time that they retry.
+ * Timeout of a batch of KeepAlives. It is shorter than the clients' own timeout. So if a node hangs, the proxy has
+ * already switched to another when the clients retry.
  */
 const RENEW_MS = longestHoldMs(SESSION_DEFAULTS) + ANSWER_MS / 2;
 
@@ -131,8 +131,8 @@ export class ChubbyProxy {
   private async renew(calls: readonly object[]): Promise<readonly HttpResponse[]> {
     let attempts = 0;
     const { answers } = await this.master.call<Renewals>("keepAlives", RENEW_MS, (waitMs) => {
-      // On a retry, less of each client's lease is left than its KeepAlive says. Send `leftMs: 0`, so that the master
-      // answers at once.
+      // Each KeepAlive says how much of its lease is left, and the master may hold it for most of that time. On a
+      // retry, that figure is outdated. So send `leftMs: 0`, which makes the master answer at once.
       const sent = attempts++ === 0 ? calls : calls.map((call) => ({ ...call, leftMs: 0 }));
       return { body: { calls: sent }, waitMs };
     });

@@ -41,7 +41,7 @@ export interface ChubbyServerOptions {
 }
 
 interface PendingCall {
-  /** The set of unanswered calls on this call's connection. */
+  /** The ids of all unanswered calls on the connection that this call came from. */
   readonly open: Set<number> | undefined;
   /** The bytes reserved in the quota for this call. */
   readonly bytes: number;
@@ -151,8 +151,8 @@ export class ChubbyServer {
     return (body, caller, reply) => {
       const call = readCall(name, body, this.identities.of(caller));
       if (typeof call === "string") return reply(refusal("badRequest", call));
-      // Keep serving KeepAlives during a shutdown. Clients acknowledge cache invalidations in them, and a running write
-      // may be waiting for that.
+      // Keep serving KeepAlives during a shutdown. A running write may be waiting for clients to invalidate their
+      // caches, and they acknowledge that in their KeepAlives.
       if (this.isDraining && call.type !== "keepAlive")
         return reply(responseTo({ type: "notMaster" }));
       if (isGrowing && this.quota.exceeded) return reply(refusal("quota", "the cell is full"));
@@ -171,8 +171,8 @@ export class ChubbyServer {
     if (pending.length > 0) await Promise.race(pending);
     this.run((step) => this.server.hasten(step, ids));
     const answers = await Promise.all(pending);
-    // If this node is no longer the master, refuse the whole batch, so that the proxy retries at the next master. A
-    // refusal inside the batch would reach only a single client.
+    // If this node is no longer the master, refuse the batch as a whole, so that the proxy retries it at the next
+    // master. The proxy would just pass individual refusals on to its clients.
     if (!this.isMaster) return responseTo({ type: "notMaster" });
     return json(200, { type: "renewals", answers: answers.map(responseTo) });
   }
@@ -203,8 +203,8 @@ export class ChubbyServer {
     this.openCalls.set(socket, calls);
     socket.once("close", () => {
       for (const id of calls) {
-        // A write continues even if its client has gone, and keeps its reserved share of the quota until the master
-        // answers it.
+        // The client has gone, so forget its call. But keep a call that has reserved bytes of the quota, because the
+        // write still happens and those bytes are only freed when the master answers.
         if (this.pending.get(id)?.bytes === 0) this.pending.delete(id);
         this.server.onGone(id);
       }
@@ -218,7 +218,8 @@ export class ChubbyServer {
     act(step);
     // Push the effects one by one, because spreading very many as arguments would overflow the stack.
     for (const effect of step.effects) this.effects.push(effect);
-    // Performing an effect may start the next step synchronously. The outer loop then performs that step's effects.
+    // This call may be nested, because performing an effect can start another step. In that case the outer call's loop
+    // is still running, and will perform the new effects too.
     if (this.isPerforming) return;
     this.isPerforming = true;
     try {

@@ -244,7 +244,8 @@ export class Agent {
   async query(query: Omit<QueryRequest, "type">, sink: QuerySink): Promise<void> {
     const { driver } = this.mustRun();
     await new Promise<void>((resolve, reject) => {
-      // Register the sink synchronously in the callback, because responses may follow at once.
+      // Register `sink` in the callback itself rather than after an `await`, because the first responses may arrive
+      // right after the callback.
       driver.request({ type: "query", ...query }, (response) => {
         if (response.type !== "asked") return reject(refusal(response));
         this.queries.set(keyOf(response.ltime, response.id), sink);

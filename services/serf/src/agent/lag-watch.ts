@@ -1,6 +1,6 @@
 /**
- * Detects a blocked event loop. A node that did not answer in time gets a worse
- * health score (Lifeguard), so that it suspects other members less.
+ * Detects when this process's event loop was blocked. The node then worsens its own health score (Lifeguard), which
+ * makes it slower to suspect other members.
  */
 
 const EVERY_MS = 250;

@@ -1,8 +1,8 @@
 /**
  * Serf's snapshot file, which serves as the gossip process's log. HashiCorp's agents can read and write the same file.
  *
- * Lines are written in the turn of the event loop that produces them, but synced only when the agent stops. That is
- * enough, because gossip restores any members that a machine crash loses.
+ * New lines are written at once, but the file is only synced when the agent stops. A machine crash can therefore lose
+ * some members from it. That is harmless, because the node learns of them again through gossip.
  */
 
 import fs from "node:fs";

@@ -116,9 +116,9 @@ function withoutEffect(settings: AgentSettings): readonly string[] {
 }
 
 /**
- * Handles `-discover`, which needs multicast DNS and is not supported. The flag causes a warning if the agent was also
- * given addresses to join, and an error otherwise. A snapshot file does not replace those addresses, since it is empty
- * at the first start.
+ * Handles the `-discover` flag, which needs multicast DNS and is not supported. If the agent also has addresses to
+ * join, the flag only causes a warning. Otherwise it is an error, because the agent could not find its cluster. A
+ * snapshot file does not help, since it is empty at the first start.
  */
 function withoutDiscovery(settings: AgentSettings): readonly string[] {
   const { discover, start_join: join, retry_join: retryJoin } = settings;

@@ -1,8 +1,7 @@
 /**
- * Every setting of `quorate agent`: its name as a flag of `serf agent`, its key in Serf's
- * configuration files, its kind. Flags, files, help and completion follow from this table. Meanings
- * and defaults are Serf's unless noted. The key of a setting in a block has the block's name as a
- * prefix.
+ * The table of all settings of `quorate agent`. Each has its flag in `serf agent`, its key in Serf's configuration
+ * files, and its type. Parsing, help and shell completion are all derived from this table. Meanings and defaults are
+ * Serf's unless noted. A setting that is nested in a block of the file is prefixed with the block's name.
  */
 
 export interface AgentSettings {
@@ -61,8 +60,8 @@ export type Kind = "text" | "secret" | "list" | "switch" | "number" | "duration"
 export interface AgentRow<K extends AgentSetting = AgentSetting> {
   readonly kind: Kind;
   /**
-   * The setting's command-line flag, if it has one. A secret's flag is always refused, because every user of the
-   * machine can see a process's arguments.
+   * The setting's command-line flag, if it has one. For a secret, the flag is recognised only to be refused, because
+   * every user of the machine can see a process's arguments.
    */
   readonly flag?: string;
   /** An environment variable with the same meaning. */

@@ -10,7 +10,10 @@ type Shape = readonly [
   kind: "fixed" | "counted" | "array" | "map" | "none",
   /** Size in bytes of the value if it is `fixed`, and otherwise of its length field. */
   width: number,
-  /** Number of further bytes that the length field does not count. Only extension values have one, for their type. */
+  /**
+   * Number of bytes that the value has beyond what its length field says. This is 1 for extension values, which have an
+   * extra type byte.
+   */
   extra?: number,
 ];
 

@@ -128,8 +128,8 @@ export function mapped<T, Wire>(
   from: (wire: Wire) => T,
 ): Pack<T> {
   return {
-    // Compute the zero value lazily. It is only needed for a type that is used as a field, and some message types have
-    // no zero value.
+    // Compute the zero value (Go's default for a missing field) only on demand. Some message types have none, and it is
+    // never needed for them because they are not used as fields.
     get zero() {
       return from(wire.zero);
     },

@@ -112,8 +112,8 @@ class RequestDecoder {
   }
 
   /**
-   * Decodes the request's next value, if it is complete. The bytes are copied first, because parts of the value may be
-   * kept for long.
+   * Decodes the request's next value, if all its bytes have arrived. They are copied first, because the decoded value
+   * may point into them and outlive the receive buffer.
    */
   private next<T>({ bytes }: Reader, pack: Pack<T>): T | undefined {
     if (!this.scanner.scan(bytes, bytes.length)) return undefined;

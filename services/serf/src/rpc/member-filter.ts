@@ -25,7 +25,8 @@ export function memberFilter(request: {
 
 function complete(expression: string): RE2JS {
   try {
-    // Anchor without parentheses, as Serf does. So `a|b` becomes `^a|b$`, and scripts may depend on that.
+    // Add `^` and `$` without parentheses, exactly as Serf does. `a|b` thus becomes `^a|b$`, which also matches `ax`.
+    // Existing scripts may rely on this quirk.
     return RE2JS.compile(`^${expression}$`);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);

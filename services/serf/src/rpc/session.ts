@@ -79,7 +79,8 @@ export class Session {
     }
     if (!COMMANDS.has(command)) return this.refuse(seq, "Unsupported command");
     if (COMMANDS.get(command) === "operator" && !this.isOperator) {
-      // The error text must be exactly this one, because Serf's client expects a body to follow any other error.
+      // Use exactly this error text. After any other error, Serf's client would wait for a reply body, and none is sent
+      // here.
       this.connection.reply(seq, "Authentication required");
       return true;
     }

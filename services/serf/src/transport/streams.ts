@@ -1,9 +1,9 @@
 /**
- * The TCP half of memberlist's transport. Each exchange has its own connection, with one message in each direction.
+ * The TCP half of memberlist's transport. Each connection carries one request and one reply. The gossip process matches
+ * the two by an exchange number, which is not sent on the wire.
  *
- * When the gossip process sends a request, this port opens a connection, and delivers the reply with the request's
- * exchange number. When it accepts a request, it assigns a number of its own, by which it finds the connection for the
- * process's reply.
+ * For an outgoing request, this class opens a connection and adds the request's number to the reply. For an incoming
+ * request, it assigns a new number, and later uses that to find the connection for the reply.
  */
 
 import net from "node:net";
@@ -28,8 +28,8 @@ import type { StreamFault, TransportCounters } from "./counters.ts";
 const CONNECTIONS = 128;
 
 /**
- * Total memory for the incomplete messages of all accepted connections. It is limited because their senders are not
- * authenticated yet.
+ * Limits the total memory for partly received messages on all incoming connections. Anyone can send those, because a
+ * message is only authenticated once it is complete.
  */
 const INCOMPLETE_BYTES = 64 << 20;
 

@@ -60,8 +60,8 @@ export function compress(input: Uint8Array): Uint8Array {
   if (code !== NONE) {
     bits.put(code, width);
     next++;
-    // The decoder adds a table entry for this last code too. So follow it: widen the codes, or clear the table, if that
-    // entry requires it.
+    // On reading the last code, the decoder adds one more table entry, which may make it widen its codes or clear its
+    // table. Do the same here, so that the end code has the width that the decoder expects.
     if (next === 1 << width) width++;
     if (next === CODES - 1) {
       bits.put(CLEAR, width);
@@ -155,7 +155,8 @@ function expand(input: Uint8Array, limit: number): Uint8Array {
     }
     if (code > next) throw new MalformedInput("compressed data is damaged");
 
-    // Expand the code by following its prefixes. That yields the last byte first, so `chain` is filled from its end.
+    // Expand the code into its bytes by following its chain of prefixes. This yields the bytes in reverse order, so
+    // `chain` is filled from its end.
     let start = CODES;
     let link = code;
     if (code === next && last !== NONE) {

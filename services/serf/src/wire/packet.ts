@@ -38,8 +38,8 @@ export interface PacketSink {
 }
 
 /**
- * Maximum depth of nested messages in a datagram. Memberlist itself may send a compound message inside a compressed
- * one, inside another compound one.
+ * Maximum nesting depth of the messages in a datagram. It must allow what memberlist itself sends: a compound message
+ * that contains a compressed one, which contains another compound one.
  */
 const DEPTH = 4;
 /** Maximum size of a datagram after decompression. It equals the size of the largest UDP datagram. */

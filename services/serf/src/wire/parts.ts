@@ -42,8 +42,8 @@ for (const type of Object.keys(packs) as Part["type"][]) {
 }
 
 /**
- * Cache of encoded parts. It pays off because a broadcast is sent in dozens of packets, and its length is needed for
- * each.
+ * Caches the encoding of each part of a packet. A gossiped message goes into dozens of packets, and would otherwise be
+ * encoded again for each.
  */
 const written = new WeakMap<Part, Uint8Array>();
 const scratch = new PackWriter("old");

@@ -19,11 +19,11 @@ export function find(expression: string, text: string): boolean | undefined {
   }
 }
 
-/** An upper bound for the length of an expression with all its counted repetitions written out. */
+/** Returns an upper bound on an expression's length once repetitions are written out, for example `a{3}` as `aaa`. */
 function expandedLength(expression: string): number {
   let length = expression.length;
-  // A count after a group, as in `(ab){9}`, multiplies the length. Treat a count after `\E` the same way, because an
-  // empty quotation (`\Q\E`) may stand between a group and its count.
+  // A count after a group, as in `(ab){9}`, multiplies the length. A count after `\E` may do so too: in `(ab)\Q\E{9}`,
+  // the quoted text is empty and the count still applies to the group.
   for (const [, group, least, most] of expression.matchAll(/(\)|\\E)?\{(\d+),?(\d*)\}/g)) {
     const count = Math.max(1, Number(least), Number(most));
     length = group === undefined ? length + count : length * count;

@@ -35,7 +35,8 @@ const REFUSED = {
 } as const;
 
 /**
- * A stream message as it is on the wire, without the `exchange` number that matches replies to requests inside a node.
+ * A stream message as it appears on the wire. It lacks the `exchange` number, which a node uses only internally to
+ * match replies to requests.
  */
 export type Unnumbered<M extends StreamMessage = StreamMessage> = M extends StreamMessage
   ? Omit<M, "exchange">

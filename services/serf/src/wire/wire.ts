@@ -24,8 +24,8 @@ import { KIND } from "./serf-messages.ts";
 const writer = new PackWriter("old");
 
 /**
- * The first byte of encoded tags. Metadata that starts with another byte is a plain role, as in version 2 of Serf's
- * protocol.
+ * The first byte of a member's metadata if it contains tags. Otherwise the metadata is just the name of a role, as in
+ * version 2 of Serf's protocol.
  */
 const TAGS_MAGIC = 0xff;
 
@@ -43,7 +43,10 @@ function packTags(value: Tags): Uint8Array {
 
 const NO_TAGS: Tags = Object.freeze({});
 
-/** Cache of decoded tags. It works by identity, because a member's metadata stays the same object until it changes. */
+/**
+ * Caches the decoded tags for each metadata array. The array itself can be the key, because a member keeps the same
+ * array object until its metadata changes.
+ */
 const unpacked = new WeakMap<Uint8Array, Tags>();
 
 function unpackTags(meta: Uint8Array): Tags {

@@ -76,7 +76,8 @@ export function measureReorganisations(
  * the rate λ/(1+λD) (Sompolinsky & Zohar 2015, _Secure high-rate transaction processing in Bitcoin_).
  */
 export function mostStale(delay: number): number {
-  // Only the other miners' blocks count, because a miner receives its own without delay.
+  // Count only the blocks that other miners find during the delay. A miner has its own blocks at once, so they never
+  // compete with each other.
   const found = (1 - 1 / NODES.length) * delay;
   return found / (1 + found);
 }

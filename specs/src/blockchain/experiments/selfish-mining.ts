@@ -41,7 +41,8 @@ export function measuredRevenue(
     const isPools = chance(share);
     if (isRace) {
       isRace = false;
-      // The next block decides the race, and both blocks of the winning branch count.
+      // Two branches of one block each are tied, and the next block breaks the tie. The winning branch then has two
+      // blocks, which both count for their miners.
       if (isPools) pool += 2;
       else if (chance(followers)) {
         pool++;

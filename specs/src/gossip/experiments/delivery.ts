@@ -28,7 +28,10 @@ export interface DeliveryResult {
   readonly deliveries: number;
   /** Number of deliveries that gossip alone had not made within 5 s. */
   readonly missed: number;
-  /** Number of deliveries that were still missing after four intervals of push/pull exchanges. */
+  /**
+   * Number of deliveries that had still not happened after four intervals of full state exchanges (push/pulls), which
+   * repair lost gossip.
+   */
   readonly missedForGood: number;
   readonly twice: number;
   /** The median time until an event's last delivery, and in `worstMs` the maximum. Missed deliveries do not count. */
@@ -100,8 +103,8 @@ function join(simulation: Simulation<SerfVocabulary, Serf>, name: string, contac
 export interface StormResult {
   readonly nodes: number;
   /**
-   * Samples of how incomplete the member lists were. Each gives a time in seconds, and the number of node pairs in
-   * which one did not yet know the other.
+   * Shows how the member lists fill up over time. Each sample has a time in seconds, and the number of pairs of nodes
+   * in which the first did not know the second yet.
    */
   readonly unknownAfter: readonly (readonly [seconds: number, pairs: number])[];
 }

@@ -1,7 +1,7 @@
 /**
- * Wraps a node to count the messages that it sends, and to make it slow as in the Lifeguard paper (§5). In a slow
- * phase, sends block and received messages wait until the phase ends. A periodic loop of the node that is blocked in a
- * send does not continue either. Timers outside of these loops, such as suspicion timers, still fire.
+ * Wraps a node to count the messages that it sends, and to make it slow at times, as in the Lifeguard paper (§5). While
+ * the node is slow, it neither sends nor receives; those messages wait until the slow phase ends. A periodic task, such
+ * as probing, also stops at its first blocked send. Other timers, such as suspicion timeouts, still fire.
  */
 
 import {
@@ -37,8 +37,8 @@ export interface SlowPhases {
 }
 
 /**
- * Describes a node's periodic tasks ("loops"), such as probing. While the node is slow, a send blocks its whole loop.
- * Each key is the timer that starts an iteration, and its value lists the other timers of that loop.
+ * Describes a node's periodic tasks ("loops"), such as probing. Each key is the timer that starts a task, and its value
+ * lists the task's other timers. While the node is slow, a task that tries to send is blocked, and all its timers wait.
  */
 export type Loops = { readonly [timer: string]: readonly string[] };
 

@@ -78,8 +78,8 @@ const RUN_MS = 120_000;
 /** Simulates one variant once, and counts its false positives and packets. */
 export function measureLifeguard(variant: Variant, run: LifeguardRun): LifeguardResult {
   const names = Array.from({ length: run.nodes }, (_, i) => `n${i}`);
-  // Each seed makes different members slow. The stride of 13 divides no usual cluster size, so the loop finds enough of
-  // them.
+  // Pick different slow members for each seed, by stepping through the members 13 at a time. No usual cluster size is a
+  // multiple of 13, so the steps reach every member.
   const slow = new Set<string>();
   for (let i = 0; slow.size < run.slow; i++) slow.add(names[(run.seed * 31 + i * 13) % run.nodes]!);
   let falsePositives = 0;
@@ -150,8 +150,8 @@ export interface LifeguardRow {
 }
 
 /**
- * Returns one row per variant, with its totals over all of the plan's combinations and the time that it takes to detect
- * a crash.
+ * Runs each variant of SWIM with every parameter combination in `plan`. Returns one row per variant, with its totals
+ * and its time to detect a crash.
  */
 export function lifeguardTable(plan: LifeguardPlan): readonly LifeguardRow[] {
   const rows: LifeguardRow[] = [];

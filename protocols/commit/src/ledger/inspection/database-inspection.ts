@@ -13,8 +13,8 @@ import { inspectAtDecider } from "./decider-inspection.ts";
 import type { Listing, TxView } from "./inspection.ts";
 
 /**
- * Lists the transactions that have prepared branches. A transaction also shows as `undecided` while its deciding
- * database does not answer.
+ * Lists the transactions that are still prepared at some participant. If the database that decides a transaction does
+ * not answer, the transaction is shown as `undecided`.
  */
 export function* inspectDatabases(participants: Resources, clock: LedgerClock): Task<Listing> {
   const problems: Record<string, string> = {};
@@ -49,8 +49,8 @@ export function* inspectDatabases(participants: Resources, clock: LedgerClock): 
 }
 
 /**
- * Aborts a transaction unless it has committed. It also finishes the branches, because there may be no running
- * application instance to recover them.
+ * Aborts a transaction unless it has committed. It then applies the outcome at every participant, because no instance
+ * of the application may be running to do that.
  * @throws the error of a participant
  */
 export function* resolveAtDatabases(

@@ -15,8 +15,8 @@ import type { BranchView, TxView } from "./inspection.ts";
 type Found = "prepared" | "committed" | "missing" | "unreachable";
 
 /**
- * Reads a transaction's outcome and the state of each branch. It also shows as `undecided` while the deciding database
- * does not answer.
+ * Reads a transaction's outcome and its state at each participant. If the database that decides the transaction does
+ * not answer, the outcome is shown as `undecided`.
  */
 export function* inspectAtDecider(
   participants: Resources,
@@ -27,8 +27,9 @@ export function* inspectAtDecider(
   const others = participants.names.filter((name) => name !== decider);
   const { timers } = clock;
   const endMs = timers.now() + ANSWER_MS;
-  // Read the decision first and the branches afterwards, in the protocol's own order. Otherwise a transaction that is
-  // still in progress could look as if a branch had been lost.
+  // Read the decision before the participants' states. All participants prepare before a commit is decided, so any that
+  // has no trace of a committed transaction has really lost it. In the other order, it might just not have prepared
+  // yet.
   const outcome = yield* orElse(
     withDeadline(timers, endMs, outcomeAt(participants, tx, clock)),
     "undecided",

@@ -32,10 +32,14 @@ interface Loss {
 }
 
 /**
- * Each committed branch leaves a marker row in its database. The check reads this many of each database's latest rows.
+ * Each commit leaves a marker row in its database. To find commits that went wrong, this many of each database's latest
+ * marker rows are compared with the other participants.
  */
 const CHECKED = 10_000;
-/** An age limit of 30 years. Passing it to `forget` keeps all old decisions, which prepared branches may still need. */
+/**
+ * `forget` deletes given marker rows, and also all decisions older than an age limit. Passing this limit of 30 years
+ * keeps the decisions, which prepared branches may still need.
+ */
 const KEEP_DECISIONS_MS = 30 * 365 * 86_400_000;
 
 /**
@@ -86,8 +90,8 @@ export function* withLosses(
 }
 
 /**
- * Acknowledges a transaction's heuristic outcomes, by removing the marker rows that are the evidence for them. Returns
- * whether there were any.
+ * Acknowledges that some of a transaction's branches ended against its decision. It deletes the marker rows that show
+ * this, so that it is no longer reported. Returns whether there were any.
  * @throws the participant's error
  */
 export function* forgetLosses(
@@ -121,15 +125,16 @@ function* compare(
   ledger: string,
   { nowMs }: LedgerClock,
 ): Task<readonly Loss[]> {
-  // Maps each transaction that `other` should have prepared or committed to the heuristic outcome to report if it has
-  // not.
+  // The transactions that `other` should have prepared or committed. Each maps to the loss to report if `other` turns
+  // out to have done neither.
   const expected = new Map<TxId, Loss>();
   for (const { tx: row, isDecision } of markers) {
     if (mayBeForgotten(row, nowMs)) continue;
     const { tx: id, participant } = parseBranchId(row)!;
     const tx = isDecision ? branchId(id, name) : row;
     if (isDecision) expected.set(tx, { tx, state: "committed", participant });
-    // A missing decision counts as an abort only after the deadline. Until then the transaction is undecided.
+    // This database has committed its branch, so the deciding database should have committed too. Expect that only
+    // after the deadline, because until then a missing decision just means undecided.
     else if (parseTxId(tx)!.deadlineMs < nowMs) {
       expected.set(id, { tx, state: "aborted", participant: name });
     }

@@ -12,7 +12,8 @@ import { messageOf, type Task, together, wait } from "../task.ts";
 export interface BranchView {
   readonly participant: string;
   /**
-   * The branch's state in the ledger, or `prepared` if the participant lists it as prepared and still holds its locks.
+   * The state of the transaction at this participant. It is `prepared` if the participant still holds the transaction's
+   * locks, and otherwise the state that the ledger has recorded.
    */
   readonly state: BranchState | "prepared";
 }
@@ -35,7 +36,10 @@ export interface Listing {
 /** Recovery needs at most this long to confirm that a branch has ended, provided that its participant is reachable. */
 const CONFIRMED_MS = 10_000;
 
-/** Merges the prepared branches of all participants with the unfinished transactions of the ledger. */
+/**
+ * Lists the unfinished transactions. It combines those that the ledger knows with those that any participant reports as
+ * prepared.
+ */
 export function* inspect(coordinator: Coordinator, participants: Resources): Task<Listing> {
   const { ledger, keyspaces } = coordinator;
   const problems: Record<string, string> = {};

@@ -23,8 +23,8 @@ export interface DatabaseRecoveryOptions
     Omit<RecoveryOptions, "coordinator" | "ledgerName">,
     Pick<PollScheduleOptions, "timers" | "onFailure"> {
   /**
-   * Whether the application runs transactions on this participant without a cluster. If so, they leave marker rows
-   * there, which recovery removes when they are old.
+   * Whether the application uses this participant in transactions that run without a cluster. Those leave marker rows
+   * in its database, and recovery must delete the old ones.
    */
   readonly isUsed: (name: string) => boolean;
 }
@@ -53,8 +53,8 @@ export class DatabaseRecovery {
   }
 
   /**
-   * Whether the database `decider` may delete its old records of decisions (marker rows). It may only if no participant
-   * has a prepared branch that could still need one.
+   * Whether the database `decider` may delete the rows that record its old decisions. It must keep them while any
+   * participant might still be prepared for one of those transactions.
    */
   protected maySweep(decider: string): boolean {
     return this.schedule.needsNoOldDecision(this.options.participants.names, decider);
@@ -89,8 +89,9 @@ class DatabasePoller implements ParticipantPoller {
     const atMs = clock.nowMs;
     const txs = new Set(yield* wait(participant.inDoubt(DATABASE_LEDGERS)));
     this.listing = { txs, atMs };
-    // Skip a branch that has appeared since the last poll and is within its deadline, because its client is about to
-    // finish it. The first poll skips nothing, since it cannot tell which branches are new.
+    // Leave a newly prepared branch to its client, which is probably about to finish it. A branch is handled once a
+    // second poll sees it, or once its deadline has passed. The very first poll handles all branches, since it cannot
+    // tell which are new.
     const due = [...txs].filter((tx) => {
       const { decider, deadlineMs } = parseTxId(tx)!;
       return decider !== undefined && (earlier?.txs.has(tx) !== false || deadlineMs < atMs);

@@ -1,7 +1,7 @@
 /**
- * Asks the deciding databases for the outcomes of one participant's prepared branches. The queries run in the
- * background of that participant's polls. So a database that hangs, or waits for its standby, delays only the
- * transactions that it decides.
+ * Finds the outcomes of the transactions that are prepared at one participant, by asking the databases that decide
+ * them. The queries run in the background while recovery keeps polling the participant. So a database that hangs, or
+ * waits for its standby, delays only its own transactions.
  */
 
 import type { Outcome, TxId } from "../../outcome.ts";

@@ -1,6 +1,6 @@
 /**
- * What recovery concludes about branches that a participant no longer lists as prepared. The marker row of such a branch
- * shows its outcome, which is compared with the decision of the ledger.
+ * Checks how a branch has ended, once its participant no longer lists it as prepared. The branch has committed exactly
+ * if its marker row exists. Recovery compares that with the ledger's decision.
  */
 
 import type { TxId } from "../../outcome.ts";
@@ -9,9 +9,9 @@ import type { Ledger } from "../ledger.ts";
 import { mayBeForgotten, parseTxId } from "../names.ts";
 
 /**
- * Returns the transactions that the ledger committed before `beforeMs`, and whose commit is not yet confirmed at this
- * participant. The participant's own list is not enough, because MariaDB may omit a prepared branch from it until the
- * server restarts.
+ * Returns the transactions that the ledger committed before `beforeMs`, but that recovery has not yet seen committed at
+ * this participant. Recovery needs this list besides the participant's own list of prepared branches, because MariaDB
+ * may omit a branch from that until it restarts.
  */
 export function pendingAt(ledger: Ledger, name: string, beforeMs: number): readonly TxId[] {
   const pending: TxId[] = [];
@@ -24,9 +24,9 @@ export function pendingAt(ledger: Ledger, name: string, beforeMs: number): reado
 }
 
 /**
- * Whether recovery should keep checking that this transaction did not commit at a participant although the ledger
- * aborted it. Old transactions are left out, so that the list to check cannot grow without bound while polls fail. They
- * are checked when their marker rows are removed.
+ * A participant might commit a transaction although the ledger aborts it. This returns whether recovery should keep
+ * watching `tx` for that. It stops watching old transactions, so that its list stays bounded while polls fail. Those
+ * are checked once more when their marker rows are deleted.
  */
 export function mayBeContrary(ledger: Ledger, tx: TxId, nowMs: number): boolean {
   if (parseTxId(tx)!.decider !== undefined || mayBeForgotten(tx, nowMs)) return false;
@@ -64,8 +64,9 @@ function endedState(
   wasMissing: boolean,
 ): BranchReport["state"] | undefined {
   if (state === "committed" && isCommitted) return "done";
-  // The row that a commit leaves behind (the marker row) is missing. But a branch may commit between a poll's two
-  // queries, so it counts as lost only if the previous poll found no row either.
+  // The transaction should have committed here, but the row that a commit leaves behind is missing. That can also
+  // happen if the branch commits between a poll's two queries. So it counts as lost only if the previous poll found no
+  // row either.
   if (state === "committed") return wasMissing ? "contrary" : undefined;
   return state === "aborted" && isCommitted ? "contrary" : undefined;
 }

@@ -15,11 +15,11 @@ import { committedAt, type Resource } from "../resource.ts";
 import { type Task, wait } from "../task.ts";
 
 /**
- * Returns the recent commits that a participant has lost: recovery had confirmed them, but they are now neither
- * committed nor prepared there.
+ * Returns the recent commits that a participant has lost. Recovery once saw them committed there, but now they are
+ * neither committed nor prepared.
  *
- * The check relies on the marker row of the latest confirmed commit. So call it before recovery confirms a newer commit
- * or repeats that one, because either would hide the loss.
+ * The check first looks for the marker row of the latest such commit, and finds no loss if that row exists. So call it
+ * before recovery confirms a newer commit or commits that one again, because either would hide the loss.
  */
 export function* lostCommits(
   coordinator: Pick<Coordinator, "ledger" | "nowMs">,

@@ -16,8 +16,9 @@ export interface PreparedList {
 }
 
 /**
- * Whether a participant may still need one of the old decisions that the database `decider` wants to remove, because it
- * has a prepared branch that depends on it. Without a recent list of its branches, the answer is yes.
+ * The database `decider` wants to delete its old decisions. This returns whether a participant may still need one,
+ * because it is still prepared for that transaction. If the participant's list of prepared branches is missing or
+ * outdated, the answer is yes.
  */
 export function mayNeedOldDecision(
   listing: PreparedList | undefined,

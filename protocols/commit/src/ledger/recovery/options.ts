@@ -38,7 +38,9 @@ export interface RecoveryOptions extends RecoveryTimes {
   readonly participants: Resources;
   /** The name for the ledger of a new cluster: up to 16 random lower-case letters and digits. */
   readonly ledgerName: string;
-  /** Whether an error of a participant concerns its connection or server, and not one branch. */
+  /**
+   * Whether an error means that the participant's connection or server has a problem, rather than a single transaction.
+   */
   readonly isTemporary: (error: unknown) => boolean;
   readonly onEvent: (event: RecoveryEvent) => void;
 }

@@ -9,7 +9,7 @@ import type { RecoveryEvent, RecoveryTimes } from "./options.ts";
 
 /** The steps of recovery at one participant. */
 export interface ParticipantPoller {
-  /** Ends the prepared branches with a known outcome. */
+  /** Finds the participant's prepared branches, and commits or rolls back those whose outcome is known. */
   poll(): Task<void>;
   /**
    * Deletes the old marker rows that committed branches have left in the database. Stops as soon as `isSafe` returns
@@ -17,8 +17,8 @@ export interface ParticipantPoller {
    */
   sweep(isSafe: () => boolean): Task<void>;
   /**
-   * Returns a new poller that continues from this one's state. It is used after a poll timed out, because that poll may
-   * still be running and change this object.
+   * Returns a new poller that starts with a copy of this one's state. It replaces this poller after a timeout, because
+   * the timed-out poll may still be running and changing this object.
    */
   successor(): ParticipantPoller;
   /** Whether this participant may still need one of the old decisions that the database `decider` wants to remove. */
@@ -59,7 +59,10 @@ export class PollSchedule {
     return this.polls.get(name)?.isUp;
   }
 
-  /** Whether it is certain that none of the participants `names` still needs an old decision of the database `decider`. */
+  /**
+   * Whether the database `decider` can safely delete its old decisions, because none of the participants `names` can
+   * still need one.
+   */
   needsNoOldDecision(names: readonly string[], decider: string): boolean {
     return names.every((name) => {
       const poll = this.polls.get(name);

@@ -31,8 +31,8 @@ export class Poller implements ParticipantPoller {
    */
   private undecided: ReadonlySet<TxId> = new Set();
   /**
-   * Committed transactions of which the last poll found no trace at the participant: no prepared branch, and no marker
-   * row that records a commit. If the next poll finds none either, the branch is reported as a heuristic outcome.
+   * Committed transactions that the last poll could not find at the participant, neither as prepared nor as committed.
+   * If the next poll cannot find one either, it is reported as lost (a heuristic outcome).
    */
   private missing: ReadonlySet<TxId> = new Set();
   private readonly deciders = new DeciderQueries();
@@ -52,7 +52,10 @@ export class Poller implements ParticipantPoller {
     return mayNeedOldDecision(this.listing, decider, this.options.coordinator.nowMs);
   }
 
-  /** Lists the prepared branches, ends those with a known outcome, and confirms those that have ended. */
+  /**
+   * Runs one poll. It lists the participant's prepared branches, and commits or rolls back those whose outcome is
+   * known. It then reports to the ledger how the branches that are no longer prepared have ended.
+   */
   *poll(): Task<void> {
     const { coordinator, participants, graceMs } = this.options;
     const { ledger, keyspaces } = coordinator;
@@ -72,21 +75,21 @@ export class Poller implements ParticipantPoller {
     if (listed.size > 0 && !(yield* coordinator.refresh())) return;
 
     const { outcomes, undecided } = yield* this.outcomesOf(listed);
-    // Carry over the transactions that earlier polls have not checked yet. If this poll fails too, the next one then
-    // still has them.
+    // Keep the transactions from earlier polls whose ending has not been checked yet. If this poll fails as well, the
+    // next one can still check them.
     const earlier = [...this.undecided].filter((tx) =>
       mayBeContrary(ledger, tx, coordinator.nowMs),
     );
     this.undecided = new Set([...earlier, ...undecided]);
     const settleFailure = yield* this.settle(participant, outcomes);
-    // If the check for lost commits failed, confirm nothing: a newly confirmed commit would hide earlier losses from
-    // the next check.
+    // If the check for lost commits has failed, stop before confirming new commits. That check starts from the latest
+    // confirmed commit, so confirming a newer one would hide earlier losses.
     if (checkFailure !== undefined) throw checkFailure;
 
     const ended = [...decided, ...this.undecided].filter((tx) => !listed.has(tx));
     if (ended.length > 0) {
-      // A key-value store (key space) needs no check of how its branches ended. Only coordinators end them, and always
-      // as decided.
+      // A key-value store (key space) always follows the decision, because only coordinators can end its branches. So
+      // only databases and services are asked what they committed.
       const committed = marked === undefined ? new Set(decided) : yield* committedAt(marked, ended);
       // Check for lost commits again. The database may have failed over between the first check and the query above.
       if (marked !== undefined && committed.size > 0) yield* this.reportLost(marked, new Set());
@@ -99,8 +102,8 @@ export class Poller implements ParticipantPoller {
 
   /**
    * Checks whether the participant has lost commits, and reports them to the ledger. If the check fails, the error is
-   * returned instead of thrown, so that the poll still finishes the `prepared` branches. Finishing them may unblock the
-   * check, whose query can be queued behind a table lock that waits for one of them.
+   * usually returned instead of thrown, so that the poll goes on to finish the `prepared` branches. That may be what
+   * the check needs: its query can be stuck behind a table lock that waits for one of those branches.
    * @throws if a commit would restore the marker row that the check needs, or if the server may be a lagging replica
    */
   private *reportLost(participant: Resource, prepared: ReadonlySet<TxId>): Task<Error | undefined> {
@@ -135,8 +138,9 @@ export class Poller implements ParticipantPoller {
   }
 
   /**
-   * Returns the known outcomes of those `txs` that a database decides, rather than the ledger. A transaction is skipped
-   * until a second poll sees it or its deadline passes, because its client may be about to finish it.
+   * Some of `txs` are decided by a database instead of the ledger, and this returns their known outcomes. A newly
+   * prepared transaction is skipped, because its client may be about to finish it. It is included once a second poll
+   * sees it or its deadline passes.
    */
   private outcomesAtDeciders(txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
     const { ledger, nowMs } = this.options.coordinator;
@@ -185,10 +189,9 @@ export class Poller implements ParticipantPoller {
   }
 
   /**
-   * Returns the transactions that the ledger regards as aborted although another participant has committed them. That
-   * happens when the ledger was restored from a backup and lacks later decisions. They are reported as heuristic
-   * outcomes, and their prepared branches are left to an administrator, because a rollback would lose the rest of a
-   * committed transaction.
+   * Returns the transactions that the ledger regards as aborted although another participant has committed them. This
+   * happens if the ledger was restored from a backup and lacks later decisions. Rolling them back here would lose part
+   * of a committed transaction. So they stay prepared, and are reported for an administrator to resolve.
    */
   private *disputed(txs: readonly TxId[]): Task<ReadonlySet<TxId>> {
     const { coordinator, participants, checkMs } = this.options;
@@ -197,7 +200,8 @@ export class Poller implements ParticipantPoller {
     const presumed = aborted.filter((tx) => ledger.decision(tx) === undefined);
     const others =
       presumed.length === 0 ? [] : participants.names.filter((each) => each !== this.name);
-    // Limit the wait, so that an unreachable participant does not keep the others' locks held.
+    // Limit the wait for the other participants. Otherwise one that is unreachable would delay the rollback, and this
+    // participant would keep holding its locks.
     const endMs = timers.now() + checkMs;
     const answers = yield* together(
       others.map((each) =>
@@ -249,8 +253,9 @@ export class Poller implements ParticipantPoller {
   }
 
   /**
-   * Deletes the old marker rows that committed branches have left, until `isSafe` returns false. If a row belongs to an
-   * aborted transaction, an administrator must have committed that branch, and this is reported first.
+   * Deletes the old marker rows that commits have left at the participant, until `isSafe` returns false. A row of an
+   * aborted transaction means that an administrator committed it here. That is reported to the ledger before the row is
+   * deleted.
    */
   *sweep(isSafe: () => boolean): Task<void> {
     const { coordinator, participants } = this.options;
@@ -263,8 +268,8 @@ export class Poller implements ParticipantPoller {
       yield* this.report(
         [...contrary].map((tx) => ({ tx, participant: this.name, state: "contrary" })),
       );
-      // A branch that committed against the decision (`contrary`) no longer needs its row as evidence, because the
-      // ledger has now recorded it.
+      // Delete the rows of finished transactions. Also delete those of transactions that committed here despite an
+      // abort (`contrary`), because the report above has recorded that in the ledger.
       finished = old.filter((tx) => contrary.has(tx) || !ledger.unfinished.has(tx));
       if (!isSafe()) return;
       yield* wait(participant.forget(finished, MARKER_MS));
@@ -273,8 +278,8 @@ export class Poller implements ParticipantPoller {
 }
 
 /**
- * Checks whether the participant has committed any of the `aborted` transactions. Returns a heuristic outcome (a
- * `contrary` report) for each.
+ * Checks whether the participant has committed any of the `aborted` transactions. For each that it has, returns a
+ * report that it went against the decision (`contrary`).
  */
 function* contraryAt(
   participants: Resources,

@@ -62,18 +62,18 @@ export class Recovery {
   }
 
   /**
-   * Sends an empty command to advance the ledger's clock, which moves only with commands. This is needed in two
-   * situations:
-   * - The ledger's clock is ahead of the nodes' clocks. Other nodes and restarted ones then estimate it from the last
-   *   command, so that command must be recent.
-   * - The ledger is idle. A long gap between commands would count as a clock jump, and idempotency keys would not
-   *   expire.
+   * The ledger's clock only advances when a command is applied, so this sends an empty command to advance it. That is
+   * needed in two situations:
+   * - The ledger's clock is ahead of the nodes' clocks. Nodes then estimate it from the last command, so that command
+   *   must be recent.
+   * - The ledger is idle. It would mistake a long gap between commands for a clock jump, and would then stop expiring
+   *   idempotency keys.
    */
   private recordTime(): void {
     const { coordinator, intervalMs, onEvent } = this.options;
     const aheadMs = coordinator.nowMs - this.timers.wallMs();
-    // Once the ledger's clock counts as ahead, halve the threshold. A difference near the threshold then does not cause
-    // repeated warnings.
+    // This node warns when the ledger's clock gets ahead of its own. Use half the threshold for ending that state, so
+    // that a difference near the threshold does not cause repeated warnings.
     const isAhead = aheadMs > (this.isAhead ? SKEW_MS / 2 : SKEW_MS);
     if (isAhead && !this.isAhead) onEvent({ type: "ahead", aheadMs });
     this.isAhead = isAhead;
@@ -85,8 +85,8 @@ export class Recovery {
   }
 
   /**
-   * Whether the database `decider` may delete its old records of decisions (marker rows). It may only if no participant
-   * has a prepared branch that could still need one.
+   * Whether the database `decider` may delete the rows that record its old decisions. It must keep them while any
+   * participant might still be prepared for one of those transactions.
    */
   protected maySweep(decider: string): boolean {
     return this.schedule.needsNoOldDecision(this.options.participants.names, decider);

@@ -6,8 +6,8 @@ import { messageOf, type Task, wait } from "../task.ts";
 import type { RecoveryOptions } from "./options.ts";
 
 /**
- * Ends the branches at the participant `name`. Returns the first error of a branch, which does not stop the others.
- *
+ * Commits or rolls back prepared branches at the participant `name`. If one branch fails, the others are still tried,
+ * and the first error is returned.
  * @param attemptOf - See {@link Recoverable.settle}.
  * @throws a temporary error: without a connection no branch can end
  */
