@@ -61,7 +61,7 @@ export interface Lock {
    * @throws QuorateError `lost` if the lock is no longer held. If its `outcome` is `unknown`, some keys of the prefix were
    *   deleted before the loss.
    * @throws QuorateError `unavailable` if no node serves the call in time. If its `outcome` is `unknown`, keys may have been
-   *   deleted, or may still be, but only while the lock is held.
+   *   deleted, or may still be deleted later, but only while the lock is held.
    * @example
    * await lock.delete({ prefix: "drafts/" });
    */

@@ -131,7 +131,8 @@ export class Quorate {
   /**
    * Sets a key. A string is stored as UTF-8. Returns the revision of the change.
    * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the key
-   *   may have been set, or may still be; the client does not repeat the write. `refused` if a node rejects it.
+   *   may have been set, or may still be set later; the client does not repeat the write. `refused` if a node rejects
+   *   it.
    * @example
    * await q.put("limits/rate", "100");
    */
@@ -143,8 +144,8 @@ export class Quorate {
    * Deletes a key, or all keys with a prefix. Returns the number of keys that existed. Locks whose names have that
    * prefix are not affected.
    * @throws QuorateError `unavailable` if no node serves the call within `timeoutMs`. If its `outcome` is `unknown`, the keys
-   *   may have been deleted, or may still be. A deletion by prefix can take several steps, so it may also have deleted only
-   *   some keys; the client does not repeat the write. `refused` if a node rejects it.
+   *   may have been deleted, or may still be deleted later. A deletion by prefix can take several steps, so it may also
+   *   have deleted only some keys; the client does not repeat the write. `refused` if a node rejects it.
    * @example
    * await q.delete({ prefix: "jobs/" });
    */

@@ -111,7 +111,7 @@ class TypeFiles {
     return this.peers.some((peer) => `${specifier}/`.startsWith(`${peer}/`));
   }
 
-  /** The declaration file of an import; undefined for one of Node's modules or of a peer. */
+  /** Returns the declaration file of an import, or undefined if it imports a Node module or a peer dependency. */
   resolve(file, specifier) {
     if (specifier.startsWith("node:") || this.isPeer(specifier)) return undefined;
     if (specifier.startsWith(".")) {

@@ -1,8 +1,8 @@
 /**
- * Removes unnecessary decisions from a failing run (delta debugging, Zeller & Hildebrandt 2002). A removed choice gets
- * its default result, and all other choices reuse their results from the original run. At first, a choice takes the
- * result recorded at about the same time (`timed-answers.ts`). When that removes nothing more, the nth choice takes the
- * nth result instead.
+ * Removes unnecessary random choices from a failing run (delta debugging, Zeller & Hildebrandt 2002). A removed choice
+ * gets its default result, and all other choices reuse their results from the original run. At first, a choice takes
+ * the result recorded at about the same time (`timed-answers.ts`). Once no further choice can be removed in this way,
+ * the nth choice takes the nth result instead.
  */
 
 import type { NodeId } from "@quorate/kernel";

@@ -152,7 +152,8 @@ export class RunningReplica<M extends SomeMachine> {
    * @throws Refusal if `apply` has thrown one.
    * @throws TypeError if JSON does not preserve the command. It was not sent.
    * @throws QuorateError `unavailable` after the timeout or if too many commands wait, `refused` for a command of more than
-   *   16 MiB, or `closed`. If its `outcome` is `"unknown"`, the command may have been applied, or may still be.
+   *   16 MiB, or `closed`. If its `outcome` is `"unknown"`, the command may have been applied, or may still be applied
+   *   later.
    * @example
    * const total = await replica.execute({ type: "add", amount: 5 });
    */

@@ -108,7 +108,7 @@ export class Documents {
   /**
    * Saves a document's current content as a labelled version.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
-   *   have been kept, or may still be. `refused` if there is no such document, or a limit is reached.
+   *   have been kept, or may still be kept later. `refused` if there is no such document, or a limit is reached.
    * @example
    * await documents.keep("notes", "First draft");
    */
@@ -121,7 +121,7 @@ export class Documents {
    * Restores a document to the content of an earlier version. Clients receive the change as an ordinary edit.
    * @param timeMs - Identifies the version: its `timeMs` in `versions`.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the version may
-   *   have been restored, or may still be. `refused` if there is no such version.
+   *   have been restored, or may still be restored later. `refused` if there is no such version.
    * @example
    * const [first] = await documents.content().versions("notes");
    * await documents.restore("notes", first.timeMs);
@@ -133,7 +133,7 @@ export class Documents {
   /**
    * Empties a document, including the replicas that clients hold, and removes its versions.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the document may
-   *   have been deleted, or may still be. `refused` if there is no such document.
+   *   have been deleted, or may still be deleted later. `refused` if there is no such document.
    * @example
    * await documents.delete("notes");
    */
@@ -158,7 +158,7 @@ export class Documents {
    * stored. The clients then reconnect, and `authenticate` decides again. Without that hook, the user's earlier tokens
    * are refused.
    * @throws QuorateError `unavailable` if this node cannot reach a majority. If its `outcome` is `unknown`, the connections may
-   *   have been ended, or may still be. It is safe to call again.
+   *   have been ended, or may still be ended later. It is safe to call again.
    * @example
    * banned.add("ann");
    * await documents.revoke("ann");

@@ -19,7 +19,8 @@ export interface Replicated<State, Command, Result> {
    * its changes. It is about equally fast on every instance.
    * @throws TypeError if JSON does not preserve the command
    * @throws QuorateError `refused` if `apply` has thrown, which changes nothing; `unavailable` after 10 s without a majority; or
-   *   `closed` if the node stops. If its `outcome` is `"unknown"`, the command may have been applied, or may still be.
+   *   `closed` if the node stops. If its `outcome` is `"unknown"`, the command may have been applied, or may still be
+   *   applied later.
    * @example
    * const total = await counter.execute(5);
    */

@@ -59,7 +59,7 @@ function placeholderFor(id: number): Uint8Array {
 export class Model {
   all: Appended[] = [];
   durable = 0;
-  /** Placeholders that the last recovery has visited. */
+  /** The records that the last recovery found damaged, so that it could return only their placeholders. */
   lost: number[] = [];
   private nextId = 0;
   private readonly placeholders: boolean;

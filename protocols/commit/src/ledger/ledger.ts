@@ -9,8 +9,8 @@
  *
  * Clients prepare the branches themselves, so a late client must be kept from committing a transaction that recovery
  * has already treated as aborted. Every transaction's name therefore contains a deadline. A commit after the deadline
- * is refused, and an abort before it is recorded. As a result, all nodes always report the same outcome for a
- * transaction.
+ * is refused. If a transaction aborts before its deadline, the ledger records that. As a result, all nodes always
+ * report the same outcome for a transaction.
  */
 
 import {

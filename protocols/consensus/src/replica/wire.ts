@@ -102,8 +102,8 @@ const leaderResponseCodec: Codec<LeaderResponse> = union<LeaderResponse>({
 });
 
 /**
- * Encodes a received snapshot's metadata. Its index and term are bounded, because the receiver continues counting from
- * them.
+ * Encodes a received snapshot's metadata. Decoding rejects a huge index or term, because the receiver counts on from
+ * them and would soon leave the range of safe integers.
  */
 const receivedMetaCodec: Codec<SnapshotMeta> = {
   write: (writer, meta) => snapshotMetaCodec.write(writer, meta),

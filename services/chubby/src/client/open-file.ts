@@ -105,7 +105,7 @@ export class OpenFile {
    * Replaces the contents. Returns the new content generation, a number that increases with each write.
    * @param generation - Makes the write a compare-and-swap: it happens only if the file has this content generation.
    * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
-   *   `outcome` is `unknown`, the file may have been written, or may still be.
+   *   `outcome` is `unknown`, the file may have been written, or may still be written later.
    * @throws ChubbyError `staleGeneration`, `staleSequencer`, `permission`, or `invalidHandle` if the file was closed or
    *   deleted. Nothing was changed then.
    * @example
@@ -136,7 +136,7 @@ export class OpenFile {
   /**
    * Deletes the file, or the directory if it is empty.
    * @throws ChubbyError `unreachable` if no master answers within `patienceMs`, or `expired` if the session has ended. If its
-   *   `outcome` is `unknown`, the file may have been deleted, or may still be.
+   *   `outcome` is `unknown`, the file may have been deleted, or may still be deleted later.
    * @throws ChubbyError `notEmpty`, `permission`, or `invalidHandle` if the file was closed or deleted. Nothing was changed
    *   then.
    * @example

@@ -102,7 +102,7 @@ export class DocumentContent {
    * stored it.
    * @returns `isWaiting` if parts of it are not shown until earlier edits arrive, on which they depend.
    * @throws QuorateError `unavailable` if no node stores it in time. If its `outcome` is `unknown`, the update may have been
-   *   stored, or may still be. It is safe to retry, because an update has no effect the second time.
+   *   stored, or may still be stored later. It is safe to retry, because an update has no effect the second time.
    * @throws QuorateError `refused` if the token does not allow writing, or the update is invalid or exceeds a limit.
    * @example
    * await content.apply("notes", Y.encodeStateAsUpdate(doc));

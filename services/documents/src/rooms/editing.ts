@@ -26,7 +26,7 @@ export type EditOutcome =
   | { readonly type: "full" }
   /** The update can never be applied. */
   | { readonly type: "invalid"; readonly reason: string }
-  /** The outcome is unknown: the edit may have been stored, or may still be. */
+  /** The outcome is unknown: the edit may have been stored, or may still be stored later. */
   | { readonly type: "unknown"; readonly reason: string };
 
 export type Unrefused = Exclude<EditOutcome, { type: "refused" }>;

@@ -1,11 +1,11 @@
 /**
- * Verifies that a client's address leads to the registered participant. Recovery looks for branches only there, so a
- * branch anywhere else would stay prepared while the rest of its transaction commits. Comparing addresses would not
- * work, because one server has many.
+ * Verifies that a client's address leads to the registered participant. Recovery looks for branches only in that
+ * database, so a branch anywhere else would stay prepared while the rest of its transaction commits. Comparing
+ * addresses would not work, because one server has many.
  *
  * A database's identity is `DATA@PLACE`. `DATA` is a random name in the table `quorate_identity`, which replicas and
- * copies share. `PLACE` is something that a replica shares with its primary but most copies do not, such as the
- * database's name.
+ * copies share. `PLACE` tells a replica from a restored dump. It is a property, such as the database's name, that a
+ * replica shares with its primary and that most dumps lose.
  */
 
 import { ParticipantError, type ParticipantOptions } from "./participant.ts";

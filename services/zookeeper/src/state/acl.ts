@@ -115,8 +115,8 @@ function matches(entry: AclEntry, identity: Identity): boolean {
 /** Whether an address lies in a range like `10.0.0.0/8`. */
 function isInRange(address: string, range: string): boolean {
   const [network = "", bits] = range.split("/");
-  // Compare the addresses as text, as earlier releases did, because all replicas must decide alike. An IPv6 address
-  // still matches in its short and its full form, because a connection has an identity for each.
+  // Without a prefix length, compare the addresses as text. An IPv6 address still matches in its short and its full
+  // form, because a connection is given both forms as identities.
   if (bits === undefined) return address === network;
   const [own, wanted] = [addressBits(address), addressBits(network)];
   return own.length === wanted.length && own.slice(0, +bits) === wanted.slice(0, +bits);

@@ -63,7 +63,7 @@ function grantRole(user: string, role: string) {
   });
 }
 
-/** Allows the team to read and write keys with a prefix of one letter. */
+/** Lets the role `team` read and write all keys that begin with `prefix`, which must be a single letter. */
 function grantKeys(prefix: string, metadata: Metadata) {
   const rangeEnd = bytesOf(String.fromCharCode(prefix.charCodeAt(0) + 1));
   const perm = { permType: 2, key: bytesOf(prefix), rangeEnd };

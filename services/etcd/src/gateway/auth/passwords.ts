@@ -43,7 +43,8 @@ export class Passwords {
   }
 
   /**
-   * Computes a password's bcrypt hash. Resolves to undefined if too many calls are waiting, or if this call has ended.
+   * Computes a password's bcrypt hash. Resolves to undefined if too many requests are waiting, or if the client's
+   * `call` has ended.
    */
   hash(call: Call, password: string): Promise<string | undefined> {
     return this.inTurn(call, password, async () =>
