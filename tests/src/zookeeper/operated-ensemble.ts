@@ -61,7 +61,8 @@ export class Operated extends Ensemble {
       if (existsSync(this.logFile(id))) await this.kill(id);
       this.configure(id, members, this.settings, addressOf);
       this.launch(id);
-      await this.hasMode(id, /Mode: /);
+      // Read-only mode is not enough: the server stops answering for a moment when it finds the leader and catches up.
+      await this.hasMode(id, /Mode: (leader|follower|observer|standalone)/);
     }
   }
 
