@@ -78,7 +78,8 @@ export async function moveAndReturn(
   /** Exercises the application. The same steps run against both servers. */
   const work = async (word: string): Promise<void> => {
     const [bob, stranger] = [open("b"), open("x")];
-    await until(() => bob.shows(title) && stranger.isRefused());
+    // The guest must have the heading before it appends its rule, which could otherwise end up in front of the heading.
+    await until(() => bob.shows(title) && guest.shows(title) && stranger.isRefused());
     assert.equal(stranger.fragment.length, 0);
     stranger.close();
     guest.fragment.push([new Y.XmlElement("horizontal_rule")]);
