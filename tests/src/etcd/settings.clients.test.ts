@@ -10,10 +10,14 @@ import { ownAddress } from "@quorate/testkit/addresses";
 import { Authority } from "@quorate/testkit/authority";
 import { COMMAND } from "@quorate/testkit/node-process";
 import { Etcdctl } from "@quorate/testkit/peers/etcdctl";
+import { etcdProgram } from "@quorate/testkit/peers/installed";
 import { Program, type Variables } from "@quorate/testkit/programs";
 import { until } from "@quorate/testkit/wait";
 
-const PROGRAMS = { etcd: ["etcd"], "quorate etcd": [process.execPath, COMMAND, "etcd"] } as const;
+const PROGRAMS = {
+  etcd: [etcdProgram("etcd")],
+  "quorate etcd": [process.execPath, COMMAND, "etcd"],
+} as const;
 
 type Settings = Readonly<Record<string, string>>;
 
