@@ -84,7 +84,7 @@ export class Caller {
   wake(): void {
     if (this.isUpdateDue) return;
     this.isUpdateDue = true;
-    process.nextTick(() => {
+    queueMicrotask(() => {
       this.isUpdateDue = false;
       this.update();
     });
