@@ -6,7 +6,7 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
-import { CHROMIUM, peerFile } from "@quorate/testkit/peers/installed";
+import { CHROMIUM, etcdProgram, peerFile } from "@quorate/testkit/peers/installed";
 import { until } from "@quorate/testkit/wait";
 import { build } from "esbuild";
 import { chromium } from "playwright-core";
@@ -132,14 +132,11 @@ test("a node replaces an etcd", async (t) => {
   t.after(() => node.kill());
   await node.prints(/n1 serves/, COMMAND_MS);
   const commands = etcdctl.join("\n");
-  const { stdout, stderr } = await installed.shell(
-    `export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=${host}:2379\n${commands}`,
-  );
+  const setup = `export PATH="${path.dirname(etcdProgram("etcdctl"))}:$PATH" ETCDCTL_API=3 ETCDCTL_ENDPOINTS=${host}:2379`;
+  const { stdout, stderr } = await installed.shell(`${setup}\n${commands}`);
   assert.equal(stdout, "OK\ngreeting\nhello\n", stderr);
   // Adding a user checks that the worker thread for password hashing, which needs its own file, is found.
-  const added = await installed.shell(
-    `ETCDCTL_API=3 etcdctl --endpoints ${host}:2379 user add ada:secret`,
-  );
+  const added = await installed.shell(`${setup}\netcdctl user add ada:secret`);
   assert.equal(added.stdout, "User ada created\n", added.stderr);
   await node.interrupt();
 });
