@@ -265,6 +265,6 @@ test("a library that takes a branch or a pool for something else gets a clear er
       /Pool/,
     );
   }
-  await assert.rejects(async () => new pg.Pool(orders).connect(), /another copy of pg/);
+  await assert.rejects(async () => new pg.Pool(orders).connect(), /a different copy of pg/);
   assert.throws(() => pgPool(transactions, "stock"), /needs an address/);
 });
