@@ -26,6 +26,13 @@ const LINK = /```.*?```|`[^`]*`|(?<=\]\(|<img src=")([^)"\s]+)/gs;
  * apps/web/src/protocols/catalogue.ts.
  */
 const LAB = /^<!-- lab: ([\w-]+) -->$/gm;
+/**
+ * Matches the pages that are meant to be read beside a clone. They link to hundreds of source files, and a page for each
+ * would make the build take many minutes and gigabytes. So the site shows these links as plain text.
+ */
+const FOR_CLONES = /^docs\/internals\/(tours\/|glossary\.md)/;
+/** Matches a relative link to anything but a Markdown page, and captures the link's text. */
+const SOURCE_LINK = /\[([^\]]+)\]\(\.(?![^)]*\.md[#)])[^)\s]*\)/g;
 const IMAGE = /\.(png|svg)$/;
 const LANGUAGES = {
   ".json": "json",
@@ -93,8 +100,9 @@ function pageOf(file) {
 function withLinks(file, linked) {
   if (statSync(file).isDirectory()) return linksReplaced(listing(file), file);
   if (!file.endsWith(".md")) return code(file);
+  const markdown = file === "README.md" ? home() : readFileSync(file, "utf8");
   return linksReplaced(
-    file === "README.md" ? home() : readFileSync(file, "utf8"),
+    FOR_CLONES.test(file) ? markdown.replaceAll(SOURCE_LINK, "$1") : markdown,
     path.dirname(file),
   );
 
