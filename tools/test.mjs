@@ -73,6 +73,8 @@ const SUITES = {
       ],
     },
   },
+  // This simulation needs more than the sample's ten seeds to reach all of its marks, so it also runs with its own number.
+  marks: { kind: "unit", only: ["simulation/hooks/subject.sim."], sample: {} },
   agents: { kind: "long", only: ["many-agents"], env: { QUORATE_AGENTS: "200" }, sample: {} },
   // `--sample` omits some of these test files. The remaining files still use every third-party application except Flink
   // and Spark.
