@@ -33,6 +33,8 @@ declare -A recipes=(
   [node-22]="from_conda nodejs=22"
   [node-24]="from_conda nodejs=24"
   [orms]="orms_from_project $(git hash-object tests/orms/{package.json,schema.prisma} | xargs)"
+  [rate-limit]="from_project ../examples/rate-limit $(git hash-object examples/rate-limit/package.json)"
+  [redis]="from_conda redis-server=7" # For bench/.
   [solidity]="solidity_from_project $(git hash-object tests/solidity/package.json)"
   [spark]="jars_from_conda pyspark=4.1.2 pyspark/jars"
   [sqlite]="compiled_from_npm better-sqlite3@12"
@@ -41,7 +43,7 @@ declare -A recipes=(
 )
 
 # These peers are installed only when named explicitly. The tests that need them do so.
-on_request=(etcd-tests flink hashicorp-raft spark)
+on_request=(etcd-tests flink hashicorp-raft redis spark)
 
 debian_packages=(
   chromium-headless-shell clickhouse-server openssl procps serf

@@ -16,5 +16,6 @@ export {
   type MeshPresence,
   type MeshRegister,
   type MeshSet,
+  type MeshWriteOptions,
   type Tracked,
 } from "@quorate/mesh-host";

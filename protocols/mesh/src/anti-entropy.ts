@@ -9,15 +9,14 @@ import type { NodeId } from "@quorate/kernel";
 import { FIRST } from "./generation.ts";
 import type { Pruning } from "./pruning.ts";
 import type { Replica } from "./replica.ts";
-import type { Ctx, Digest, MeshMessage } from "./vocabulary.ts";
+import { StateTransfer } from "./state-transfer.ts";
+import type { Ctx, Digest, MeshConfig, MeshMessage } from "./vocabulary.ts";
 
 /**
  * While changes are in flight, digests often differ although nothing was lost. Version vectors are then exchanged only
  * after this many differences in a row.
  */
 const DIFFERENCES = 4;
-/** How many intervals a member waits for a requested state before it may ask again. */
-const PULL_INTERVALS = 10;
 
 export class AntiEntropy {
   /**
@@ -25,16 +24,17 @@ export class AntiEntropy {
    * member. That other member must have had some data.
    */
   hasCaughtUp = false;
+  readonly transfer: StateTransfer;
   /** Whether any digest has come from a member that has data. */
   private hasFoundData = false;
   private replies = 0;
   private readonly intervalMs: number;
   private changedAt = -Infinity;
   private differences = 0;
-  private nextPullAt = -Infinity;
 
-  constructor(intervalMs: number) {
+  constructor({ intervalMs, bufferBytes }: MeshConfig) {
     this.intervalMs = intervalMs;
+    this.transfer = new StateTransfer(bufferBytes);
   }
 
   /**
@@ -76,7 +76,8 @@ export class AntiEntropy {
       // The sender has pruned a different set of actors than this member, so fetch its full state. That is unnecessary
       // if the sender is merely one step behind and already proposes our set. It will soon prune those actors by
       // itself.
-      if (theirs.round === 0 || theirs.proposal !== replica.generation.id) this.pull(ctx, from);
+      if (theirs.round === 0 || theirs.proposal !== replica.generation.id)
+        this.transfer.start(ctx, from);
       return;
     }
     pruning.weight = Math.max(pruning.weight, theirs.weight);
@@ -97,20 +98,13 @@ export class AntiEntropy {
     replica: Replica,
   ): void {
     if (generation !== replica.generation.id) return;
-    const changes = replica.since(version);
-    ctx.sendEagerly(from, changes === undefined ? { type: "offer" } : { type: "changes", changes });
+    const missing = replica.since(version);
+    ctx.sendEagerly(
+      from,
+      missing === undefined ? { type: "offer" } : { type: "changes", ...missing },
+    );
     const lacks = version.actors.some((actor) => replica.counterOf(actor) < version.get(actor));
     if (lacks && !isReply) this.sendVersion(ctx, from, replica, true);
-  }
-
-  pull(ctx: Ctx, from: NodeId): void {
-    if (ctx.now < this.nextPullAt) return;
-    this.nextPullAt = ctx.now + PULL_INTERVALS * this.intervalMs;
-    ctx.sendEagerly(from, { type: "pull" });
-  }
-
-  onState(): void {
-    this.nextPullAt = -Infinity;
   }
 
   onCaughtUp(): void {

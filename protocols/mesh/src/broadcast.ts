@@ -4,7 +4,8 @@ import { type BroadcastVocabulary, Plumtree, PLUMTREE_DEFAULTS } from "@quorate/
 import { decode, Embedded, type Embedding, encode, type NodeId } from "@quorate/kernel";
 
 import { batches, type Change } from "./change.ts";
-import { changesCodec } from "./codec.ts";
+import { changesCodec } from "./changes-codec.ts";
+import { Pacing } from "./pacing.ts";
 import type { Ctx, MeshConfig, MeshMessage, MeshNote, MeshVocabulary } from "./vocabulary.ts";
 
 /**
@@ -13,16 +14,46 @@ import type { Ctx, MeshConfig, MeshMessage, MeshNote, MeshVocabulary } from "./v
  */
 const BATCH_BYTES = 128 << 10;
 
+type TreeMessage = BroadcastVocabulary["Message"];
+
+interface Held {
+  readonly to: NodeId;
+  readonly message: TreeMessage;
+}
+
+/** A context for Plumtree that collects the payloads which it sends, so that they can leave together in the next round. */
+class Holding extends Embedded<MeshVocabulary, BroadcastVocabulary> {
+  private readonly held: Held[];
+
+  constructor(ctx: Ctx, broadcast: Broadcast, held: Held[]) {
+    super(ctx, broadcast);
+    this.held = held;
+  }
+
+  override sendEagerly(to: NodeId, message: TreeMessage): void {
+    // Published messages, whose ids begin with "!", are not held, because people wait for them.
+    if (message.type === "gossip" && !message.id.startsWith("!")) this.held.push({ to, message });
+    else super.sendEagerly(to, message);
+  }
+}
+
 export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary> {
+  readonly pacing: Pacing;
   private readonly tree: Plumtree;
+  /** This member's changes that wait for the next round, and other members' changes that wait to be forwarded. */
+  private readonly unsent: Change[] = [];
+  private readonly held: Held[] = [];
   private delivered: Uint8Array | undefined = undefined;
 
   constructor({ intervalMs, bufferBytes }: MeshConfig) {
+    this.pacing = new Pacing(intervalMs);
     this.tree = new Plumtree({
       ...PLUMTREE_DEFAULTS,
       view: { ...PLUMTREE_DEFAULTS.view, keepAliveMs: 2 * intervalMs, shuffleMs: 10 * intervalMs },
-      lazyMs: 20,
-      graftMs: 100,
+      // Ids are announced late and in large batches, because they are only needed after a failure. A member then waits
+      // longer than pacing can delay a change on its way through the tree, so that a slow link is not taken for a broken one.
+      lazyMs: Math.ceil(intervalMs / 4),
+      graftMs: Math.max(100, intervalMs >> 1),
       regraftMs: 100,
       seenMax: 8192,
       keptBytes: bufferBytes,
@@ -42,8 +73,16 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     this.tree.onRequest(new Embedded(ctx, this), 0, { type: "join", contact });
   }
 
-  send(ctx: Ctx, changes: readonly Change[]): void {
-    for (const batch of batches(changes, BATCH_BYTES)) {
+  /** Queues this member's changes for the next {@link release}. */
+  send(changes: readonly Change[]): void {
+    for (const change of changes) this.unsent.push(change);
+  }
+
+  /** Sends all changes that are waiting, unless pacing holds them back. Call it at the end of each event-loop turn. */
+  release(ctx: Ctx): void {
+    if (this.unsent.length + this.held.length === 0 || !this.pacing.admit(ctx)) return;
+    for (const { to, message } of this.held.splice(0)) ctx.sendEagerly(to, this.message(message));
+    for (const batch of batches(this.unsent.splice(0), BATCH_BYTES)) {
       const { actor, counter } = batch[0]!.dot;
       const id = `${actor}.${counter}`;
       const payload = encode(changesCodec, batch);
@@ -53,7 +92,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 
   /** Passes a message to Plumtree, and returns the changes that it delivered, if any. */
   onMessage(ctx: Ctx, from: NodeId, message: BroadcastVocabulary["Message"]): readonly Change[] {
-    this.tree.onMessage(new Embedded(ctx, this), from, message);
+    this.tree.onMessage(new Holding(ctx, this, this.held), from, message);
     const { delivered } = this;
     this.delivered = undefined;
     return delivered === undefined ? [] : decode(changesCodec, delivered);

@@ -7,8 +7,11 @@
  *
  * - A set has a key for each element, and an add wins over a concurrent delete.
  * - A register has one key, whose entries are the siblings of a dotted version vector.
- * - A counter has one key with one entry per actor, which holds the sum of that actor's increments.
+ * - A counter has one key. The first increment creates an entry, and later ones add to it (`shares.ts`). There are
+ *   several entries only if members created the counter concurrently.
  * - A presence has one entry per key and actor. The entry counts only while that actor is a member.
+ *
+ * Any entry may have an expiry time, after which each replica removes it on its own (`expiry.ts`).
  */
 
 import type { Dot } from "@quorate/clocks";
@@ -34,27 +37,49 @@ export function nameOf(collection: Collection): string {
   return collection.slice(1);
 }
 
-/** Whether an actor replaces only its own entries in this collection. */
-export function isPerActor(collection: Collection): boolean {
-  return collection.startsWith(LETTERS.counter) || collection.startsWith(LETTERS.presence);
+export function isOfType(collection: Collection, type: DataType): boolean {
+  return collection[0] === LETTERS[type];
 }
+
+/** The `expiresMs` of an entry that has no time to live. */
+export const NEVER = 0;
 
 export interface Write {
   readonly collection: Collection;
   readonly key: string;
   /** The new value as JSON text, or `undefined` to delete the key. */
   readonly value: string | undefined;
+  /** The time of day at which the new value expires, in milliseconds since 1970. By default it never does. */
+  readonly expiresMs?: number;
 }
 
-export interface Entry extends Write {
+export interface Increment {
+  readonly collection: Collection;
+  readonly amount: number;
+  /** The writer's time of day. The increment is not added to an entry that has expired by then. */
+  readonly nowMs?: number;
+  /** The expiry time for the counter, which is used only if the counter does not have one yet. */
+  readonly expiresMs?: number;
+}
+
+/** One value of a key, and the write that made it. */
+export interface Entry {
   readonly dot: Dot;
   readonly value: string;
+  readonly expiresMs: number;
 }
 
 export interface Change extends Write {
   readonly dot: Dot;
+  readonly expiresMs: number;
   /** The dots of the key's entries that this write replaces. */
   readonly removes: readonly Dot[];
+  /** For an increment of an existing counter, the entry to which `value` is added. Such a change makes no new entry. */
+  readonly target: Dot | undefined;
+}
+
+export function hasExpired({ expiresMs }: Pick<Entry, "expiresMs">, nowMs: number): boolean {
+  return expiresMs !== NEVER && expiresMs <= nowMs;
 }
 
 export function sameDot(a: Dot, b: Dot): boolean {

@@ -16,7 +16,6 @@ import {
   bool,
   bytes,
   type Codec,
-  type Fields,
   list,
   oneOf,
   option,
@@ -26,10 +25,9 @@ import {
   union,
 } from "@quorate/kernel";
 
-import type { Change, Entry } from "./change.ts";
+import { changesCodec } from "./changes-codec.ts";
 import { type Generation, keptOf } from "./generation.ts";
-import type { Snapshot } from "./replica.ts";
-import type { Total } from "./store.ts";
+import type { StateHeader } from "./replica.ts";
 import type { MeshMessage, MeshRecord } from "./vocabulary.ts";
 
 /** A codec for a field that always has this value, and so takes no bytes. */
@@ -94,13 +92,6 @@ const tree = union<TreeMessage>({
   view: [5, { message: view }],
 });
 
-const place = { dot: dotCodec, collection: text, key: text };
-const entries = list(struct<Entry>({ ...place, value: text }));
-
-export const changesCodec: Codec<readonly Change[]> = list(
-  struct<Change>({ ...place, value: option(text), removes: list(dotCodec) }),
-);
-
 const generation = struct<Generation>({
   id: uint,
   parent: uint,
@@ -110,12 +101,8 @@ const generation = struct<Generation>({
   pruned: versionVectorCodec,
 });
 
-const state: Fields<Omit<Snapshot, "entries">> = {
-  generation,
-  version: versionVectorCodec,
-  // Totals are encoded as text, because the sum of many safe integers may not be a safe integer.
-  totals: list(struct<Total>({ collection: text, total: via(text, String, Number) })),
-};
+const header = struct<StateHeader>({ generation, version: versionVectorCodec });
+const rows = list(text);
 
 export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   swim: [1, { message: swim }],
@@ -134,18 +121,31 @@ export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   ],
   proposal: [4, { proposal: generation, ageMs: uint }],
   version: [5, { isReply: bool, generation: uint, version: versionVectorCodec }],
-  changes: [6, { changes: changesCodec }],
+  changes: [6, { changes: changesCodec, isComplete: bool }],
   offer: [7, {}],
-  pull: [8, {}],
-  state: [9, { snapshot: struct<Snapshot>({ ...state, entries }), weight: uint }],
-  confirm: [10, { dot: dotCodec, isRetry: bool }],
+  pull: [8, { id: uint, offset: uint }],
+  piece: [
+    9,
+    {
+      id: uint,
+      nonce: uint,
+      offset: uint,
+      total: uint,
+      header: option(header),
+      weight: uint,
+      rows,
+    },
+  ],
+  confirm: [10, { dot: dotCodec, mustFetch: bool }],
   confirmed: [11, { dot: dotCodec }],
 });
 
 export const meshRecordCodec: Codec<MeshRecord> = union<MeshRecord>({
-  changes: [1, { changes: changesCodec }],
-  state: [2, { count: uint, ...state }],
-  entries: [3, { entries }],
+  // The tags 1 to 3 belonged to an earlier format. They stay unused, so that its records are rejected.
+  changes: [6, { changes: changesCodec }],
+  state: [7, {}],
+  rows: [8, { rows }],
+  merge: [9, { header, isJoin: bool, changes: changesCodec }],
   prune: [4, { generation }],
   progress: [5, { actor: actorCodec, proposal: generation, ageMs: uint, weight: uint }],
 });

@@ -70,8 +70,9 @@ export class Confirmations {
   /**
    * Sends the confirmations and answers that are due. Call it after all changes have been passed to `persist`, so that
    * the write-ahead rule (K4) holds these messages back until the changes are durable.
+   * @param isPaced - Whether the broadcast is holding changes back, so that members should not wait for it.
    */
-  settle(ctx: Ctx, actor: Actor, replica: Replica, membership: Membership): void {
+  settle(ctx: Ctx, actor: Actor, replica: Replica, membership: Membership, isPaced: boolean): void {
     for (const [from, { dot, answered }] of this.asked) {
       const counter = this.storedOf(replica, dot);
       if (counter <= answered) continue;
@@ -80,7 +81,7 @@ export class Confirmations {
       else this.asked.set(from, { dot, answered: counter });
     }
     if (this.waits.length > 0) this.waits = this.waits.filter((wait) => !this.answer(ctx, wait));
-    if (this.waits.length > 0) this.ask(ctx, actor, membership);
+    if (this.waits.length > 0) this.ask(ctx, actor, membership, isPaced);
     else if (this.confirmed.size > 0) this.confirmed.clear();
     this.due = undefined;
   }
@@ -100,16 +101,16 @@ export class Confirmations {
     return true;
   }
 
-  private ask(ctx: Ctx, actor: Actor, membership: Membership): void {
+  private ask(ctx: Ctx, actor: Actor, membership: Membership, isPaced: boolean): void {
     if (this.due === undefined) return;
-    const isRetry = this.due === "retry";
+    const mustFetch = isPaced || this.due === "retry";
     const { counter } = this.waits.at(-1)!;
     const count = this.waits.reduce((most, { replicas }) => Math.max(most, replicas), 0);
     const lacks = (address: NodeId): boolean => (this.confirmed.get(address) ?? 0) < counter;
     // `count` includes this member, so this asks one more member than necessary. A single slow member then causes no
     // delay.
     for (const address of membership.sample(ctx, count, lacks)) {
-      ctx.sendEagerly(address, { type: "confirm", dot: { actor, counter }, isRetry });
+      ctx.sendEagerly(address, { type: "confirm", dot: { actor, counter }, mustFetch });
     }
     if (!this.isArmed) ctx.setTimer("confirm", RETRY_MS);
     this.isArmed = true;

@@ -5,7 +5,9 @@ export {
   DATA_TYPES,
   type DataType,
   type Entry,
+  hasExpired,
   nameOf,
+  NEVER,
   typeOf,
 } from "./change.ts";
 export { meshMessageCodec, meshRecordCodec } from "./codec.ts";
@@ -13,7 +15,9 @@ export { Confirmations } from "./confirmations.ts";
 export { type Generation, isPruned } from "./generation.ts";
 export { MeshNode, type MeshParts } from "./mesh-node.ts";
 export { Pruning } from "./pruning.ts";
-export { Replica, type Snapshot } from "./replica.ts";
+export { Replica } from "./replica.ts";
+export { Expiry } from "./expiry.ts";
+export type { Store } from "./store.ts";
 export type {
   Member,
   MeshConfig,

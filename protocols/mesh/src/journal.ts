@@ -6,8 +6,9 @@
  * without waiting for the disk. Only the confirmations that a change is stored have to wait.
  */
 
-import { batches, bytesOf, type Change, type Entry } from "./change.ts";
-import type { Replica, Snapshot } from "./replica.ts";
+import { batches, bytesOf, type Change } from "./change.ts";
+import type { Replica } from "./replica.ts";
+import { bytesOfRows, pieceOf } from "./table.ts";
 import type { Ctx, MeshConfig, MeshRecord } from "./vocabulary.ts";
 
 type ProgressRecord = Extract<MeshRecord, { type: "progress" }>;
@@ -17,12 +18,6 @@ export class Journal {
   /** The estimated size of the log in bytes. */
   private bytes = 0;
   private progress: ProgressRecord | undefined = undefined;
-  /**
-   * During recovery, a state record and the entries read for it so far. It is restored only when complete, because a
-   * crash may have lost the remaining entries.
-   */
-  private partial: (Snapshot & { readonly count: number; entries: Entry[] }) | undefined =
-    undefined;
 
   constructor(config: MeshConfig) {
     this.config = config;
@@ -32,12 +27,12 @@ export class Journal {
     this.bytes += recordBytes(record);
     if (record.type === "changes") replica.receive(record.changes);
     if (record.type === "prune") replica.prune(record.generation);
-    if (record.type === "state") this.partial = { ...record, entries: [] };
-    if (record.type === "entries")
-      for (const entry of record.entries) this.partial!.entries.push(entry);
-    if (this.partial === undefined || this.partial.entries.length < this.partial.count) return;
-    replica.restore(this.partial);
-    this.partial = undefined;
+    if (record.type === "state") replica.store.unstage();
+    if (record.type === "rows") replica.stage(record.rows);
+    if (record.type !== "merge") return;
+    if (record.isJoin) replica.join(record.header);
+    else replica.restore(record.header);
+    replica.receive(record.changes);
   }
 
   append(ctx: Ctx, record: MeshRecord): void {
@@ -54,29 +49,31 @@ export class Journal {
     }
   }
 
-  appendState(ctx: Ctx, replica: Replica): void {
-    if (!this.config.isDurable) return;
-    for (const record of this.recordsOf(replica)) this.append(ctx, record);
-  }
-
-  /** Replaces the records by a checkpoint if they are much longer than the state. */
+  /**
+   * Replaces the records by a checkpoint if they are much longer than the state. That has to wait while a state is
+   * arriving, because the checkpoint would drop the records of its first pieces.
+   */
   shorten(ctx: Ctx, replica: Replica): void {
+    if (replica.store.isStaging) return;
     if (this.bytes < this.config.bufferBytes + 2 * replica.store.bytes) return;
     this.bytes = replica.store.bytes;
     ctx.checkpoint([...this.recordsOf(replica), ...(this.progress ? [this.progress] : [])]);
   }
 
   private *recordsOf(replica: Replica): Generator<MeshRecord> {
-    const { entries, ...rest } = replica.snapshot();
-    yield { type: "state", count: entries.length, ...rest };
-    for (const batch of batches(entries, this.config.bufferBytes >> 2)) {
-      yield { type: "entries", entries: batch };
+    const { rows, ...header } = replica.snapshot();
+    yield { type: "state" };
+    for (let offset = 0; offset < rows.length;) {
+      const piece = pieceOf(rows, offset, this.config.bufferBytes >> 2);
+      yield { type: "rows", rows: piece };
+      offset += piece.length;
     }
+    yield { type: "merge", header, isJoin: false, changes: [] };
   }
 }
 
 function recordBytes(record: MeshRecord): number {
-  if (record.type !== "changes" && record.type !== "entries") return 200;
-  const writes = record.type === "changes" ? record.changes : record.entries;
-  return writes.reduce((sum, write) => sum + bytesOf(write), 0);
+  if (record.type === "rows") return bytesOfRows(record.rows);
+  if (record.type !== "changes") return 200;
+  return record.changes.reduce((sum, write) => sum + bytesOf(write), 0);
 }

@@ -8,6 +8,8 @@
  *   context_.
  * - Plumtree (Leitão, Pereira and Rodrigues, _Epidemic broadcast trees_, 2007) broadcasts the changes (`broadcast.ts`),
  *   and periodic anti-entropy repairs losses (`anti-entropy.ts`).
+ * - A new member receives the state in pieces (`state-transfer.ts`), and each replica removes expired entries by its
+ *   own clock (`expiry.ts`).
  * - SWIM (Das, Gupta and Motivala, 2002) tracks who is a member (`membership.ts`).
  * - Each run of a process is a new actor, so version vectors would grow forever. Pruning removes the metadata of actors
  *   that stay absent (`pruning.ts`).
@@ -21,13 +23,14 @@ import { type NodeId, type Process, type RequestId, unreachable } from "@quorate
 
 import { AntiEntropy } from "./anti-entropy.ts";
 import { Broadcast } from "./broadcast.ts";
-import type { Change, Entry, Write } from "./change.ts";
+import type { Change, Write } from "./change.ts";
 import { Confirmations } from "./confirmations.ts";
+import { Expiry } from "./expiry.ts";
 import { actorBornAt, bornMs, FIRST, type Generation, isPruned } from "./generation.ts";
 import { Journal } from "./journal.ts";
 import { Membership, type MembershipEvent } from "./membership.ts";
 import { Pruning } from "./pruning.ts";
-import { Replica, type Snapshot } from "./replica.ts";
+import { Replica, type StateHeader } from "./replica.ts";
 import type {
   Ctx,
   Member,
@@ -37,6 +40,7 @@ import type {
   MeshRequest,
   MeshResponse,
   MeshVocabulary,
+  Piece,
 } from "./vocabulary.ts";
 
 /** A join request is answered after at most this time, even if the other members' data has not arrived. */
@@ -49,6 +53,7 @@ export interface MeshParts {
   readonly replica?: Replica;
   readonly pruning?: Pruning;
   readonly confirmations?: Confirmations;
+  readonly expiry?: Expiry;
 }
 
 export class MeshNode implements Process<MeshVocabulary> {
@@ -62,9 +67,11 @@ export class MeshNode implements Process<MeshVocabulary> {
   private readonly pruning: Pruning;
   private readonly confirmations: Confirmations;
   private readonly journal: Journal;
+  private readonly expiry: Expiry;
   /** The actor name under which this node wrote before its restart, as recovered from the disk. */
   private previous: Actor | undefined = undefined;
-  private startedAt = 0;
+  /** The time of day minus the driver's clock. */
+  private wallOffsetMs = 0;
   private tickedAt = 0;
   private savedAt = 0;
   private joining: RequestId[] = [];
@@ -79,7 +86,8 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.confirmations = parts.confirmations ?? new Confirmations();
     this.membership = new Membership(config);
     this.broadcast = new Broadcast(config);
-    this.antiEntropy = new AntiEntropy(config.intervalMs);
+    this.antiEntropy = new AntiEntropy(config);
+    this.expiry = parts.expiry ?? new Expiry();
     this.journal = new Journal(config);
   }
 
@@ -96,7 +104,9 @@ export class MeshNode implements Process<MeshVocabulary> {
   }
 
   onStart(ctx: Ctx): void {
-    this.startedAt = ctx.now;
+    this.wallOffsetMs = this.config.wallMs - ctx.now;
+    // Drop the pieces of a state whose transfer was cut short by the end of the previous run.
+    this.replica.store.unstage();
     this.tickedAt = ctx.now;
     // Drop a pruning proposal that has already been carried out. Recovery finds such a proposal if the node crashed
     // after it had recorded the pruning, but before it had recorded that the proposal is finished.
@@ -113,25 +123,22 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "seeds":
         this.membership.seeds = request.addresses;
         return ctx.replyEagerly(id, { type: "done" });
+      case "clock":
+        this.wallOffsetMs = request.wallMs - ctx.now;
+        return ctx.replyEagerly(id, { type: "done" });
       case "write":
-        this.write(ctx, request, request);
+      case "increment":
+      case "delete":
+        this.write(ctx, request);
         return ctx.replyEagerly(id, { type: "done" });
-      case "increment": {
-        const { collection, amount } = request;
-        const own = this.replica.store
-          .at(collection, "")
-          .find(({ dot }) => dot.actor === this.actor);
-        const value = `${Number(own?.value ?? 0) + amount}`;
-        this.write(ctx, { collection, key: "", value }, request);
-        return ctx.replyEagerly(id, { type: "done" });
-      }
       case "replicate": {
         const { replicas, timeoutMs } = request;
         const counter = this.replica.counterOf(this.actor);
         return this.confirmations.wait({ id, counter, replicas, deadline: ctx.now + timeoutMs });
       }
       case "leave":
-        for (const entry of this.tracked()) this.write(ctx, { ...entry, value: undefined });
+        for (const entry of this.tracked())
+          this.write(ctx, { ...entry, type: "write", value: undefined });
         this.leaving.push(id);
         return this.membership.leave(ctx);
       default:
@@ -156,22 +163,15 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "version":
         return antiEntropy.onVersion(ctx, from, message, replica);
       case "changes":
-        antiEntropy.onCaughtUp();
-        return this.receive(ctx, message.changes);
+        return this.onChanges(ctx, from, message.changes, message.isComplete);
       case "offer":
-        return antiEntropy.pull(ctx, from);
+        return antiEntropy.transfer.start(ctx, from);
       case "pull":
-        return ctx.sendEagerly(from, {
-          type: "state",
-          snapshot: replica.snapshot(),
-          weight: pruning.weight,
-        });
-      case "state":
-        return this.onState(ctx, message.snapshot, message.weight);
+        return antiEntropy.transfer.onPull(ctx, from, message, replica, pruning.weight);
+      case "piece":
+        return this.onPiece(ctx, from, message);
       case "confirm":
-        // A repeated request for confirmation means that the broadcast has had enough time. If the change is still
-        // missing, fetch it by anti-entropy.
-        if (message.isRetry && replica.counterOf(message.dot.actor) < message.dot.counter) {
+        if (message.mustFetch && replica.counterOf(message.dot.actor) < message.dot.counter) {
           antiEntropy.sendVersion(ctx, from, replica, false);
         }
         return this.confirmations.onConfirm(from, message.dot);
@@ -188,6 +188,10 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (timer === "tick") return this.onTick(ctx);
     if (timer === "join") return this.endJoin(ctx, { type: "incomplete" });
     if (timer === "confirm") return this.confirmations.onTimer();
+    if (timer === "pace") return this.broadcast.pacing.onTimer();
+    if (timer === "sweep") return this.expiry.sweep(ctx, this.replica.store, this.wallMs(ctx));
+    // This timer only causes another `onIdle`, which reports the next keys.
+    if (timer === "report") return;
     // After the prefix comes the timer's name within SWIM or Plumtree.
     const name = timer.slice(timer.indexOf(":") + 1);
     if (timer.startsWith("swim:")) this.membership.onTimer(ctx, name as SwimVocabulary["Timer"]);
@@ -204,12 +208,20 @@ export class MeshNode implements Process<MeshVocabulary> {
     const { replica, membership, antiEntropy } = this;
     if (membership.events.length > 0) this.onMembership(ctx, membership.events.splice(0));
     this.flush(ctx);
-    this.confirmations.settle(ctx, this.actor, replica, membership);
+    this.broadcast.release(ctx);
+    this.confirmations.settle(
+      ctx,
+      this.actor,
+      replica,
+      membership,
+      this.broadcast.pacing.isHolding,
+    );
     const isComplete = antiEntropy.hasCaughtUp || antiEntropy.hasFoundNoData(this.answered);
     if (isComplete && this.members.size > 1) this.endJoin(ctx, { type: "done" });
     for (const [collection, keys] of replica.store.takeChanged() ?? []) {
       ctx.outputEagerly({ type: "change", collection, keys: [...keys] });
     }
+    if (replica.store.hasUnreported) ctx.setTimer("report", 1);
   }
 
   // Members.
@@ -278,13 +290,17 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   // Changes.
 
-  private write(ctx: Ctx, write: Write, request: MeshRequest = { ...write, type: "write" }): void {
-    const dot = this.replica.write(this.actor, write);
-    if (dot !== undefined) ctx.note({ type: "wrote", dot, request });
+  private write(ctx: Ctx, request: Extract<MeshRequest, { collection: string }>): void {
+    const { replica, actor } = this;
+    let change: Change | undefined;
+    if (request.type === "write") change = replica.write(actor, request);
+    else if (request.type === "increment") change = replica.increment(actor, request);
+    else change = replica.delete(actor, request.collection, request.key);
+    if (change !== undefined) ctx.note({ type: "wrote", change, request });
   }
 
   /** The presence entries of this member. */
-  private tracked(): readonly Entry[] {
+  private tracked(): readonly Write[] {
     return this.replica.store.entries("presence").filter(({ dot }) => dot.actor === this.actor);
   }
 
@@ -294,12 +310,22 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.applied(ctx, changes);
     const [contact] = this.broadcast.hasNeighbours ? [] : this.membership.sample(ctx, 1);
     if (contact !== undefined) this.broadcast.link(ctx, contact);
-    this.broadcast.send(ctx, changes);
+    this.broadcast.send(changes);
   }
 
   private receive(ctx: Ctx, changes: readonly Change[]): void {
     const applied = this.replica.receive(changes);
     if (applied.length > 0) this.applied(ctx, applied);
+  }
+
+  /** Applies changes that anti-entropy has fetched, and asks for the next ones if there are more. */
+  private onChanges(ctx: Ctx, from: NodeId, changes: readonly Change[], isComplete: boolean): void {
+    const { replica, antiEntropy } = this;
+    const before = replica.digest;
+    this.receive(ctx, changes);
+    if (isComplete) antiEntropy.onCaughtUp();
+    // Several members may be answering at once. Continue only with the one whose changes were new.
+    else if (replica.digest !== before) antiEntropy.sendVersion(ctx, from, replica, true);
   }
 
   private applied(ctx: Ctx, changes: readonly Change[]): void {
@@ -322,6 +348,8 @@ export class MeshNode implements Process<MeshVocabulary> {
       this.prune(ctx);
     }
     if (ctx.now - this.savedAt >= pruneAfterMs / SAVES) this.save(ctx);
+    this.expiry.onTick(ctx, replica.store, this.wallMs(ctx));
+    this.antiEntropy.transfer.onTick(ctx, replica);
     this.journal.shorten(ctx, replica);
     membership.reconnect(ctx);
     for (const partner of membership.sample(ctx, 1)) {
@@ -353,31 +381,51 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.onGeneration(ctx, tracked, false);
   }
 
-  private onState(ctx: Ctx, theirs: Snapshot, weight: number): void {
-    const { replica, pruning, antiEntropy } = this;
-    const decision = pruning.decide(replica, theirs, weight);
-    antiEntropy.onState();
-    if (decision === "ignore") return antiEntropy.onCaughtUp();
+  /** Stages a piece of another member's state, and takes that state in after its last piece. */
+  private onPiece(ctx: Ctx, from: NodeId, piece: Piece): void {
+    const { replica, antiEntropy } = this;
+    const { transfer } = antiEntropy;
+    const header = transfer.headerOf(from, piece);
+    if (header === undefined) return;
+    // Decide again for each piece, because this replica may prune actors while the transfer is in progress.
+    const decision = this.pruning.decide(replica, header, piece.weight);
+    if (decision !== "ignore") {
+      replica.stage(piece.rows);
+      if (piece.offset === 0) this.journal.append(ctx, { type: "state" });
+      this.journal.append(ctx, { type: "rows", rows: piece.rows });
+      if (!transfer.advance(ctx, piece, header)) return;
+      this.onState(ctx, header, piece.weight, decision);
+    }
+    transfer.end(ctx, replica);
+    antiEntropy.onCaughtUp();
+  }
+
+  private onState(
+    ctx: Ctx,
+    header: StateHeader,
+    weight: number,
+    decision: "join" | "rebase",
+  ): void {
+    const { replica, pruning } = this;
     const tracked = this.tracked();
-    const { generation } = theirs;
+    const { generation } = header;
     const isNew = generation.id !== replica.generation.id;
-    replica[decision](theirs);
+    const changes = replica[decision](header);
     ctx.note({ type: decision, generation });
-    this.journal.appendState(ctx, replica);
+    this.journal.append(ctx, { type: "merge", header, isJoin: decision === "join", changes });
     // If two sides of a partition have pruned different actors, the side with more total running time (`weight`) wins.
     // A member that switches to the winning side adds a bonus to that side's weight. Otherwise two equal sides could
     // keep overtaking each other, and members would switch back and forth.
     const lead = decision === "rebase" ? this.config.pruneAfterMs : 0;
     pruning.weight = Math.max(pruning.weight, weight + lead);
     if (isNew) this.onGeneration(ctx, tracked, decision === "rebase");
-    antiEntropy.onCaughtUp();
   }
 
   /**
    * Called after the set of pruned actors has changed. If this member itself was pruned or has discarded changes, it
    * continues as a new actor and writes its presence entries again.
    */
-  private onGeneration(ctx: Ctx, tracked: readonly Entry[], hasDiscarded: boolean): void {
+  private onGeneration(ctx: Ctx, tracked: readonly Write[], hasDiscarded: boolean): void {
     const { generation } = this.replica;
     this.pruning.adopt(FIRST, 0);
     const previous = this.antiEntropy.hasCaughtUp ? undefined : this.previous;
@@ -389,7 +437,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     ctx.outputEagerly({ type: "pruned" });
     if (this.leaving.length > 0) return;
     this.becomeNew(ctx);
-    for (const entry of tracked) this.write(ctx, entry);
+    for (const entry of tracked) this.write(ctx, { ...entry, type: "write" });
   }
 
   private save(ctx: Ctx): void {
@@ -398,6 +446,6 @@ export class MeshNode implements Process<MeshVocabulary> {
   }
 
   private wallMs(ctx: Ctx): number {
-    return this.config.wallMs + ctx.now - this.startedAt;
+    return this.wallOffsetMs + ctx.now;
   }
 }

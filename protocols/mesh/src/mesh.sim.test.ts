@@ -83,7 +83,7 @@ class Cluster {
   expect(visits: number, users: string): void {
     for (const node of this.nodes.filter((each) => this.simulation.isUp(each))) {
       const { store } = this.at(node);
-      const found = [store.count(VISITS), [...store.keys(USERS).keys()].toSorted().join(" ")];
+      const found = [store.count(VISITS), store.keys(USERS).toSorted().join(" ")];
       assert.deepEqual(found, [visits, users], `at ${node}`);
     }
   }

@@ -21,7 +21,7 @@ import {
   keepsAll,
   successor,
 } from "./generation.ts";
-import type { Replica, Snapshot } from "./replica.ts";
+import type { Replica, StateHeader } from "./replica.ts";
 import type { MeshConfig, Progress } from "./vocabulary.ts";
 
 /** The actors that are members now. */
@@ -97,7 +97,7 @@ export class Pruning implements Progress {
    *
    * `weight` is the total running time of the other side's members, which decides such conflicts.
    */
-  decide(replica: Replica, theirs: Snapshot, weight: number): "join" | "rebase" | "ignore" {
+  decide(replica: Replica, theirs: StateHeader, weight: number): "join" | "rebase" | "ignore" {
     const { generation: mine } = replica;
     const { generation } = theirs;
     if (generation.id === mine.id) return "join";

@@ -8,16 +8,30 @@
 import { type Actor, type Dot, VersionVector } from "@quorate/clocks";
 import { shortFingerprint } from "@quorate/kernel";
 
-import { bytesOf, type Change, type Entry, isPerActor, type Write } from "./change.ts";
+import {
+  bytesOf,
+  type Change,
+  type Collection,
+  type Increment,
+  isOfType,
+  NEVER,
+  sameDot,
+  type Write,
+} from "./change.ts";
 import { FIRST, type Generation, isPruned, keepsAll } from "./generation.ts";
-import { Store, type Total } from "./store.ts";
+import { type Missing, RecentChanges } from "./recent-changes.ts";
+import { Store } from "./store.ts";
+import type { Rows } from "./table.ts";
 
-/** The whole state of a replica. */
-export interface Snapshot {
+/** Says which changes a replica's data reflects. */
+export interface StateHeader {
   readonly generation: Generation;
   readonly version: VersionVector;
-  readonly totals: readonly Total[];
-  readonly entries: readonly Entry[];
+}
+
+/** The whole state of a replica. */
+export interface Snapshot extends StateHeader {
+  readonly rows: Rows;
 }
 
 export class Replica {
@@ -29,9 +43,7 @@ export class Replica {
   protected readonly counters: Map<Actor, number> = new Map();
   /** Local changes that have not been handed to the broadcast yet. */
   private unsent: Change[] = [];
-  /** The most recent changes, in the order in which they were applied. Anti-entropy sends them to replicas that lag. */
-  private recent: Change[] = [];
-  private recentBytes = 0;
+  private readonly recent: RecentChanges;
   /** Changes that arrived before their causal predecessors, by actor and counter. */
   private readonly early: Map<Actor, Map<number, Change>> = new Map();
   private earlyBytes = 0;
@@ -43,6 +55,7 @@ export class Replica {
    */
   constructor(bufferBytes: number) {
     this.bufferBytes = bufferBytes;
+    this.recent = new RecentChanges(bufferBytes);
   }
 
   get version(): VersionVector {
@@ -58,22 +71,52 @@ export class Replica {
     return this.counters.get(actor) ?? 0;
   }
 
-  /** Applies a local write. Returns its dot, or `undefined` if there was nothing to delete. */
-  write(actor: Actor, { collection, key, value }: Write): Dot | undefined {
-    const removes = this.store
-      .at(collection, key)
-      .map(({ dot }) => dot)
-      .filter((dot) => dot.actor === actor || !isPerActor(collection));
-    if (value === undefined && removes.length === 0) return undefined;
-    // Consecutive unsent writes to the same key are merged into one change.
+  /**
+   * Applies a local write. In a presence it replaces only this actor's entry, and in the other types all entries of the
+   * key. Returns the change, or `undefined` if there was nothing to delete.
+   */
+  write(actor: Actor, write: Write): Change | undefined {
+    const { collection, key } = write;
+    const dots = this.store.at(collection, key).map(({ dot }) => dot);
+    const isPerActor = isOfType(collection, "presence");
+    return this.replace(
+      actor,
+      write,
+      isPerActor ? dots.filter((dot) => dot.actor === actor) : dots,
+    );
+  }
+
+  /** Removes all entries of a key, whoever wrote them. Returns the change, or `undefined` if there were none. */
+  delete(actor: Actor, collection: Collection, key: string): Change | undefined {
+    const dots = this.store.at(collection, key).map(({ dot }) => dot);
+    return this.replace(actor, { collection, key, value: undefined }, dots);
+  }
+
+  /**
+   * Adds to a counter's entry, or creates one. An entry that expires is preferred, so that all members count into the
+   * same window of a rate limit, and all of its increments expire together (mesh-R9).
+   */
+  increment(actor: Actor, { collection, amount, nowMs, expiresMs = NEVER }: Increment): Change {
+    const entries = this.store.at(collection, "", nowMs);
+    const window = entries.findLast((entry) => entry.expiresMs !== NEVER);
+    const target = (window ?? (expiresMs === NEVER ? entries[0] : undefined))?.dot;
     const last = this.unsent.at(-1);
-    const merged =
-      last?.collection === collection && last.key === key ? this.unsent.pop() : undefined;
-    const dot = merged?.dot ?? Object.freeze({ actor, counter: this.counterOf(actor) + 1 });
-    this.store.apply({ dot, collection, key, value, removes });
-    this.unsent.push({ dot, collection, key, value, removes: merged?.removes ?? removes });
-    if (merged === undefined) this.setCounter(actor, dot.counter);
-    return dot;
+    // Consecutive unsent increments of the same entry are merged into one change.
+    const isMerged =
+      last !== undefined && target !== undefined && sameDot(last.target ?? last.dot, target);
+    const change: Change = {
+      dot: isMerged ? last.dot : this.nextDot(actor),
+      collection,
+      key: "",
+      value: `${amount}`,
+      expiresMs: target === undefined ? expiresMs : NEVER,
+      removes: [],
+      target,
+    };
+    this.store.apply(change);
+    if (isMerged) this.unsent.pop();
+    this.unsent.push(isMerged ? { ...last, value: `${Number(last.value) + amount}` } : change);
+    return change;
   }
 
   /**
@@ -102,65 +145,61 @@ export class Replica {
     return applied;
   }
 
-  /** The changes that a replica with this version lacks; `undefined` if they are not all among the recent ones. */
-  since(version: VersionVector): readonly Change[] | undefined {
-    let lacking = 0;
-    for (const [actor, counter] of this.counters)
-      lacking += Math.max(0, counter - version.get(actor));
-    const changes: Change[] = [];
-    for (let at = this.recent.length - 1; at >= 0 && changes.length < lacking; at--) {
-      const change = this.recent[at]!;
-      const { actor, counter } = change.dot;
-      if (this.counters.has(actor) && !version.has(actor, counter)) changes.push(change);
-    }
-    return changes.length < lacking ? undefined : changes.toReversed();
+  /** The next changes that a replica with this version lacks; `undefined` if they are not all among the recent ones. */
+  since(version: VersionVector): Missing | undefined {
+    return this.recent.since(version, this.counters);
   }
 
   snapshot(): Snapshot {
     const { generation, version, store } = this;
-    return { generation, version, totals: store.allTotals(), entries: store.entries() };
+    return { generation, version, rows: store.rows() };
   }
 
   /**
-   * Merges another replica's full state. That replica must have pruned all actors that this one has pruned. If it has
-   * pruned further actors, it must have kept all their changes that this replica has.
+   * Sets a piece of another replica's state aside. It has no effect on the data until {@link join}, {@link rebase} or
+   * {@link restore} takes in all pieces at once (mesh-R11).
    */
-  join(theirs: Snapshot): void {
-    const { generation, version } = theirs;
-    this.store.join(
-      theirs,
-      (dot) => this.hasSeen(dot),
-      ({ actor, counter }) => version.has(actor, counter) || isPruned(generation, actor),
-    );
-    for (const [at, actor] of version.actors.entries()) {
-      this.setCounter(actor, Math.max(this.counterOf(actor), version.counters[at]!));
-    }
+  stage(rows: Rows): void {
+    this.store.stage(rows, (dot) => this.hasSeen(dot));
+  }
+
+  /**
+   * Merges the staged state. Its replica must have pruned all actors that this one has pruned. If it has pruned further
+   * actors, it must have kept all their changes that this replica has. Returns the buffered changes that could be
+   * applied afterwards.
+   */
+  join({ generation, version }: StateHeader): readonly Change[] {
+    this.store.join({
+      seenHere: (dot) => this.hasSeen(dot),
+      seenThere: ({ actor, counter }) => version.has(actor, counter) || isPruned(generation, actor),
+      isNewerThere: (actor) =>
+        version.get(actor) > this.counterOf(actor) || isPruned(generation, actor),
+    });
+    for (const actor of version.actors) this.skipTo(actor, version.get(actor));
     this.enter(generation);
-    this.applyEarly([]);
+    const applied: Change[] = [];
+    this.applyEarly(applied);
+    return applied;
   }
 
   /**
-   * Replaces this replica's state after a partition in which both sides pruned different actors and the other side won.
-   * Then applies the recent changes again, except those of pruned actors (mesh-R7).
+   * Replaces this replica's state by the staged one, after a partition in which both sides pruned different actors and
+   * the other side won. Then applies the recent changes again, except those of pruned actors (mesh-R7), and returns
+   * them.
    */
-  rebase(theirs: Snapshot): void {
-    const { recent } = this;
+  rebase(theirs: StateHeader): readonly Change[] {
+    const recent = this.recent.all();
     this.restore(theirs);
-    this.receive(recent);
+    return this.receive(recent);
   }
 
-  /** Replaces the state. */
-  restore(theirs: Snapshot): void {
-    this.recent = [];
-    this.recentBytes = 0;
-    this.store.join(
-      theirs,
-      () => false,
-      () => true,
-    );
+  /** Replaces the state by the staged one. */
+  restore({ generation, version }: StateHeader): void {
+    this.recent.clear();
+    this.store.join({ seenHere: () => false, seenThere: () => true, isNewerThere: () => true });
     for (const actor of this.actors) this.setCounter(actor, 0);
-    for (const actor of theirs.version.actors) this.setCounter(actor, theirs.version.get(actor));
-    this.enter(theirs.generation);
+    for (const actor of version.actors) this.skipTo(actor, version.get(actor));
+    this.enter(generation);
   }
 
   /**
@@ -186,9 +225,40 @@ export class Replica {
     return known === undefined ? isPruned(this.generation, actor) : counter <= known;
   }
 
-  protected isReady({ dot, removes }: Change): boolean {
-    const isNext = dot.counter === this.counterOf(dot.actor) + 1;
-    return isNext && removes.every((removed) => this.hasSeen(removed));
+  protected isReady({ dot, removes, target }: Change): boolean {
+    if (dot.counter !== this.counterOf(dot.actor) + 1) return false;
+    if (target !== undefined && !this.hasSeen(target)) return false;
+    return removes.every((removed) => this.hasSeen(removed));
+  }
+
+  private replace(actor: Actor, write: Write, removes: readonly Dot[]): Change | undefined {
+    const { collection, key, value, expiresMs = NEVER } = write;
+    if (value === undefined && removes.length === 0) return undefined;
+    // Consecutive unsent writes to the same key are merged into one change.
+    const last = this.unsent.at(-1);
+    const isMerged =
+      last?.collection === collection && last.key === key && last.target === undefined;
+    const dot = isMerged ? last.dot : this.nextDot(actor);
+    const change = { dot, collection, key, value, expiresMs, removes, target: undefined };
+    this.store.apply(change);
+    if (isMerged) {
+      const others = removes.filter((removed) => !sameDot(removed, dot));
+      this.unsent[this.unsent.length - 1] = { ...change, removes: [...last.removes, ...others] };
+    } else this.unsent.push(change);
+    return change;
+  }
+
+  private nextDot(actor: Actor): Dot {
+    const counter = this.counterOf(actor) + 1;
+    this.setCounter(actor, counter);
+    return Object.freeze({ actor, counter });
+  }
+
+  /** Advances an actor's counter past changes that this replica has received only as a part of a state. */
+  private skipTo(actor: Actor, counter: number): void {
+    if (counter <= this.counterOf(actor)) return;
+    this.setCounter(actor, counter);
+    this.recent.markAbsent(actor, counter);
   }
 
   private apply(change: Change): Change {
@@ -223,11 +293,7 @@ export class Replica {
 
   private remember(change: Change): void {
     this.dropEarly(change.dot);
-    this.recent.push(Object.freeze(change));
-    this.recentBytes += bytesOf(change);
-    if (this.recentBytes <= this.bufferBytes) return;
-    const dropped = this.recent.splice(0, Math.ceil(this.recent.length / 4));
-    for (const old of dropped) this.recentBytes -= bytesOf(old);
+    this.recent.add(change);
   }
 
   private dropEarly({ actor, counter }: Dot): void {
@@ -242,6 +308,7 @@ export class Replica {
   private enter(generation: Generation): void {
     this.generation = generation;
     for (const actor of this.actors) if (isPruned(generation, actor)) this.setCounter(actor, 0);
+    this.recent.forgetOthers(this.counters);
     for (const changes of this.early.values()) {
       for (const { dot } of changes.values()) if (this.hasSeen(dot)) this.dropEarly(dot);
     }

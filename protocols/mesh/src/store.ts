@@ -1,128 +1,289 @@
 /**
  * The dot store that holds one replica's entries. If the replica has seen an entry's dot but the entry is not here, it
- * was removed.
+ * was deleted or has expired. So a removed entry leaves no tombstone.
+ *
+ * Reads take the time of day as `nowMs`, and skip the entries that have expired by then. Without it they return all
+ * entries that are still in memory.
  */
 
 import type { Actor, Dot } from "@quorate/clocks";
+import { demand } from "@quorate/kernel";
 
-import { bytesOf, type Change, type Collection, type Entry, sameDot, typeOf } from "./change.ts";
+import {
+  type Change,
+  type Collection,
+  type DataType,
+  type Entry,
+  hasExpired,
+  isOfType,
+  sameDot,
+  typeOf,
+} from "./change.ts";
+import { addTo, foldShares, mergeShares, sumOf } from "./shares.ts";
+import { earliestOf, pack, type Packed, ROW, type Rows, Table, unpack } from "./table.ts";
 
-/** The sum that pruned actors have contributed to a counter. */
-export interface Total {
-  readonly collection: Collection;
-  readonly total: number;
+/** What a join needs to know about the versions of the two replicas. */
+interface Versions {
+  readonly seenHere: (dot: Dot) => boolean;
+  readonly seenThere: (dot: Dot) => boolean;
+  /** Whether the other replica has changes of this actor that this one lacks, or has pruned it. */
+  readonly isNewerThere: (actor: Actor) => boolean;
 }
 
+/** Keys in one flat list: collection, key, collection, key … */
+export type Places = string[];
+
+/** Another replica's state while it arrives in pieces. */
+interface Staged {
+  readonly table: Table;
+  /** The keys whose entries differed from ours when they arrived. They are reported as changed after the join. */
+  readonly differing: Places;
+  /**
+   * The keys from which this replica may have removed entries that the staged state still has. Together with the keys
+   * that we have, they are the only ones that the join must look at.
+   */
+  readonly removed: Map<Collection, Set<string>>;
+}
+
+/** After a join, at most this many keys are reported in one step, because the application's listeners run for each. */
+const REPORTED_KEYS = 1000;
+
 export class Store {
-  /** The estimated encoded size of all entries, in bytes. */
-  bytes = 0;
-  private readonly collections: Map<Collection, Map<string, readonly Entry[]>> = new Map();
-  private totals: Map<Collection, number> = new Map();
+  private table: Table = new Table();
+  private staged: Staged | undefined = undefined;
   /** Keys that have changed since {@link takeChanged}. */
   private changed: Map<Collection, Set<string>> = new Map();
+  /** Keys that a join has changed, and that have not been reported yet. */
+  private unreported: Places = [];
+
+  /** The estimated encoded size of all entries, in bytes. */
+  get bytes(): number {
+    return this.table.bytes;
+  }
+
+  get isStaging(): boolean {
+    return this.staged !== undefined;
+  }
+
+  /** Whether {@link takeChanged} has more keys to report than it returned. */
+  get hasUnreported(): boolean {
+    return this.unreported.length > 0;
+  }
 
   /** Whether the collection has any data. */
-  has(collection: Collection): boolean {
-    return this.collections.has(collection) || this.totals.has(collection);
+  has(collection: Collection, nowMs: number = 0): boolean {
+    for (const packed of this.table.keys(collection).values())
+      if (isLive(packed, nowMs)) return true;
+    return false;
   }
 
-  /** Returns a collection's entries by key. Every key in the result has at least one entry. */
-  keys(collection: Collection): ReadonlyMap<string, readonly Entry[]> {
-    return this.collections.get(collection) ?? new Map();
-  }
-
-  at(collection: Collection, key: string): readonly Entry[] {
-    return this.collections.get(collection)?.get(key) ?? [];
-  }
-
-  /** The value of a counter. */
-  count(collection: Collection): number {
-    const total = this.totals.get(collection) ?? 0;
-    return this.at(collection, "").reduce((sum, { value }) => sum + Number(value), total);
-  }
-
-  /** All entries, or those of one type. */
-  entries(type?: "counter" | "presence"): Entry[] {
-    const found: Entry[] = [];
-    for (const [collection, keys] of this.collections) {
-      if (type !== undefined && typeOf(collection) !== type) continue;
-      for (const entries of keys.values()) found.push(...entries);
+  /** The collections that have data, and whose names begin with `prefix`. This looks at every name. */
+  collections(prefix: string, nowMs: number): Collection[] {
+    const found: Collection[] = [];
+    for (const collection of this.table.names()) {
+      if (collection.startsWith(prefix, 1) && this.has(collection, nowMs)) found.push(collection);
     }
     return found;
   }
 
-  allTotals(): readonly Total[] {
-    return [...this.totals].map(([collection, total]) => ({ collection, total }));
+  /** The keys of a collection that have at least one entry. */
+  keys(collection: Collection, nowMs: number = 0): string[] {
+    const found: string[] = [];
+    for (const [key, packed] of this.table.keys(collection))
+      if (isLive(packed, nowMs)) found.push(key);
+    return found;
   }
 
-  apply({ dot, collection, key, value, removes }: Change): void {
-    const entries = this.at(collection, key).filter(
+  /** The number of keys of a collection. */
+  size(collection: Collection, nowMs: number = 0): number {
+    const mayHaveExpired = this.table.earliestMs <= nowMs;
+    return mayHaveExpired ? this.keys(collection, nowMs).length : this.table.keys(collection).size;
+  }
+
+  /** The entries of a key, in the same order on all replicas: by expiry time, and then by dot. */
+  at(collection: Collection, key: string, nowMs: number = 0): readonly Entry[] {
+    return unpack(this.table.get(collection, key)).filter((entry) => !hasExpired(entry, nowMs));
+  }
+
+  /** The value of a counter. */
+  count(collection: Collection, nowMs: number = 0): number {
+    return this.at(collection, "", nowMs).reduce((sum, entry) => sum + sumOf(entry), 0);
+  }
+
+  /** All entries, or those of one type, each with its place. */
+  entries(type?: DataType): (Entry & { readonly collection: Collection; readonly key: string })[] {
+    const found: ReturnType<Store["entries"]> = [];
+    this.table.forEach((collection, key, packed) => {
+      if (type !== undefined && !isOfType(collection, type)) return;
+      for (const entry of unpack(packed)) found.push({ ...entry, collection, key });
+    });
+    return found;
+  }
+
+  rows(): Rows {
+    const rows: string[] = [];
+    this.table.forEach((collection, key, packed) => rows.push(collection, key, packed));
+    return rows;
+  }
+
+  apply({ dot, collection, key, value, expiresMs, removes, target }: Change): void {
+    const entries = unpack(this.table.get(collection, key)).filter(
       (entry) => !removes.some((removed) => sameDot(removed, entry.dot)),
     );
-    if (value !== undefined) entries.push(Object.freeze({ dot, collection, key, value }));
+    if (target !== undefined) {
+      // If the entry is gone, the counter was deleted or has expired, and the increment goes with it (mesh-R9).
+      const at = entries.findIndex((entry) => sameDot(entry.dot, target));
+      if (at < 0) return;
+      entries[at] = addTo(entries[at]!, dot.actor, Number(value));
+    } else if (value !== undefined) entries.push({ dot, value, expiresMs });
     this.put(collection, key, entries);
     this.touch(collection, key);
   }
 
+  // Expiry.
+
+  /** Returns the keys that have expired entries. Unless none can have expired yet, this looks at every key. */
+  findExpired(nowMs: number): Places {
+    const { table } = this;
+    const found: Places = [];
+    if (table.earliestMs > nowMs) return found;
+    let earliestMs = Infinity;
+    table.forEach((collection, key, packed) => {
+      const expiresMs = earliestOf(packed);
+      earliestMs = Math.min(earliestMs, expiresMs);
+      if (expiresMs <= nowMs) found.push(collection, key);
+    });
+    table.earliestMs = earliestMs;
+    return found;
+  }
+
+  /** Removes the expired entries of a key from memory. */
+  expire(collection: Collection, key: string, nowMs: number): void {
+    const packed = this.table.get(collection, key);
+    if (packed === undefined || earliestOf(packed) > nowMs) return;
+    this.put(collection, key, this.at(collection, key, nowMs));
+    this.touch(collection, key);
+  }
+
+  // The states of other replicas.
+
   /**
-   * Joins the store of another replica. An entry survives if both have it, or if one has it and the other has not seen
-   * its dot.
+   * Adds a piece of another replica's state to the staged table. The work for each key is done here, so that the
+   * {@link join} at the end is short however large that state is.
+   * @throws MalformedInput
    */
-  join(
-    theirs: { readonly entries: readonly Entry[]; readonly totals: readonly Total[] },
-    seenHere: (dot: Dot) => boolean,
-    seenThere: (dot: Dot) => boolean,
-  ): void {
-    const there = new Map<Actor, Set<number>>();
-    for (const { dot } of theirs.entries) {
-      there.set(dot.actor, (there.get(dot.actor) ?? new Set<number>()).add(dot.counter));
-    }
-    for (const entry of this.entries()) {
-      const { dot } = entry;
-      const isInBoth = there.get(dot.actor)?.delete(dot.counter) === true;
-      if (!isInBoth && seenThere(dot)) this.apply({ ...entry, value: undefined, removes: [dot] });
-    }
-    for (const entry of theirs.entries) {
-      const isOnlyThere = there.get(entry.dot.actor)!.has(entry.dot.counter);
-      if (isOnlyThere && !seenHere(entry.dot)) this.apply({ ...entry, removes: [] });
-    }
-    const before = this.totals;
-    this.totals = new Map(theirs.totals.map(({ collection, total }) => [collection, total]));
-    for (const collection of [...before.keys(), ...this.totals.keys()]) {
-      if (before.get(collection) !== this.totals.get(collection)) this.touch(collection, "");
+  stage(rows: Rows, seenHere: (dot: Dot) => boolean): void {
+    demand(rows.length % ROW === 0, "a piece of a state has whole rows");
+    this.staged ??= { table: new Table(), differing: [], removed: new Map() };
+    const { table, differing, removed } = this.staged;
+    for (let at = 0; at < rows.length; at += ROW) {
+      const [collection, key, packed] = [rows[at]!, rows[at + 1]!, rows[at + 2]!];
+      const mine = this.table.get(collection, key);
+      if (mine !== packed) {
+        demand(typeOf(collection) !== undefined, "a collection has a type");
+        if (unpack(packed).some(({ dot }) => seenHere(dot))) add(removed, collection, key);
+        differing.push(collection, key);
+      }
+      // Of two equal strings keep ours, which saves memory and makes the comparison in the join trivial.
+      table.set(collection, key, mine === packed ? mine : packed);
     }
   }
 
-  /** Moves the increments of pruned actors into the totals and drops their presence. No value changes. */
-  fold(isPruned: (actor: Actor) => boolean): void {
-    for (const entry of [...this.entries("counter"), ...this.entries("presence")]) {
-      const { dot, collection, key, value } = entry;
-      if (!isPruned(dot.actor)) continue;
-      const others = this.at(collection, key).filter((other) => other !== entry);
-      this.put(collection, key, others);
-      if (typeOf(collection) !== "counter") continue;
-      this.totals.set(collection, (this.totals.get(collection) ?? 0) + Number(value));
-    }
+  /** Drops the staged pieces. */
+  unstage(): void {
+    this.staged = undefined;
   }
+
+  /**
+   * Joins the staged state. An entry survives if both replicas have it, or if one has it and the other has not seen its
+   * dot. The staged table becomes this store's table, after it has been corrected where this replica knows better.
+   */
+  join(versions: Versions): void {
+    this.stage([], versions.seenHere);
+    const { table, differing, removed } = this.staged!;
+    const merge = (collection: Collection, key: string, mine: Packed | undefined): void => {
+      const theirs = table.get(collection, key);
+      if (mine === theirs) return;
+      const joined = pack(joinEntries(unpack(mine), unpack(theirs), versions));
+      table.set(collection, key, joined);
+      if (joined !== mine) this.touch(collection, key);
+    };
+    this.table.forEach(merge);
+    for (const [collection, keys] of removed) {
+      for (const key of keys) {
+        if (this.table.get(collection, key) === undefined) merge(collection, key, undefined);
+      }
+    }
+    this.table = table;
+    this.staged = undefined;
+    this.unreported = this.hasUnreported ? this.unreported.concat(differing) : differing;
+  }
+
+  /** Adds up the increments of pruned actors and drops their presence. No value changes. */
+  fold(isPruned: (actor: Actor) => boolean): void {
+    this.table.forEach((collection, key, packed) => {
+      if (isOfType(collection, "presence")) {
+        this.put(
+          collection,
+          key,
+          unpack(packed).filter(({ dot }) => !isPruned(dot.actor)),
+        );
+      } else if (isOfType(collection, "counter") && packed.includes(",")) {
+        this.put(
+          collection,
+          key,
+          unpack(packed).map((entry) => foldShares(entry, isPruned)),
+        );
+      }
+    });
+  }
+
+  // Reports of changes.
 
   touch(collection: Collection, key: string): void {
-    this.changed.set(collection, (this.changed.get(collection) ?? new Set<string>()).add(key));
+    add(this.changed, collection, key);
   }
 
   takeChanged(): ReadonlyMap<Collection, ReadonlySet<string>> | undefined {
-    const { changed } = this;
+    const { changed, unreported } = this;
+    for (let count = 0; count < REPORTED_KEYS && unreported.length > 0; count++) {
+      const key = unreported.pop()!;
+      this.touch(unreported.pop()!, key);
+    }
     if (changed.size === 0) return undefined;
     this.changed = new Map();
     return changed;
   }
 
   private put(collection: Collection, key: string, entries: readonly Entry[]): void {
-    const keys = this.collections.get(collection) ?? new Map<string, readonly Entry[]>();
-    for (const entry of keys.get(key) ?? []) this.bytes -= bytesOf(entry);
-    for (const entry of entries) this.bytes += bytesOf(entry);
-    if (entries.length > 0) keys.set(key, entries);
-    else keys.delete(key);
-    if (keys.size > 0) this.collections.set(collection, keys);
-    else this.collections.delete(collection);
+    this.table.set(collection, key, pack(entries));
+    if (entries.length === 0 && this.staged !== undefined)
+      add(this.staged.removed, collection, key);
   }
+}
+
+function joinEntries(
+  mine: readonly Entry[],
+  theirs: readonly Entry[],
+  versions: Versions,
+): Entry[] {
+  const joined = theirs.filter(
+    ({ dot }) => !versions.seenHere(dot) && !mine.some((entry) => sameDot(entry.dot, dot)),
+  );
+  for (const entry of mine) {
+    const other = theirs.find(({ dot }) => sameDot(dot, entry.dot));
+    if (other === undefined && versions.seenThere(entry.dot)) continue;
+    // Only a counter's entry changes after it was made, so only its copies can differ.
+    const differs = other !== undefined && other.value !== entry.value;
+    joined.push(differs ? mergeShares(entry, other, versions.isNewerThere) : entry);
+  }
+  return joined;
+}
+
+function isLive(packed: Packed, nowMs: number): boolean {
+  return earliestOf(packed) > nowMs || unpack(packed).some((entry) => !hasExpired(entry, nowMs));
+}
+
+function add(places: Map<Collection, Set<string>>, collection: Collection, key: string): void {
+  places.set(collection, (places.get(collection) ?? new Set<string>()).add(key));
 }

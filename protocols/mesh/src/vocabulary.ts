@@ -4,9 +4,10 @@ import type { Actor, Dot, VersionVector } from "@quorate/clocks";
 import type { BroadcastVocabulary, JoinFailure, SwimVocabulary } from "@quorate/gossip";
 import type { Context, NodeId, VocabularyOf } from "@quorate/kernel";
 
-import type { Change, Collection, Entry, Write } from "./change.ts";
+import type { Change, Collection, Increment, Write } from "./change.ts";
 import type { Generation } from "./generation.ts";
-import type { Snapshot } from "./replica.ts";
+import type { StateHeader } from "./replica.ts";
+import type { Rows } from "./table.ts";
 
 export interface MeshConfig {
   /** The member's display name. Members are identified by their actors, so two may have the same name. */
@@ -58,6 +59,29 @@ export interface Digest {
   readonly isQuiet: boolean;
 }
 
+/** Asks for the piece of the state that begins at `offset`. The asking member chooses an `id` for each transfer. */
+export interface Pull {
+  readonly type: "pull";
+  readonly id: number;
+  readonly offset: number;
+}
+
+/** A piece of a snapshot of the sender's state, in answer to a {@link Pull} with the same `id` and `offset`. */
+export interface Piece {
+  readonly type: "piece";
+  readonly id: number;
+  /** A random number that identifies the snapshot, so that pieces of two snapshots are never mixed. */
+  readonly nonce: number;
+  readonly offset: number;
+  /** The length of all pieces' `rows` together. */
+  readonly total: number;
+  /** Only the first piece has the header. */
+  readonly header: StateHeader | undefined;
+  /** The sender's {@link Progress.weight}. */
+  readonly weight: number;
+  readonly rows: Rows;
+}
+
 export type MeshMessage =
   | { readonly type: "swim"; readonly message: SwimVocabulary["Message"] }
   | { readonly type: "tree"; readonly message: BroadcastVocabulary["Message"] }
@@ -70,16 +94,17 @@ export type MeshMessage =
       readonly generation: number;
       readonly version: VersionVector;
     }
-  | { readonly type: "changes"; readonly changes: readonly Change[] }
-  /** Tells the receiver that it lacks more than the sender's recent changes, so it should `pull` the whole `state`. */
+  /** Changes that the receiver lacks. Unless they are complete, it sends its version again to get the next ones. */
+  | { readonly type: "changes"; readonly changes: readonly Change[]; readonly isComplete: boolean }
+  /** Tells the receiver that it lacks more than the sender's recent changes, so it should `pull` the whole state. */
   | { readonly type: "offer" }
-  | { readonly type: "pull" }
-  | { readonly type: "state"; readonly snapshot: Snapshot; readonly weight: number }
+  | Pull
+  | Piece
   /**
    * Asks the receiver to confirm the actor's changes up to `dot`. It answers with `confirmed` each time it has stored
-   * more of them.
+   * more of them. `mustFetch` tells it not to wait for the broadcast, but to ask for the changes that it lacks.
    */
-  | { readonly type: "confirm"; readonly dot: Dot; readonly isRetry: boolean }
+  | { readonly type: "confirm"; readonly dot: Dot; readonly mustFetch: boolean }
   | { readonly type: "confirmed"; readonly dot: Dot };
 
 /** The state of pruning that survives a restart. */
@@ -100,9 +125,16 @@ export interface Progress {
 
 export type MeshRecord =
   | { readonly type: "changes"; readonly changes: readonly Change[] }
-  /** Starts a full state. It replaces the replica's state once `count` entries have followed in `entries` records. */
-  | ({ readonly type: "state"; readonly count: number } & Omit<Snapshot, "entries">)
-  | { readonly type: "entries"; readonly entries: readonly Entry[] }
+  /** Starts a full state, whose `rows` follow. They have no effect unless a `merge` record completes them. */
+  | { readonly type: "state" }
+  | { readonly type: "rows"; readonly rows: Rows }
+  /** Joins the rows with the replica's state, or replaces that state. Then `changes` are applied. */
+  | {
+      readonly type: "merge";
+      readonly header: StateHeader;
+      readonly isJoin: boolean;
+      readonly changes: readonly Change[];
+    }
   | { readonly type: "prune"; readonly generation: Generation }
   | ({ readonly type: "progress"; readonly actor: Actor } & Progress);
 
@@ -116,7 +148,11 @@ export type MeshRequest =
   | { readonly type: "seeds"; readonly addresses: readonly NodeId[] }
   /** Writes or deletes a key. It takes effect on the local replica and is answered at once. */
   | ({ readonly type: "write" } & Write)
-  | { readonly type: "increment"; readonly collection: Collection; readonly amount: number }
+  | ({ readonly type: "increment" } & Increment)
+  /** Removes all entries of a key. Unlike a `write`, it also removes other members' presence entries. */
+  | { readonly type: "delete"; readonly collection: Collection; readonly key: string }
+  /** Corrects the member's time of day, which decides when expired entries are removed. Answered at once. */
+  | { readonly type: "clock"; readonly wallMs: number }
   /** Waits until `replicas` members, including this one, have stored all of this member's earlier writes. */
   | { readonly type: "replicate"; readonly replicas: number; readonly timeoutMs: number }
   | { readonly type: "leave" };
@@ -141,7 +177,9 @@ export type MeshOutput =
 export type MeshNote =
   | { readonly type: "swim"; readonly note: SwimVocabulary["Note"] }
   | { readonly type: "tree"; readonly note: BroadcastVocabulary["Note"] }
-  | { readonly type: "wrote"; readonly dot: Dot; readonly request: MeshRequest }
+  | { readonly type: "wrote"; readonly change: Change; readonly request: MeshRequest }
+  /** The member is about to remove entries that have expired at this time of day. */
+  | { readonly type: "sweep"; readonly wallMs: number }
   | { readonly type: "prune" | "join" | "rebase"; readonly generation: Generation };
 
 export type MeshVocabulary = VocabularyOf<{
@@ -150,6 +188,9 @@ export type MeshVocabulary = VocabularyOf<{
     | "tick"
     | "join"
     | "confirm"
+    | "sweep"
+    | "report"
+    | "pace"
     | `swim:${SwimVocabulary["Timer"]}`
     | `tree:${BroadcastVocabulary["Timer"]}`;
   Record: MeshRecord;

@@ -10,6 +10,8 @@ import {
   DATA_TYPES,
   type Entry,
   nameOf,
+  NEVER,
+  type Store,
   typeOf,
 } from "@quorate/mesh";
 
@@ -23,6 +25,15 @@ export type Json =
   | string
   | readonly Json[]
   | { readonly [key: string]: Json };
+
+/** Options of a write. */
+export interface MeshWriteOptions {
+  /**
+   * The time to live, in milliseconds. After it the value is no longer read, and all members free its memory. Each
+   * member goes by its own clock, so keep the clocks synchronised. By default, a value stays until it is deleted.
+   */
+  readonly ttlMs?: number | undefined;
+}
 
 const KEY_BYTES = 1024;
 const VALUE_BYTES = 64 << 10;
@@ -44,6 +55,24 @@ function checkSize(what: string, text: string, limit: number): string {
   throw new MeshError("tooLarge", `${what} has ${bytes} bytes, and the limit is ${limit}`);
 }
 
+/**
+ * Validates the options of a write, and returns the time of day at which its value expires.
+ * @throws TypeError or RangeError
+ */
+function expiryOf(options: MeshWriteOptions | undefined): number {
+  if (options === undefined) return NEVER;
+  if (typeof options !== "object" || Object.keys(options).some((key) => key !== "ttlMs")) {
+    throw new TypeError("the only option of a write is ttlMs, as in { ttlMs: 60_000 }");
+  }
+  const { ttlMs } = options;
+  if (ttlMs === undefined) return NEVER;
+  const expiresMs = Date.now() + Math.ceil(ttlMs);
+  if (typeof ttlMs === "number" && ttlMs > 0 && Number.isSafeInteger(expiresMs)) return expiresMs;
+  throw new RangeError(
+    `ttlMs must be a positive, finite number of milliseconds, not ${String(ttlMs)}`,
+  );
+}
+
 /** A handle to one named value on the local member. All data types read and write through it. */
 export class NamedValue {
   readonly member: LocalMember;
@@ -54,15 +83,32 @@ export class NamedValue {
     this.collection = collection;
   }
 
-  get keys(): ReadonlyMap<string, readonly Entry[]> {
-    return this.member.node.replica.store.keys(this.collection);
+  get store(): Store {
+    return this.member.node.replica.store;
+  }
+
+  /** The keys that have not expired, sorted. */
+  get keys(): string[] {
+    return this.store.keys(this.collection, Date.now()).toSorted();
+  }
+
+  /** The time of day at which the last entry of a counter or a register expires, if all of them do. */
+  get expiresAt(): number | undefined {
+    return this.at("").at(-1)?.expiresMs || undefined;
+  }
+
+  /** The entries of one key that have not expired. */
+  at(key: string): readonly Entry[] {
+    return this.store.at(this.collection, key, Date.now());
   }
 
   /** Returns an error if this name already holds data of another type. */
   conflict(): MeshError | undefined {
     const [type, name] = [typeOf(this.collection), nameOf(this.collection)];
-    const { store } = this.member.node.replica;
-    const other = DATA_TYPES.find((each) => each !== type && store.has(collectionOf(each, name)));
+    const [{ store }, nowMs] = [this, Date.now()];
+    const other = DATA_TYPES.find(
+      (each) => each !== type && store.has(collectionOf(each, name), nowMs),
+    );
     if (other === undefined) return undefined;
     return new MeshError(
       "wrongType",
@@ -76,15 +122,22 @@ export class NamedValue {
    * @throws MeshError `wrongType`
    */
   checkType(): void {
-    const conflict = this.member.node.replica.store.has(this.collection)
-      ? undefined
-      : this.conflict();
+    const conflict = this.store.has(this.collection, Date.now()) ? undefined : this.conflict();
     if (conflict !== undefined) throw conflict;
   }
 
-  write(key: string, value: string | undefined): void {
+  write(key: string, value: string | undefined, options?: MeshWriteOptions): void {
+    const expiresMs = expiryOf(options);
     this.checkType();
-    this.member.write({ type: "write", collection: this.collection, key, value });
+    this.member.write({ type: "write", collection: this.collection, key, value, expiresMs });
+  }
+
+  /** Deletes all keys, whichever member wrote them. */
+  clear(): void {
+    const { collection, member } = this;
+    if (member.closed !== undefined) throw member.closed;
+    for (const key of this.store.keys(collection))
+      member.write({ type: "delete", collection, key });
   }
 
   encode(value: unknown): string {
@@ -109,22 +162,42 @@ export class MeshCounter {
 
   /** The sum of the increments that have reached this member. It starts at 0. */
   get value(): number {
-    return this.place.member.node.replica.store.count(this.place.collection);
+    return this.place.store.count(this.place.collection, Date.now());
+  }
+
+  /** When the counter returns to 0, in milliseconds since 1970. It is `undefined` if the counter does not expire. */
+  get expiresAt(): number | undefined {
+    return this.place.expiresAt;
   }
 
   /**
    * Adds an integer, which may be negative.
    *
+   * The first increment with `ttlMs` opens a window. Later increments, on any member, do not extend it: they expire
+   * together with the first one, as a fixed-window rate limit needs. Earlier increments without `ttlMs` stay.
    * @throws RangeError for a fraction, or a sum beyond 2^53.
    * @example
    * mesh.counter("stock").increment(-3);
+   * mesh.counter("hits/10.0.0.7").increment(1, { ttlMs: 60_000 });
    */
-  increment(amount: number = 1): void {
+  increment(amount: number = 1, options?: MeshWriteOptions): void {
     if (!Number.isSafeInteger(amount) || !Number.isSafeInteger(this.value + amount)) {
       throw new RangeError(`a counter takes integers with a sum below 2^53, not ${String(amount)}`);
     }
     this.place.checkType();
-    this.place.member.write({ type: "increment", collection: this.place.collection, amount });
+    const { member, collection } = this.place;
+    const expiresMs = expiryOf(options);
+    member.write({ type: "increment", collection, amount, nowMs: Date.now(), expiresMs });
+  }
+
+  /**
+   * Resets the counter to 0 and frees its memory on all members. Increments that other members make before the delete
+   * reaches them are deleted too.
+   * @example
+   * mesh.counter("visits").delete();
+   */
+  delete(): void {
+    this.place.clear();
   }
 }
 
@@ -138,12 +211,12 @@ export class MeshSet {
   }
 
   get size(): number {
-    return this.place.keys.size;
+    return this.place.store.size(this.place.collection, Date.now());
   }
 
   /** The elements, sorted. */
   get values(): string[] {
-    return [...this.place.keys.keys()].toSorted();
+    return this.place.keys;
   }
 
   /**
@@ -151,16 +224,18 @@ export class MeshSet {
    * if (mesh.set("beta-users").has("u7")) showNewEditor();
    */
   has(element: string): boolean {
-    return this.place.keys.has(element);
+    return this.place.at(element).length > 0;
   }
 
   /**
+   * Adds an element. `ttlMs` applies to this element, and adding it again replaces its time to live.
    * @throws MeshError `tooLarge`
    * @example
    * mesh.set("beta-users").add("u7");
+   * mesh.set("revoked").add("token-1", { ttlMs: 3_600_000 });
    */
-  add(element: string): void {
-    this.place.write(checkKey("an element", element), "");
+  add(element: string, options?: MeshWriteOptions): void {
+    this.place.write(checkKey("an element", element), "", options);
   }
 
   /**
@@ -172,6 +247,15 @@ export class MeshSet {
     const wasThere = this.has(element);
     this.place.write(element, undefined);
     return wasThere;
+  }
+
+  /**
+   * Removes all elements that this member currently has.
+   * @example
+   * mesh.set("beta-users").clear();
+   */
+  clear(): void {
+    this.place.clear();
   }
 }
 
@@ -189,19 +273,24 @@ export class MeshRegister<T = Json> {
    * the first write, and has several values after concurrent writes.
    */
   get values(): T[] {
-    return sorted(this.place.keys.get("") ?? []).map(({ value }) => JSON.parse(value) as T);
+    return byWriter(this.place.at("")).map(({ value }) => JSON.parse(value) as T);
+  }
+
+  /** When the register becomes empty, in milliseconds since 1970. It is `undefined` if a value does not expire. */
+  get expiresAt(): number | undefined {
+    return this.place.expiresAt;
   }
 
   /**
-   * Replaces all values that this member currently has. To resolve a conflict, read `values` and call `set` without an
+   * Replaces all values that this member currently has, and their time to live. To resolve a conflict, read `values` and call `set` without an
    * `await` in between.
    * @throws TypeError for a value that JSON would change; MeshError `tooLarge`.
    * @example
    * const cart = mesh.register("cart/7");
    * cart.set(Object.assign({}, ...cart.values, { pens: 3 }));
    */
-  set(value: T): void {
-    this.place.write("", this.place.encode(value));
+  set(value: T, options?: MeshWriteOptions): void {
+    this.place.write("", this.place.encode(value), options);
   }
 
   /**
@@ -236,22 +325,31 @@ export class MeshPresence<T = Json> {
 
   /** All entries, sorted by key. A key that several members track appears once for each of them. */
   get list(): Tracked<T>[] {
+    return this.place.keys.flatMap((key) => this.get(key));
+  }
+
+  /**
+   * Returns the entries of one key, one for each member that tracks it. It does not read the other keys.
+   * @example
+   * const isOnline = mesh.presence("room/1").get("u7").length > 0;
+   */
+  get(key: string): Tracked<T>[] {
     const { members } = this.place.member.node;
-    return sorted([...this.place.keys.values()].flat()).flatMap(({ key, value, dot }) => {
+    return byWriter(this.place.at(key)).flatMap(({ value, dot }) => {
       const member = members.get(dot.actor)?.name;
       return member === undefined ? [] : [{ key, value: JSON.parse(value) as T, member }];
     });
   }
 
   /**
-   * Lists a key with a JSON value of up to 64 KiB, or replaces this member's value for it.
-   *
+   * Lists a key with a JSON value of up to 64 KiB, or replaces this member's value for it. With `ttlMs`, the entry
+   * disappears unless you track it again in time.
    * @throws TypeError for a value that JSON would change; MeshError `tooLarge`.
    * @example
    * mesh.presence("room/1").track("u7", { typing: false });
    */
-  track(key: string, value: T): void {
-    this.place.write(checkKey("a key", key), this.place.encode(value));
+  track(key: string, value: T, options?: MeshWriteOptions): void {
+    this.place.write(checkKey("a key", key), this.place.encode(value), options);
   }
 
   /**
@@ -263,12 +361,20 @@ export class MeshPresence<T = Json> {
   untrack(key: string): void {
     if (this.place.member.closed === undefined) this.place.write(key, undefined);
   }
+
+  /**
+   * Removes all entries that this member currently has, also those that other members track.
+   * @example
+   * mesh.presence("room/1").clear();
+   */
+  clear(): void {
+    this.place.clear();
+  }
 }
 
-function sorted(entries: readonly Entry[]): readonly Entry[] {
+function byWriter(entries: readonly Entry[]): readonly Entry[] {
   return entries.toSorted(
-    (a, b) =>
-      compare(a.key, b.key) || compare(a.dot.actor, b.dot.actor) || a.dot.counter - b.dot.counter,
+    (a, b) => compare(a.dot.actor, b.dot.actor) || a.dot.counter - b.dot.counter,
   );
 }
 

@@ -4,6 +4,7 @@ export type {
   MeshPresence,
   MeshRegister,
   MeshSet,
+  MeshWriteOptions,
   Tracked,
 } from "./data-types.ts";
 export { MeshError, type MeshErrorCode } from "./errors.ts";

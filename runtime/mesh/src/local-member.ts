@@ -29,7 +29,7 @@ export interface MemberEvents {
   onFailure(error: MeshError): void;
 }
 
-const BUFFER_BYTES = 4 << 20;
+const BUFFER_BYTES = 2 << 20;
 /** The seeds' host names are resolved again after this many intervals of the failure detector. */
 const RESOLVE_INTERVALS = 5;
 /** The group id of the mesh's records. The mesh is the only process in its log. */
@@ -133,6 +133,8 @@ export class LocalMember {
     );
     if (this.stopping !== undefined) return;
     this.seedFaults = faults;
+    // The protocol's clock is monotonic, so it must be told when the system's time has been corrected.
+    this.driver!.request({ type: "clock", wallMs: Date.now() }, ignore);
     this.driver!.request({ type: "seeds", addresses }, ignore);
     const again = (): void => void this.updateSeeds();
     this.resolving = setTimeout(again, RESOLVE_INTERVALS * this.intervalMs).unref();

@@ -2,6 +2,7 @@ import { EventEmitter } from "node:events";
 
 import {
   collectionOf,
+  DATA_TYPES,
   type DataType,
   type Member,
   type MeshOutput,
@@ -30,7 +31,7 @@ export interface MeshChange {
 }
 
 export interface MeshEvents {
-  /** A value was written, on this member or another. Writes in the same turn of the event loop produce one event. */
+  /** A value was written or deleted, on this member or another, or has expired. Writes in the same turn of the event loop produce one event. */
   change: [change: MeshChange];
   /** Another member has joined, or is reachable again. */
   join: [member: Member];
@@ -154,6 +155,29 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   /**
+   * Returns the names that have data and begin with `prefix`, sorted. It looks at all names, which takes a few
+   * milliseconds for 100,000 of them.
+   * @example
+   * for (const name of mesh.names("cart/")) console.log(name, mesh.register(name).values);
+   */
+  names(prefix: string = ""): string[] {
+    const { store } = this.member.node.replica;
+    const collections = store.collections(checkKey("a prefix", prefix), Date.now());
+    return [...new Set(collections.map(nameOf))].toSorted();
+  }
+
+  /**
+   * Deletes the data with this name, whatever its type, and frees its memory on all members. The name can then be used
+   * for any type.
+   * @example
+   * for (const name of mesh.names("cart/")) mesh.delete(name);
+   */
+  delete(name: string): void {
+    checkKey("a name", name);
+    for (const type of DATA_TYPES) new NamedValue(this.member, collectionOf(type, name)).clear();
+  }
+
+  /**
    * Resolves when `replicas` members, including this one, have all of this member's earlier writes. Members with a
    * `dataDir` count once the writes are on their disk.
    * @param options.timeoutMs - Default 10 seconds.
@@ -230,7 +254,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
     if (output.type === "pruned") return this.later(() => this.emit("pruned"));
     if (output.type !== "change") return this.later(() => this.emit(output.type, output.member));
     const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
-    const conflict = new NamedValue(this.member, output.collection).conflict();
+    const place = new NamedValue(this.member, output.collection);
+    const conflict = place.store.has(output.collection, Date.now()) ? place.conflict() : undefined;
     if (conflict !== undefined && !this.conflicts.has(name)) this.warn(conflict);
     if (conflict === undefined) this.conflicts.delete(name);
     else this.conflicts.add(name);

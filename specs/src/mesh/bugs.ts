@@ -5,6 +5,7 @@ import type { Context } from "@quorate/kernel";
 import {
   type Change,
   Confirmations,
+  Expiry,
   type Generation,
   type MeshConfig,
   MeshNode,
@@ -22,8 +23,20 @@ class KeepsItsActor extends MeshNode {
 }
 
 class RemovesEarly extends Replica {
-  protected override isReady({ dot }: Change): boolean {
-    return dot.counter === this.counterOf(dot.actor) + 1;
+  protected override isReady(change: Change): boolean {
+    return super.isReady({ ...change, removes: [] });
+  }
+}
+
+class IncrementsEarly extends Replica {
+  protected override isReady(change: Change): boolean {
+    return super.isReady({ ...change, target: undefined });
+  }
+}
+
+class ExpiresEarly extends Expiry {
+  protected override limitMs(wallMs: number): number {
+    return wallMs + 500;
   }
 }
 
@@ -71,6 +84,20 @@ export const meshBugs: readonly Planted<MeshConfig, MeshNode>[] = [
     ["mesh-I1"],
     ["partitions"],
     (config) => new MeshNode(config, { replica: new RemovesEarly(config.bufferBytes) }),
+  ),
+  planted(
+    "increments-early",
+    "an increment waits for the entry to which it adds (mesh-R9)",
+    ["mesh-I1"],
+    ["partitions"],
+    (config) => new MeshNode(config, { replica: new IncrementsEarly(config.bufferBytes) }),
+  ),
+  planted(
+    "expires-early",
+    "a replica removes an entry only when its clock has reached the expiry time (mesh-R10)",
+    ["mesh-I1"],
+    ["partitions"],
+    (config) => new MeshNode(config, { expiry: new ExpiresEarly() }),
   ),
   planted(
     "prunes-at-once",

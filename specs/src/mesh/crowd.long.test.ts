@@ -43,6 +43,6 @@ test("1,000 members count exactly through crashes, a partition and pruning", () 
   crowd.runUntil("all know each other", ({ members }) => members.size === SIZE - 5);
   for (const { replica } of crowd.members) {
     assert.equal(replica.store.count(VISITS), 65);
-    assert.equal(replica.store.keys(ROOM).size, 35);
+    assert.equal(replica.store.size(ROOM), 35);
   }
 });

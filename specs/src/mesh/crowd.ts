@@ -77,7 +77,7 @@ export class MeshCrowd {
 
   /** Returns how many of the elements from {@link add} have reached a member. */
   elementsAt({ replica }: MeshNode): number {
-    return replica.store.keys(SET).size;
+    return replica.store.size(SET);
   }
 
   /** Runs until the condition holds for all members. Returns the time that it took. @throws Error after five minutes. */

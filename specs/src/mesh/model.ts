@@ -4,7 +4,15 @@
  */
 
 import type { Actor, Dot } from "@quorate/clocks";
-import { type Generation, isPruned, type MeshRequest, type Replica, typeOf } from "@quorate/mesh";
+import {
+  type Change,
+  hasExpired,
+  type Generation,
+  isPruned,
+  type MeshRequest,
+  type Replica,
+  typeOf,
+} from "@quorate/mesh";
 
 /**
  * The changes that a replica has applied, as a count for each actor. An actor is one member between two restarts. The
@@ -14,8 +22,10 @@ export type History = ReadonlyMap<Actor, number>;
 
 interface Written {
   readonly dot: Dot;
-  amount: number;
-  value: string | undefined;
+  readonly value: string | undefined;
+  readonly expiresMs: number;
+  /** For the write that created a counter: the increments that count towards it, its own included. */
+  readonly increments: { readonly dot: Dot; readonly amount: number }[];
   readonly replacedBy: Dot[];
 }
 
@@ -31,6 +41,11 @@ interface KeyHistory {
 const PLACES = 40;
 
 export class MeshModel {
+  /**
+   * The latest time of day at which any member has removed expired entries. An entry that expires later must still be
+   * on every replica that has its change. One that expires earlier may be gone, even where the clock is behind.
+   */
+  sweptMs = 0;
   private readonly places: Map<string, KeyHistory> = new Map();
   private readonly unchecked: Set<string> = new Set();
   /**
@@ -51,24 +66,28 @@ export class MeshModel {
     return history;
   }
 
-  /** Records a write or an increment. Several writes in a row may have the same dot (change id). */
-  onWrite(replica: Replica, dot: Dot, request: MeshRequest): void {
-    if (request.type !== "write" && request.type !== "increment") return;
-    const { collection } = request;
-    const key = request.type === "write" ? request.key : "";
+  /** Records a write, an increment or a delete. Several writes in a row may have the same dot (change id). */
+  onWrite(replica: Replica, { dot, collection, key, target }: Change, request: MeshRequest): void {
     const place = this.placeOf(collection, key);
     if (place === undefined) return;
-    let written = place.writes.findLast((each) => each.dot.actor === dot.actor);
-    if (written?.dot.counter !== dot.counter) {
-      const isShared = typeOf(collection) === "set" || typeOf(collection) === "register";
-      for (const old of request.type === "write" ? live(place, this.historyOf(replica)) : []) {
-        if (isShared || old.dot.actor === dot.actor) old.replacedBy.push(dot);
-      }
-      written = { dot, amount: 0, value: undefined, replacedBy: [] };
-      place.writes.push(written);
+    const { writes } = place;
+    if (request.type === "increment") {
+      const { amount, expiresMs = 0 } = request;
+      if (target === undefined)
+        writes.push({ dot, value: "", expiresMs, increments: [], replacedBy: [] });
+      writes.find((each) => isSame(each.dot, target ?? dot))!.increments.push({ dot, amount });
+      return;
     }
-    if (request.type === "write") written.value = request.value;
-    else written.amount += request.amount;
+    const isShared = typeOf(collection) !== "presence" || request.type === "delete";
+    for (const old of live(place, this.historyOf(replica))) {
+      if (!isSame(old.dot, dot) && (isShared || old.dot.actor === dot.actor))
+        old.replacedBy.push(dot);
+    }
+    const { value, expiresMs = 0 } = request.type === "write" ? request : { value: undefined };
+    const merged = writes.find((each) => isSame(each.dot, dot));
+    if (merged === undefined)
+      writes.push({ dot, value, expiresMs, increments: [], replacedBy: [] });
+    else Object.assign(merged, { value, expiresMs });
   }
 
   /**
@@ -79,11 +98,11 @@ export class MeshModel {
     const history = this.historyOf(replica);
     for (const place of this.places.values()) {
       const { collection, key } = place;
-      const expected = expectedAt(place, history, replica.generation);
+      const expected = expectedAt(place, history, replica.generation, this.sweptMs);
       const found =
         typeOf(collection) === "counter"
-          ? `${replica.store.count(collection)}`
-          : listText(replica.store.at(collection, key));
+          ? `${replica.store.count(collection, this.sweptMs)}`
+          : listText(replica.store.at(collection, key, this.sweptMs));
       if (found !== expected) return `${collection}/${key} is ${found} instead of ${expected}`;
     }
     return undefined;
@@ -100,12 +119,20 @@ export class MeshModel {
   }
 }
 
-function expectedAt(place: KeyHistory, history: History, generation: Generation): string {
+function expectedAt(
+  place: KeyHistory,
+  history: History,
+  generation: Generation,
+  nowMs: number,
+): string {
   const type = typeOf(place.collection);
+  const writes = live(place, history).filter((write) => !hasExpired(write, nowMs));
   if (type === "counter") {
-    return `${place.writes.reduce((sum, each) => sum + (has(history, each.dot) ? each.amount : 0), 0)}`;
+    const increments = writes
+      .flatMap((write) => write.increments)
+      .filter(({ dot }) => has(history, dot));
+    return `${increments.reduce((sum, { amount }) => sum + amount, 0)}`;
   }
-  const writes = live(place, history);
   return listText(
     writes.filter(({ dot }) => type !== "presence" || !isPruned(generation, dot.actor)),
   );
@@ -116,6 +143,10 @@ function live({ writes }: KeyHistory, history: History): readonly Written[] {
     ({ dot, value, replacedBy }) =>
       value !== undefined && has(history, dot) && !replacedBy.some((by) => has(history, by)),
   );
+}
+
+function isSame(a: Dot, b: Dot): boolean {
+  return a.actor === b.actor && a.counter === b.counter;
 }
 
 function has(history: History, { actor, counter }: Dot): boolean {

@@ -23,7 +23,7 @@ const format: Format<MeshVocabulary, MeshNode> = {
 
 export const mesh: Subject<MeshVocabulary, MeshNode> = {
   name: "mesh",
-  version: 1,
+  version: 2,
   summary:
     "counters, sets, registers and presence without a leader, and the pruning of absent members",
   parameters: {
@@ -47,7 +47,7 @@ export const mesh: Subject<MeshVocabulary, MeshNode> = {
       fallback: 0,
       min: 0,
       max: 60_000,
-      swarm: [0, 0, 100],
+      swarm: [0, 0, 100, 1000],
     },
   },
   invariants: () => INVARIANTS,
@@ -62,6 +62,7 @@ function open(settings: Settings, bug: string | undefined): Cluster<MeshVocabula
   const nodes = Array.from({ length: count }, (_, i) => `n${i + 1}`);
   const planted = meshBugs.find((each) => each.bug.name === bug);
   let clock = { now: 0 };
+  const wallMs = (node: string): number => 1000 + clock.now + nodes.indexOf(node) * skewMs;
   return {
     nodes,
     tolerates: { lost: count - 1, driftPermille: 100, clockSteps: true, wipe: true },
@@ -71,7 +72,7 @@ function open(settings: Settings, bug: string | undefined): Cluster<MeshVocabula
       const config: MeshConfig = {
         name,
         seeds: nodes,
-        wallMs: 1000 + clock.now + nodes.indexOf(name) * skewMs,
+        wallMs: wallMs(name),
         pruneAfterMs,
         intervalMs: 100,
         bufferBytes,
@@ -81,7 +82,7 @@ function open(settings: Settings, bug: string | undefined): Cluster<MeshVocabula
     },
     workload(run) {
       clock = run;
-      return new MeshWorkload(run, pruneAfterMs);
+      return new MeshWorkload(run, pruneAfterMs, wallMs);
     },
   };
 }

@@ -9,6 +9,7 @@ import type { Mark, RunView, Settled, Workload } from "@quorate/lab";
 import {
   collectionOf,
   type DataType,
+  hasExpired,
   type MeshNode,
   type MeshNote,
   type MeshOutput,
@@ -23,7 +24,7 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
   {
     name: "mesh-I1",
     sentence:
-      "each value is the result of the replica's changes: none counts twice, nothing deleted returns",
+      "each value is the result of the replica's changes: none counts twice, nothing deleted returns, nothing expires early",
   },
   { name: "mesh-I2", sentence: "a member that discards a change reports that it was pruned" },
   {
@@ -39,9 +40,12 @@ export const MARKS: readonly Mark[] = [
   { name: "join", text: "a replica joins the state of another one" },
   { name: "rebase", text: "a replica takes the state of a conflicting generation" },
   { name: "pruned", text: "a pruned member returns as a new one" },
+  { name: "sweep", text: "a replica removes expired entries" },
   { name: "replicated", text: "other replicas confirm a write" },
 ];
 
+/** The longest time to live. It is about the length of a fault, so that entries expire during partitions. */
+const TTL_MS = 3000;
 const KEYS = ["a", "b", "c", "d"];
 /**
  * The workload switches to new collection names every 2^12 = 4,096 operations. The reference model keeps all writes to
@@ -94,11 +98,21 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
   > = new Map();
   /**
    * The goal of convergence, which is set when the faults stop. Every replica must get all changes in `history`. It
-   * must also prune the actors in `ended`, which are earlier starts of members that no longer run.
+   * must also prune the actors in `ended`, which are earlier starts of members that no longer run. And it must free
+   * the entries that have expired by `wallMs`.
    */
-  private target: { readonly history: History; readonly ended: readonly Actor[] } | undefined;
+  private target:
+    | { readonly history: History; readonly ended: readonly Actor[]; readonly wallMs: number }
+    | undefined;
+  /** Returns the time of day at a node, which it uses for the expiry times of its writes. */
+  private readonly wallMs: (node: NodeId) => number;
 
-  constructor(run: RunView<MeshVocabulary, MeshNode>, pruneAfterMs: number) {
+  constructor(
+    run: RunView<MeshVocabulary, MeshNode>,
+    pruneAfterMs: number,
+    wallMs: (node: NodeId) => number,
+  ) {
+    this.wallMs = wallMs;
     this.run = run;
     this.lagMs = pruneAfterMs / 3;
     this.sample();
@@ -148,7 +162,8 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
   noted(node: NodeId, note: MeshNote): void {
     if (note.type === "swim" || note.type === "tree") return;
     if (note.type === "wrote")
-      return this.model.onWrite(this.run.process(node)!.replica, note.dot, note.request);
+      return this.model.onWrite(this.run.process(node)!.replica, note.change, note.request);
+    if (note.type === "sweep") this.model.sweptMs = Math.max(this.model.sweptMs, note.wallMs);
     if (note.type === "prune") this.model.onPrune(note.generation);
     this.nodes.get(node)!.isCheckDue = true;
     this.run.mark(note.type);
@@ -191,11 +206,27 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     const kind = random.below(8);
     const named = (type: DataType, name = ""): string =>
       collectionOf(type, `${name}${op >> NAME_BITS}`);
-    if (kind < 2)
-      return { type: "increment", collection: named("counter"), amount: random.below(7) - 2 };
-    if (kind < 5) return { type: "write", collection: named("set"), key, value };
-    if (kind < 6) return { type: "write", collection: named("register", key), key: "", value };
-    if (kind < 7) return { type: "write", collection: named("presence"), key, value };
+    const nowMs = Math.floor(this.wallMs(node));
+    const expiresMs = random.chance(1, 4) ? nowMs + 1 + random.below(TTL_MS) : 0;
+    if (kind < 2 && random.chance(1, 20))
+      return { type: "delete", collection: named("counter", "a"), key: "" };
+    if (kind < 2) {
+      // The counter "a" is deleted, "b" expires, and the others last.
+      const amount = random.below(7) - 2;
+      return {
+        type: "increment",
+        collection: named("counter", key),
+        amount,
+        nowMs,
+        expiresMs: key === "b" ? expiresMs : 0,
+      };
+    }
+    if (kind < 5) return { type: "write", collection: named("set"), key, value, expiresMs };
+    if (kind < 6)
+      return { type: "write", collection: named("register", key), key: "", value, expiresMs };
+    if (kind < 7 && random.chance(1, 10))
+      return { type: "delete", collection: named("presence"), key };
+    if (kind < 7) return { type: "write", collection: named("presence"), key, value, expiresMs };
     const replicas = 1 + random.below(3);
     const process = this.run.process(node);
     const actor = process?.actor ?? "";
@@ -233,6 +264,7 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     const all = union(core.map((node) => this.nodes.get(node)!.history));
     this.target ??= {
       history: all,
+      wallMs: Math.min(...core.map(this.wallMs)),
       ended: [...all.keys()].filter((actor) => !actors.includes(actor)),
     };
     const target = intersection(this.target.history, all);
@@ -247,6 +279,9 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
         return `${node} lacks changes`;
       const actor = this.target.ended.find((ended) => replica.counterOf(ended) > 0);
       if (actor !== undefined) return `${node} has not pruned ${actor}`;
+      const { wallMs } = this.target;
+      if (replica.store.entries().some((entry) => hasExpired(entry, wallMs)))
+        return `${node} keeps an expired entry`;
     }
     return undefined;
   }

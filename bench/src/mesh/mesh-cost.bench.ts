@@ -1,0 +1,140 @@
+/**
+ * Measures what the mesh costs on real processes:
+ *
+ * - the memory of 100,000 counters or registers, compared with Redis, and the longest pause of a new member's event loop
+ *   while it receives them;
+ * - the processor time of one increment, summed over 24 members that each write ten times a second, and how long a write
+ *   then takes to arrive.
+ *
+ * `--peer DIRECTORY` also measures the mesh of another checkout, which must be built. `--only memory` and `--only cpu`
+ * run one part, and `--quick` makes both smaller. Redis is installed on first use.
+ *
+ *     npm run bench -w bench -- mesh-cost --peer /path/to/earlier/checkout
+ */
+
+import { execFileSync, fork } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+
+import { installPeer, peerFile } from "@quorate/testkit/peers/installed";
+import { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+
+import { percentile, report } from "../report.ts";
+import type { Commands } from "./mesh-member.ts";
+
+const { values: flags } = parseArgs({
+  strict: false,
+  options: { peer: { type: "string" }, only: { type: "string" }, quick: { type: "boolean" } },
+});
+const KEYS = flags.quick ? 10_000 : 100_000;
+const MEMBERS = flags.quick ? 6 : 24;
+/** The increments of each member: first to warm the compiler up and to let the broadcast tree settle, then measured. */
+const [WARM_UP, MEASURED] = flags.quick ? [10, 20] : [100, 100];
+const VALUE = "x".repeat(100);
+
+const own = fileURLToPath(import.meta.resolve("quorate/mesh"));
+const modules = new Map([["this checkout", own]]);
+if (typeof flags.peer === "string") {
+  const root = fileURLToPath(new URL("../../..", import.meta.url));
+  modules.set("peer", path.resolve(flags.peer, path.relative(root, own)));
+}
+
+class Member {
+  private readonly child;
+  private readonly calls: ((value: never) => void)[] = [];
+
+  constructor(module: string) {
+    this.child = fork(new URL("mesh-member.js", import.meta.url), [module]);
+    this.child.on("message", ({ id, value }: { id: number; value: never }) => this.calls[id]!(value));
+  }
+
+  call<K extends keyof Commands>(name: K, ...args: Parameters<Commands[K]>): Promise<Awaited<ReturnType<Commands[K]>>> {
+    return new Promise((resolve) => this.child.send({ id: this.calls.push(resolve) - 1, name, args }));
+  }
+
+  stop(): void {
+    this.child.kill();
+  }
+}
+
+/** Returns by how many bytes the keys raise Redis's `used_memory`. */
+async function redisBytes(type: "counters" | "registers"): Promise<number> {
+  const directory = fs.mkdtempSync(path.join(os.tmpdir(), "redis-"));
+  const socket = path.join(directory, "socket");
+  const server = new Program(peerFile("redis", "env/bin/redis-server"), ["--port", "0", "--save", "", "--unixsocket", socket]);
+  await until("Redis listens", () => fs.existsSync(socket));
+  const cli = (args: string[], input = ""): string =>
+    execFileSync(peerFile("redis", "env/bin/redis-cli"), ["-s", socket, ...args], { input, encoding: "utf8" });
+  const used = (): number => Number(/used_memory:(\d+)/.exec(cli(["info", "memory"]))![1]);
+  const before = used();
+  const command = (i: number): string => (type === "counters" ? `INCR key:${i}\r\n` : `SET key:${i} ${VALUE}\r\n`);
+  cli(["--pipe"], Array.from({ length: KEYS }, (_, i) => command(i)).join(""));
+  const bytes = used() - before;
+  await server.killed();
+  fs.rmSync(directory, { recursive: true });
+  return bytes;
+}
+
+/** Fills a mesh of two members and adds a third. Returns the growth of the member that grew most, with its buffers. */
+async function meshMemory(module: string, type: "counters" | "registers"): Promise<{ bytes: number; pauseMs: number }> {
+  const [writer, reader, late] = [new Member(module), new Member(module), new Member(module)];
+  const { address } = await writer.call("join", []);
+  await reader.call("join", [address]);
+  const measure = (): Promise<number[]> => Promise.all([writer, reader].map((member) => member.call("usedBytes")));
+  const before = await measure();
+  await writer.call("fill", type, KEYS, VALUE);
+  const bytes = Math.max(...(await measure()).map((after, at) => after - before[at]!));
+  const { pauseMs } = await late.call("join", [address]);
+  for (const member of [writer, reader, late]) member.stop();
+  return { bytes, pauseMs };
+}
+
+async function incrementCost(module: string): Promise<{ cpuMs: number; latenciesMs: Float64Array }> {
+  const members = Array.from({ length: MEMBERS }, () => new Member(module));
+  const all = <T>(call: (member: Member) => Promise<T>): Promise<T[]> => Promise.all(members.map(call));
+  const { address } = await members[0]!.call("join", []);
+  await Promise.all(members.slice(1).map((member) => member.call("join", [address])));
+  await until("all have joined", async () => (await all((member) => member.call("members"))).every((n) => n === MEMBERS));
+  await all((member) => member.call("write", WARM_UP));
+  const usedMs = await all((member) => member.call("write", MEASURED));
+  // Latency is measured afterwards under the same load, so that its listeners add nothing to the processor time.
+  await all((member) => member.call("listen"));
+  await Promise.all([all((member) => member.call("write", 30)), members[MEMBERS >> 1]!.call("stamp", 8)]);
+  const total = MEMBERS * (WARM_UP + MEASURED + 30);
+  await until("all have counted", async () => (await all((member) => member.call("hits"))).every((n) => n === total));
+  const latenciesMs = Float64Array.from((await all((member) => member.call("latencies"))).flat());
+  for (const member of members) member.stop();
+  return { cpuMs: usedMs.reduce((sum, ms) => sum + ms) / (MEMBERS * MEASURED), latenciesMs };
+}
+
+if (flags.only !== "cpu") {
+  installPeer("redis");
+  const rows = [];
+  for (const type of ["counters", "registers"] as const) {
+    const redis = await redisBytes(type);
+    for (const [mesh, module] of modules) {
+      const { bytes, pauseMs } = await meshMemory(module, type);
+      const [MB, redisMB] = [(bytes / 1e6).toFixed(1), (redis / 1e6).toFixed(1)];
+      rows.push({ mesh, type, MB, "Redis MB": redisMB, ratio: (bytes / redis).toFixed(1), "pause at join, ms": Math.round(pauseMs) });
+    }
+  }
+  report(`Memory of a member with ${KEYS} keys (target: at most 3 times Redis's)`, rows);
+}
+
+if (flags.only !== "memory") {
+  const results = [];
+  for (const [mesh, module] of modules) results.push({ mesh, ...(await incrementCost(module)) });
+  const baseMs = results.at(-1)!.cpuMs;
+  const rows = results.map(({ mesh, cpuMs, latenciesMs }) => ({
+    mesh,
+    "processor ms": cpuMs.toFixed(2),
+    ratio: (cpuMs / baseMs).toFixed(2),
+    "median latency, ms": percentile(latenciesMs, 0.5),
+    "p99 latency, ms": percentile(latenciesMs, 0.99),
+  }));
+  report(`One increment among ${MEMBERS} members (target: 0.2 of commit be0925d1)`, rows);
+}

@@ -1,0 +1,67 @@
+/** One member of the mesh in its own process, which `mesh-cost.bench.ts` controls through messages. */
+
+import { monitorEventLoopDelay } from "node:perf_hooks";
+import { setImmediate, setTimeout } from "node:timers/promises";
+
+import { usedBytes } from "@quorate/testkit/memory";
+import type * as MeshModule from "quorate/mesh";
+
+// The module's URL is an argument, so that the same code can measure another checkout.
+const { Mesh } = (await import(process.argv[2]!)) as typeof MeshModule;
+let mesh: MeshModule.Mesh;
+
+const commands = {
+  async join(seeds: string[]) {
+    const delays = monitorEventLoopDelay({ resolution: 1 });
+    delays.enable();
+    mesh = await Mesh.join({ name: `${process.pid}`, port: 0, seeds });
+    // Include the change events that follow the join.
+    await setTimeout(1000);
+    delays.disable();
+    return { address: mesh.address, pauseMs: delays.max / 1e6 };
+  },
+  async fill(type: "counters" | "registers", count: number, value: string) {
+    for (let i = 0; i < count; i++) {
+      if (type === "counters") mesh.counter(`key:${i}`).increment();
+      else mesh.register(`key:${i}`).set(value);
+      if (i % 500 === 0) await setImmediate();
+    }
+    await mesh.replicated(mesh.members.length, { timeoutMs: 60_000 });
+  },
+  /** Increments a counter ten times a second. Returns the processor time in ms. */
+  async write(count: number) {
+    const before = process.cpuUsage();
+    const startMs = performance.now() + Math.random() * 100;
+    for (let i = 0; i < count; i++) {
+      await setTimeout(Math.max(0, startMs + 100 * i - performance.now()));
+      mesh.counter("hits").increment();
+    }
+    const { user, system } = process.cpuUsage(before);
+    return (user + system) / 1000;
+  },
+  /** Writes the time of day to a register, from which the other members see how long a write takes to arrive. */
+  async stamp(count: number) {
+    for (let i = 0; i < count; i++) {
+      await setTimeout(330);
+      mesh.register("stamp").set(Date.now());
+    }
+  },
+  listen() {
+    mesh.on("change", ({ name }) => {
+      if (name === "stamp") latenciesMs.push(Date.now() - mesh.register<number>(name).values[0]!);
+    });
+  },
+  latencies: () => latenciesMs,
+  hits: () => mesh.counter("hits").value,
+  members: () => mesh.members.length,
+  usedBytes,
+};
+const latenciesMs: number[] = [];
+
+export type Commands = typeof commands;
+
+process.on("disconnect", () => process.exit());
+process.on("message", ({ id, name, args }: { id: number; name: keyof Commands; args: unknown[] }) => {
+  const result: unknown = Reflect.apply(commands[name], undefined, args);
+  void Promise.resolve(result).then((value) => process.send!({ id, value }));
+});
