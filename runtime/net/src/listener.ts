@@ -76,7 +76,9 @@ export async function bind(server: net.Server, address: Address): Promise<Addres
   try {
     const options = netOptions(address);
     if ("path" in options) await removeStale(options.path);
-    await once(server.listen({ ...options, backlog: BACKLOG }), "listening");
+    // Without `exclusive`, the workers of `node:cluster` would share one socket, even for port 0. A connection would
+    // then reach a random worker, although each of them is a different member with its own state.
+    await once(server.listen({ ...options, backlog: BACKLOG, exclusive: true }), "listening");
   } catch (error) {
     throw new ListenError(address, error as NodeJS.ErrnoException);
   }
