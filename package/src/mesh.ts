@@ -1,5 +1,5 @@
 /**
- * Replicated counters, sets, registers and presence in the processes of an application, without a leader or a server.
+ * Publish and subscribe, and replicated counters, sets, registers and presence in the processes of an application, without a leader or a server.
  * @module quorate/mesh
  */
 
@@ -17,5 +17,7 @@ export {
   type MeshRegister,
   type MeshSet,
   type MeshWriteOptions,
+  type Subscriber,
+  type Tags,
   type Tracked,
 } from "@quorate/mesh-host";

@@ -6,6 +6,8 @@ import { decode, Embedded, type Embedding, encode, type NodeId } from "@quorate/
 import { batches, type Change } from "./change.ts";
 import { changesCodec } from "./changes-codec.ts";
 import { Pacing } from "./pacing.ts";
+import { messageBatchCodec } from "./codec.ts";
+import type { MessageBatch } from "./message-store.ts";
 import type { Ctx, MeshConfig, MeshMessage, MeshNote, MeshVocabulary } from "./vocabulary.ts";
 
 /**
@@ -31,11 +33,15 @@ class Holding extends Embedded<MeshVocabulary, BroadcastVocabulary> {
   }
 
   override sendEagerly(to: NodeId, message: TreeMessage): void {
-    // Published messages, whose ids begin with "!", are not held, because people wait for them.
-    if (message.type === "gossip" && !message.id.startsWith("!")) this.held.push({ to, message });
+    // Published messages are not held, because people wait for them.
+    if (message.type === "gossip" && !message.id.startsWith(PUBLISHED))
+      this.held.push({ to, message });
     else super.sendEagerly(to, message);
   }
 }
+
+/** The ids of published messages begin with this character, which tells them apart from changes of the data. */
+const PUBLISHED = "!";
 
 export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary> {
   readonly pacing: Pacing;
@@ -44,6 +50,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   private readonly unsent: Change[] = [];
   private readonly held: Held[] = [];
   private delivered: Uint8Array | undefined = undefined;
+  private published: Uint8Array | undefined = undefined;
 
   constructor({ intervalMs, bufferBytes }: MeshConfig) {
     this.pacing = new Pacing(intervalMs);
@@ -90,6 +97,19 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     }
   }
 
+  publish(ctx: Ctx, batch: MessageBatch): void {
+    const id = `${PUBLISHED}${batch.publisher}.${batch.first}`;
+    const payload = encode(messageBatchCodec, batch);
+    this.tree.onRequest(new Embedded(ctx, this), 0, { type: "broadcast", id, payload });
+  }
+
+  /** Returns the published messages that the last call of {@link onMessage} has received, if any. */
+  takePublished(): MessageBatch | undefined {
+    const { published } = this;
+    this.published = undefined;
+    return published && decode(messageBatchCodec, published);
+  }
+
   /** Passes a message to Plumtree, and returns the changes that it delivered, if any. */
   onMessage(ctx: Ctx, from: NodeId, message: BroadcastVocabulary["Message"]): readonly Change[] {
     this.tree.onMessage(new Holding(ctx, this, this.held), from, message);
@@ -129,7 +149,9 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 
   reply(): void {}
 
-  output(_ctx: Ctx, { payload, hops }: BroadcastVocabulary["Output"]): void {
-    if (hops > 0) this.delivered = payload;
+  output(_ctx: Ctx, { id, payload, hops }: BroadcastVocabulary["Output"]): void {
+    if (hops === 0) return;
+    if (id.startsWith(PUBLISHED)) this.published = payload;
+    else this.delivered = payload;
   }
 }

@@ -16,6 +16,7 @@ import {
   bool,
   bytes,
   type Codec,
+  demand,
   list,
   oneOf,
   option,
@@ -28,6 +29,7 @@ import {
 import { changesCodec } from "./changes-codec.ts";
 import { type Generation, keptOf } from "./generation.ts";
 import type { StateHeader } from "./replica.ts";
+import type { MessageBatch, Publication } from "./message-store.ts";
 import type { MeshMessage, MeshRecord } from "./vocabulary.ts";
 
 /** A codec for a field that always has this value, and so takes no bytes. */
@@ -92,6 +94,31 @@ const tree = union<TreeMessage>({
   view: [5, { message: view }],
 });
 
+/** A published message is either JSON text or bytes, and a flag in front of it says which. */
+const publishedData: Codec<Publication["data"]> = {
+  write(writer, data) {
+    bool.write(writer, typeof data === "string");
+    if (typeof data === "string") text.write(writer, data);
+    else bytes.write(writer, data);
+  },
+  read: (reader) => (bool.read(reader) ? text.read(reader) : bytes.read(reader)),
+};
+
+export const messageBatchCodec: Codec<MessageBatch> = struct<MessageBatch>({
+  publisher: actorCodec,
+  name: text,
+  first: uint,
+  messages: via(
+    list(struct<Publication>({ topic: text, data: publishedData })),
+    (messages) => messages,
+    (messages) => {
+      // An empty batch would never advance its receiver's cursor, so it would be delivered for ever.
+      demand(messages.length > 0, "a batch has at least one message");
+      return messages;
+    },
+  ),
+});
+
 const generation = struct<Generation>({
   id: uint,
   parent: uint,
@@ -107,6 +134,9 @@ const rows = list(text);
 export const meshMessageCodec: Codec<MeshMessage> = union<MeshMessage>({
   swim: [1, { message: swim }],
   tree: [2, { message: tree }],
+  cursors: [20, { purpose: oneOf(["gossip", "question", "answer"]), cursors: versionVectorCodec }],
+  resend: [21, { publisher: actorCodec, after: uint }],
+  resent: [22, { publisher: actorCodec, dropped: uint, batches: list(messageBatchCodec) }],
   digest: [
     3,
     {

@@ -13,7 +13,11 @@ export {
 export { meshMessageCodec, meshRecordCodec } from "./codec.ts";
 export { Confirmations } from "./confirmations.ts";
 export { type Generation, isPruned } from "./generation.ts";
+export { metaOf } from "./membership.ts";
 export { MeshNode, type MeshParts } from "./mesh-node.ts";
+export type { MessageBatch, Publication } from "./message-store.ts";
+export { Messaging } from "./messaging.ts";
+export { ownerOf } from "./ownership.ts";
 export { Pruning } from "./pruning.ts";
 export { Replica } from "./replica.ts";
 export { Expiry } from "./expiry.ts";
@@ -27,4 +31,5 @@ export type {
   MeshRequest,
   MeshResponse,
   MeshVocabulary,
+  Tags,
 } from "./vocabulary.ts";

@@ -13,7 +13,17 @@ import {
   Swim,
   type SwimVocabulary,
 } from "@quorate/gossip";
-import { decode, Embedded, type Embedding, encode, type NodeId, text } from "@quorate/kernel";
+import {
+  decode,
+  Embedded,
+  type Embedding,
+  encode,
+  fingerprint,
+  list,
+  type NodeId,
+  struct,
+  text,
+} from "@quorate/kernel";
 
 import { bornMs } from "./generation.ts";
 import type {
@@ -23,6 +33,7 @@ import type {
   MeshMessage,
   MeshNote,
   MeshVocabulary,
+  Tags,
 } from "./vocabulary.ts";
 
 /** Maximum number of failed members whose addresses are remembered and retried. */
@@ -36,9 +47,28 @@ const RETRY_INTERVALS = 4;
 const JOIN = 1;
 const RETRY = 2;
 const LEAVE = 3;
+const SET_TAGS = 4;
+
+/** SWIM gossips a few bytes of metadata with each member. The mesh puts the member's name and tags there. */
+const metaCodec = struct<{ name: string; tags: readonly { tag: string; value: string }[] }>({
+  name: text,
+  tags: list(struct<{ tag: string; value: string }>({ tag: text, value: text })),
+});
+
+/** Encodes a member's name and tags. SWIM accepts at most 512 bytes. */
+export function metaOf(name: string, tags: Tags): Uint8Array {
+  const pairs = Object.entries(tags).map(([tag, value]) => ({ tag, value }));
+  return encode(metaCodec, { name, tags: pairs });
+}
+
+function memberOf({ address, meta }: MemberRecord): Member {
+  const { name, tags: pairs } = decode(metaCodec, meta);
+  const tags = Object.freeze(Object.fromEntries(pairs.map(({ tag, value }) => [tag, value])));
+  return Object.freeze({ name, address, tags });
+}
 
 export type MembershipEvent =
-  | { readonly type: "join" | "leave"; readonly actor: Actor; readonly member: Member }
+  | { readonly type: "join" | "leave" | "update"; readonly actor: Actor; readonly member: Member }
   /** Every seed has either answered the join or failed. */
   | { readonly type: "contacted"; readonly failures: readonly JoinFailure[] }
   | { readonly type: "left" };
@@ -66,13 +96,13 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
    * it knew, until SWIM finds them dead.
    */
   start(ctx: Ctx, actor: Actor): void {
-    const { name, intervalMs } = this.config;
+    const { name, tags = {}, intervalMs } = this.config;
     const earlier = this.swim?.states;
     this.swim = new Swim(
       lan({
         name: actor,
         wire: plainWire,
-        meta: encode(text, name),
+        meta: earlier?.self.meta ?? metaOf(name, tags),
         probeIntervalMs: intervalMs,
         probeTimeoutMs: intervalMs >> 1,
         gossipIntervalMs: Math.ceil(intervalMs / 5),
@@ -93,6 +123,10 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
 
   join(ctx: Ctx): void {
     this.request(ctx, JOIN, { type: "join", addresses: this.seeds, replay: false });
+  }
+
+  setTags(ctx: Ctx, tags: Tags): void {
+    this.request(ctx, SET_TAGS, { type: "setMeta", meta: metaOf(this.config.name, tags) });
   }
 
   leave(ctx: Ctx): void {
@@ -132,8 +166,16 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
     this.swim!.onRequest(new Embedded(ctx, this), id, request);
   }
 
-  private onJoin(ctx: Ctx, { name: actor, address, meta }: MemberRecord): void {
-    if (this.members.has(actor)) return;
+  private onJoin(ctx: Ctx, record: MemberRecord): void {
+    const { name: actor, address } = record;
+    const member = memberOf(record);
+    const known = this.members.get(actor);
+    if (known !== undefined) {
+      if (fingerprint(known) === fingerprint(member)) return;
+      this.members.set(actor, member);
+      this.events.push({ type: "update", actor, member });
+      return;
+    }
     // If two actors have the same address, the earlier one must have exited. Declare it dead without waiting for the
     // failure detector.
     const other = this.actors.get(address);
@@ -142,7 +184,6 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
       this.declareDead(ctx, isLater ? other : actor);
       if (!isLater) return;
     }
-    const member = Object.freeze({ name: decode(text, meta), address });
     this.members.set(actor, member);
     this.actors.set(address, actor);
     this.failed.delete(address);

@@ -11,6 +11,7 @@
  * - A new member receives the state in pieces (`state-transfer.ts`), and each replica removes expired entries by its
  *   own clock (`expiry.ts`).
  * - SWIM (Das, Gupta and Motivala, 2002) tracks who is a member (`membership.ts`).
+ * - Published messages travel over the same Plumtree, and have a repair of their own (`messaging.ts`).
  * - Each run of a process is a new actor, so version vectors would grow forever. Pruning removes the metadata of actors
  *   that stay absent (`pruning.ts`).
  *
@@ -29,6 +30,7 @@ import { Expiry } from "./expiry.ts";
 import { actorBornAt, bornMs, FIRST, type Generation, isPruned } from "./generation.ts";
 import { Journal } from "./journal.ts";
 import { Membership, type MembershipEvent } from "./membership.ts";
+import { Messaging } from "./messaging.ts";
 import { Pruning } from "./pruning.ts";
 import { Replica, type StateHeader } from "./replica.ts";
 import type {
@@ -54,6 +56,7 @@ export interface MeshParts {
   readonly pruning?: Pruning;
   readonly confirmations?: Confirmations;
   readonly expiry?: Expiry;
+  readonly messaging?: Messaging;
 }
 
 export class MeshNode implements Process<MeshVocabulary> {
@@ -63,6 +66,7 @@ export class MeshNode implements Process<MeshVocabulary> {
   private readonly config: MeshConfig;
   private readonly membership: Membership;
   private readonly broadcast: Broadcast;
+  private readonly messaging: Messaging;
   private readonly antiEntropy: AntiEntropy;
   private readonly pruning: Pruning;
   private readonly confirmations: Confirmations;
@@ -84,6 +88,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.replica = parts.replica ?? new Replica(config.bufferBytes);
     this.pruning = parts.pruning ?? new Pruning(config);
     this.confirmations = parts.confirmations ?? new Confirmations();
+    this.messaging = parts.messaging ?? new Messaging(config);
     this.membership = new Membership(config);
     this.broadcast = new Broadcast(config);
     this.antiEntropy = new AntiEntropy(config);
@@ -126,6 +131,12 @@ export class MeshNode implements Process<MeshVocabulary> {
       case "clock":
         this.wallOffsetMs = request.wallMs - ctx.now;
         return ctx.replyEagerly(id, { type: "done" });
+      case "tags":
+        this.membership.setTags(ctx, request.tags);
+        return ctx.replyEagerly(id, { type: "done" });
+      case "publish":
+        this.messaging.publish(request);
+        return ctx.replyEagerly(id, { type: "done" });
       case "write":
       case "increment":
       case "delete":
@@ -154,7 +165,11 @@ export class MeshNode implements Process<MeshVocabulary> {
     const { replica, pruning, antiEntropy } = this;
     switch (message.type) {
       case "tree":
-        return this.receive(ctx, this.broadcast.onMessage(ctx, from, message.message));
+        return this.onTree(ctx, from, message.message);
+      case "cursors":
+      case "resend":
+      case "resent":
+        return this.messaging.onMessage(ctx, from, message, this.members);
       case "digest":
         if (message.generation === pruning.proposal.id) this.prune(ctx);
         return antiEntropy.onDigest(ctx, from, message, replica, pruning);
@@ -192,10 +207,20 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (timer === "sweep") return this.expiry.sweep(ctx, this.replica.store, this.wallMs(ctx));
     // This timer only causes another `onIdle`, which reports the next keys.
     if (timer === "report") return;
+    if (timer === "repair") return this.messaging.onRepairTimer(ctx, this.members);
     // After the prefix comes the timer's name within SWIM or Plumtree.
     const name = timer.slice(timer.indexOf(":") + 1);
     if (timer.startsWith("swim:")) this.membership.onTimer(ctx, name as SwimVocabulary["Timer"]);
     else this.broadcast.onTimer(ctx, name as BroadcastVocabulary["Timer"]);
+  }
+
+  /**
+   * Lets the messages of SWIM and HyParView overtake data (K22, mesh-R24). Both detect failures by timeouts, so a queue
+   * of data in front of them would make a healthy member look dead.
+   */
+  urgent(message: MeshMessage): MeshMessage | undefined {
+    const isView = message.type === "tree" && message.message.type === "view";
+    return message.type === "swim" || isView ? message : undefined;
   }
 
   onUnreachable(ctx: Ctx, address: NodeId): void {
@@ -209,6 +234,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     if (membership.events.length > 0) this.onMembership(ctx, membership.events.splice(0));
     this.flush(ctx);
     this.broadcast.release(ctx);
+    this.sendPublished(ctx);
     this.confirmations.settle(
       ctx,
       this.actor,
@@ -249,6 +275,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.joining.push(id);
     ctx.setTimer("join", JOIN_MS);
     this.membership.join(ctx);
+    this.messaging.join(ctx, this.membership.seeds);
     for (const seed of this.membership.seeds) {
       this.antiEntropy.sendDigest(ctx, seed, this.replica, this.pruning);
     }
@@ -256,7 +283,10 @@ export class MeshNode implements Process<MeshVocabulary> {
 
   private endJoin(ctx: Ctx, response: MeshResponse): void {
     if (this.joining.length === 0) return;
+    // Enter the broadcast overlay now, so that the application receives messages from its first moment on.
+    this.ensureNeighbour(ctx);
     ctx.cancelTimer("join");
+    this.messaging.isJoining = false;
     for (const id of this.joining.splice(0)) ctx.replyEagerly(id, response);
   }
 
@@ -264,7 +294,8 @@ export class MeshNode implements Process<MeshVocabulary> {
     const actors = new Set<Actor>();
     for (const event of events) {
       if (event.type === "contacted") {
-        this.answered = this.membership.seeds.length - event.failures.length;
+        const others = this.membership.seeds.filter((seed) => seed !== ctx.self);
+        this.answered = others.length - event.failures.length;
         if (this.members.size === 1) this.endJoin(ctx, { type: "alone", failures: event.failures });
       } else if (event.type === "left") {
         for (const id of this.leaving.splice(0)) ctx.replyEagerly(id, { type: "done" });
@@ -279,13 +310,35 @@ export class MeshNode implements Process<MeshVocabulary> {
     }
   }
 
-  private onMember(ctx: Ctx, type: "join" | "leave", member: Member): void {
+  private onMember(ctx: Ctx, type: "join" | "leave" | "update", member: Member): void {
     if (member.address === ctx.self) return;
     ctx.outputEagerly({ type, member });
+    if (type === "update") return;
     if (type === "leave") return this.confirmations.onLeave(member.address);
     // Connect to the new member in the broadcast overlay. Each of the n members does so with probability 1/n, so about
     // one of them does. After a partition, this joins the overlays of the two sides again.
     if (ctx.choose(this.members.size) === 0) this.broadcast.link(ctx, member.address);
+  }
+
+  // The broadcast.
+
+  private onTree(ctx: Ctx, from: NodeId, message: BroadcastVocabulary["Message"]): void {
+    this.receive(ctx, this.broadcast.onMessage(ctx, from, message));
+    const batch = this.broadcast.takePublished();
+    if (batch !== undefined) this.messaging.receive(ctx, from, batch);
+  }
+
+  private sendPublished(ctx: Ctx): void {
+    for (const batch of this.messaging.flush(ctx, this.actor)) {
+      this.ensureNeighbour(ctx);
+      this.broadcast.publish(ctx, batch);
+    }
+  }
+
+  /** Connects to a random member if this one has no neighbour, because a broadcast would otherwise reach nobody. */
+  private ensureNeighbour(ctx: Ctx): void {
+    const [contact] = this.broadcast.hasNeighbours ? [] : this.membership.sample(ctx, 1);
+    if (contact !== undefined) this.broadcast.link(ctx, contact);
   }
 
   // Changes.
@@ -308,8 +361,7 @@ export class MeshNode implements Process<MeshVocabulary> {
     const changes = this.replica.takeUnsent();
     if (changes.length === 0) return;
     this.applied(ctx, changes);
-    const [contact] = this.broadcast.hasNeighbours ? [] : this.membership.sample(ctx, 1);
-    if (contact !== undefined) this.broadcast.link(ctx, contact);
+    this.ensureNeighbour(ctx);
     this.broadcast.send(changes);
   }
 
@@ -352,7 +404,9 @@ export class MeshNode implements Process<MeshVocabulary> {
     this.antiEntropy.transfer.onTick(ctx, replica);
     this.journal.shorten(ctx, replica);
     membership.reconnect(ctx);
-    for (const partner of membership.sample(ctx, 1)) {
+    const partners = membership.sample(ctx, 1);
+    this.messaging.onTick(ctx, partners, this.members);
+    for (const partner of partners) {
       this.antiEntropy.sendDigest(ctx, partner, replica, pruning);
       if (!this.broadcast.hasNeighbours) this.broadcast.link(ctx, partner);
     }

@@ -8,10 +8,14 @@ import type { Change, Collection, Increment, Write } from "./change.ts";
 import type { Generation } from "./generation.ts";
 import type { StateHeader } from "./replica.ts";
 import type { Rows } from "./table.ts";
+import type { MessageBatch, Publication } from "./message-store.ts";
+import type { MessagingMessage } from "./messaging.ts";
 
 export interface MeshConfig {
   /** The member's display name. Members are identified by their actors, so two may have the same name. */
   readonly name: string;
+  /** The tags with which this member starts. By default it has none. */
+  readonly tags?: Tags;
   /** The addresses through which this member joins. Each is retried as long as no member has that address. */
   readonly seeds: readonly NodeId[];
   /** The wall clock when the process starts, in milliseconds. */
@@ -31,9 +35,14 @@ export interface MeshConfig {
   readonly isDurable: boolean;
 }
 
+/** Labels that describe a member to the others, such as its role or the URL of its HTTP server. */
+export type Tags = { readonly [tag: string]: string };
+
 export interface Member {
   readonly name: string;
+  /** The `host:port` at which the member listens for other members. */
   readonly address: NodeId;
+  readonly tags: Tags;
 }
 
 /**
@@ -85,6 +94,7 @@ export interface Piece {
 export type MeshMessage =
   | { readonly type: "swim"; readonly message: SwimVocabulary["Message"] }
   | { readonly type: "tree"; readonly message: BroadcastVocabulary["Message"] }
+  | MessagingMessage
   | Digest
   | { readonly type: "proposal"; readonly proposal: Generation; readonly ageMs: number }
   /** The sender's version vector. The receiver answers with the `changes` that the sender lacks, or with an `offer`. */
@@ -146,6 +156,10 @@ export type MeshRequest =
   | { readonly type: "join" }
   /** Replaces the seeds, because the addresses behind their names have changed. Answered at once. */
   | { readonly type: "seeds"; readonly addresses: readonly NodeId[] }
+  /** Replaces this member's tags. Answered at once. */
+  | { readonly type: "tags"; readonly tags: Tags }
+  /** Broadcasts a message to all members, including this one. Answered at once. */
+  | ({ readonly type: "publish" } & Publication)
   /** Writes or deletes a key. It takes effect on the local replica and is answered at once. */
   | ({ readonly type: "write" } & Write)
   | ({ readonly type: "increment" } & Increment)
@@ -170,7 +184,12 @@ export type MeshResponse =
 
 export type MeshOutput =
   | { readonly type: "change"; readonly collection: Collection; readonly keys: readonly string[] }
-  | { readonly type: "join" | "leave"; readonly member: Member }
+  /** Another member has joined, has left, or has changed its tags (`update`). */
+  | { readonly type: "join" | "leave" | "update"; readonly member: Member }
+  /** Delivers a publisher's next messages. */
+  | { readonly type: "messages"; readonly batch: MessageBatch }
+  /** This member skips a publisher's next `count` messages, because they are no longer kept. */
+  | { readonly type: "missed"; readonly publisher: Actor; readonly count: number }
   /** The other members have pruned this one as absent. It continues under a new identity. */
   | { readonly type: "pruned" };
 
@@ -191,6 +210,7 @@ export type MeshVocabulary = VocabularyOf<{
     | "sweep"
     | "report"
     | "pace"
+    | "repair"
     | `swim:${SwimVocabulary["Timer"]}`
     | `tree:${BroadcastVocabulary["Timer"]}`;
   Record: MeshRecord;

@@ -3,7 +3,11 @@ export type MeshErrorCode =
   | "wrongSecret"
   /** A name is used with two types. */
   | "wrongType"
-  /** A name, a key or a value exceeds its limit. */
+  /** This member has seeds, but has known no other member for a while. Only reported as a warning. */
+  | "alone"
+  /** Published messages have not reached this member. Only a warning, if the `missed` event has no listener. */
+  | "missed"
+  /** A name, a key, a message or a value exceeds its limit. */
   | "tooLarge"
   /** No seed has answered, or a connection was rejected. Only reported as a warning. */
   | "unreachable"

@@ -10,4 +10,5 @@ export type {
 export { MeshError, type MeshErrorCode } from "./errors.ts";
 export { Mesh, type MeshChange, type MeshEvents } from "./mesh.ts";
 export type { MeshOptions } from "./options.ts";
-export type { Member } from "@quorate/mesh";
+export type { Subscriber } from "./topics.ts";
+export type { Member, Tags } from "@quorate/mesh";

@@ -19,8 +19,9 @@ import { DataDirectory, type Wal } from "@quorate/storage";
 
 import { MeshError } from "./errors.ts";
 import type { MeshSettings } from "./options.ts";
-import { resolveSeeds } from "./seeds.ts";
-import { keyOf, Transport } from "./transport.ts";
+import { keysOf } from "./secrets.ts";
+import { resolveSeeds, Solitude } from "./seeds.ts";
+import { Transport } from "./transport.ts";
 
 export interface MemberEvents {
   onOutput(output: MeshOutput): void;
@@ -42,6 +43,7 @@ export class LocalMember {
   /** For each seed whose name did not resolve at the last attempt, the reason why. */
   seedFaults: ReadonlyMap<string, string> = new Map();
   private readonly intervalMs: number;
+  private readonly solitude = new Solitude();
   private resolving: NodeJS.Timeout | undefined;
   private readonly settings: MeshSettings;
   private readonly events: MemberEvents;
@@ -51,12 +53,13 @@ export class LocalMember {
   private stopping: Promise<void> | undefined;
 
   constructor(settings: MeshSettings, events: MemberEvents) {
-    const { name, seeds, pruneAfterMs, dataDir } = settings;
+    const { name, tags, seeds, pruneAfterMs, dataDir } = settings;
     this.settings = settings;
     this.events = events;
     this.intervalMs = Math.min(1000, Math.floor(pruneAfterMs / 20));
     this.node = new MeshNode({
       name,
+      tags,
       seeds,
       wallMs: Date.now(),
       pruneAfterMs,
@@ -75,9 +78,9 @@ export class LocalMember {
    */
   async start(): Promise<void> {
     const { settings, events } = this;
-    const [key, turn] = [await keyOf(settings.secret), new Turn()];
+    const [keys, turn] = [await keysOf(settings.secrets), new Turn()];
     const log = settings.dataDir === undefined ? undefined : await this.recover(settings.dataDir);
-    const transport = new Transport(key, turn, {
+    const transport = new Transport(keys, turn, {
       onMessage: (from, message) => this.driver?.receive(from, message),
       onUnreachable: (address) => this.driver?.unreachable(address),
       onWarning: (warning) => events.onWarning(warning),
@@ -125,7 +128,10 @@ export class LocalMember {
     ));
   }
 
-  /** Resolves the seeds' names and passes the addresses to the protocol, and then schedules itself again. */
+  /**
+   * Resolves the seeds' names and passes the addresses to the protocol, and warns if they have led to no other member.
+   * It then schedules itself again.
+   */
   private async updateSeeds(): Promise<void> {
     const { addresses, faults } = await resolveSeeds(
       this.settings.seeds,
@@ -136,6 +142,9 @@ export class LocalMember {
     // The protocol's clock is monotonic, so it must be told when the system's time has been corrected.
     this.driver!.request({ type: "clock", wallMs: Date.now() }, ignore);
     this.driver!.request({ type: "seeds", addresses }, ignore);
+    const isAlone = this.node.members.size === 1 && this.closed === undefined;
+    const warning = this.solitude.check(isAlone, { addresses, faults }, this.address);
+    if (warning !== undefined) this.events.onWarning(warning);
     const again = (): void => void this.updateSeeds();
     this.resolving = setTimeout(again, RESOLVE_INTERVALS * this.intervalMs).unref();
   }

@@ -36,7 +36,7 @@ test("a member has the data when its join resolves, and observes changes and mem
   assert.deepEqual(events[0], { type: "set", name: "users", keys: ["u7"] });
   assert.ok(events.some((event) => typeof event === "object" && event.name === "room"));
   assert.deepEqual(b.presence("room").list, []);
-  assert.deepEqual(b.members, [{ name: "b", address: b.address }]);
+  assert.deepEqual(b.members, [{ name: "b", address: b.address, tags: {} }]);
   assert.throws(() => a.counter("visits").increment(), { code: "closed" });
   await assert.rejects(a.replicated(1), { code: "closed" });
 });

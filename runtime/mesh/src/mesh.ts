@@ -7,6 +7,8 @@ import {
   type Member,
   type MeshOutput,
   nameOf,
+  ownerOf,
+  type Tags,
   typeOf,
 } from "@quorate/mesh";
 
@@ -21,7 +23,8 @@ import {
 } from "./data-types.ts";
 import { MeshError } from "./errors.ts";
 import { LocalMember } from "./local-member.ts";
-import { type MeshOptions, type MeshSettings, meshSettings } from "./options.ts";
+import { checkTags, type MeshOptions, type MeshSettings, meshSettings } from "./options.ts";
+import { publicationOf, type Subscriber, Topics } from "./topics.ts";
 
 export interface MeshChange {
   readonly type: DataType;
@@ -37,6 +40,13 @@ export interface MeshEvents {
   join: [member: Member];
   /** Another member has left, has failed, or is unreachable. */
   leave: [member: Member];
+  /** Another member has changed its tags. */
+  update: [member: Member];
+  /**
+   * This many published messages, of any topics, will never reach this member, because it was cut off for longer than
+   * the others keep them. Reload whatever the messages keep up to date. Without a listener, this becomes a `warning`.
+   */
+  missed: [count: number];
   /**
    * This member was absent for so long that the others dropped it. It continues as a new member with their data, and
    * loses any writes that had not reached them. Its presence entries are restored automatically.
@@ -64,6 +74,8 @@ const HANDOVER_MS = 5000;
  */
 export class Mesh extends EventEmitter<MeshEvents> {
   private readonly member: LocalMember;
+  private readonly name: string;
+  private readonly topics = new Topics();
   /** Events are queued here until `join` has returned and the application can add listeners, so that it misses none. */
   private backlog: (() => void)[] | undefined = [];
   /**
@@ -76,6 +88,7 @@ export class Mesh extends EventEmitter<MeshEvents> {
 
   private constructor(settings: MeshSettings) {
     super();
+    this.name = settings.name;
     this.member = new LocalMember(settings, {
       onOutput: (output) => this.onOutput(output),
       onWarning: (warning) => this.warn(warning),
@@ -115,6 +128,65 @@ export class Mesh extends EventEmitter<MeshEvents> {
   /** The reachable members, this one included, sorted by name. */
   get members(): Member[] {
     return [...this.member.node.members.values()].toSorted((a, b) => a.name.localeCompare(b.name));
+  }
+
+  /**
+   * Replaces this member's tags. The other members get an `update` event, usually within a second.
+   * @throws TypeError if a value is not a string or the tags are too large; MeshError `closed` after `leave`.
+   * @example
+   * mesh.setTags({ role: "worker", state: "draining" });
+   */
+  setTags(tags: Tags): void {
+    this.member.write({ type: "tags", tags: checkTags(this.name, tags) });
+  }
+
+  /**
+   * Returns the member that is responsible for a key, which may be this one. With `tags`, only members that have all of
+   * those tags are considered, and the result is `undefined` if there is none.
+   *
+   * Members with the same member list pick the same owner. When a member joins or leaves, only its own share of the
+   * keys moves. While that news spreads, and during a partition, a key can have two owners, so this is not a lock.
+   * @throws MeshError `closed` after `leave`.
+   * @example
+   * const owner = mesh.owner("user/7");
+   * if (owner.address !== mesh.address) return fetch(`${owner.tags.url}/users/7`);
+   */
+  owner(key: string): Member;
+  /**
+   * Returns the member that is responsible for a key among those that have all of `tags`, if any has them.
+   * @example
+   * const worker = mesh.owner("video/7", { role: "encoder" });
+   */
+  owner(key: string, tags: Tags): Member | undefined;
+  owner(key: string, tags: Tags = {}): Member | undefined {
+    if (typeof key !== "string") throw new TypeError("a key must be a string");
+    if (this.member.closed !== undefined) throw this.member.closed;
+    return ownerOf(key, this.member.node.members.values(), tags);
+  }
+
+  /**
+   * Sends a message to the topic's subscribers on all members, including this one. It returns at once.
+   *
+   * Each subscriber receives this member's messages in order and at most once. Lost messages are sent again for up to a
+   * minute. A member that still lacks them then gets the `missed` event. If this process crashes right after the call,
+   * the message may reach nobody.
+   * @param message - A JSON value or a `Uint8Array`, of up to 512 KiB.
+   * @throws TypeError for a value that JSON would change; MeshError `tooLarge`, or `closed` after `leave`.
+   * @example
+   * mesh.publish("invalidate", { key: "user/7" });
+   */
+  publish(topic: string, message: unknown): void {
+    this.member.write({ type: "publish", ...publicationOf(topic, message) });
+  }
+
+  /**
+   * Calls `subscriber` with each message that any member publishes to the topic from now on, and with that member's
+   * name. Returns a function that unsubscribes.
+   * @example
+   * const unsubscribe = mesh.subscribe("invalidate", ({ key }) => cache.delete(key));
+   */
+  subscribe<T = Json>(topic: string, subscriber: Subscriber<T>): () => void {
+    return this.topics.subscribe(topic, subscriber);
   }
 
   /**
@@ -251,6 +323,8 @@ export class Mesh extends EventEmitter<MeshEvents> {
   }
 
   private onOutput(output: MeshOutput): void {
+    if (output.type === "messages") return this.topics.deliver(output.batch);
+    if (output.type === "missed") return this.later(() => this.reportMissed(output.count));
     if (output.type === "pruned") return this.later(() => this.emit("pruned"));
     if (output.type !== "change") return this.later(() => this.emit(output.type, output.member));
     const [type, name] = [typeOf(output.collection)!, nameOf(output.collection)];
@@ -261,6 +335,11 @@ export class Mesh extends EventEmitter<MeshEvents> {
     else this.conflicts.add(name);
     const keys = type === "set" || type === "presence" ? output.keys : [];
     this.later(() => this.emit("change", { type, name, keys }));
+  }
+
+  private reportMissed(count: number): void {
+    if (this.emit("missed", count)) return;
+    this.warn(new MeshError("missed", `${count} published messages have not reached this member`));
   }
 
   private warn(warning: MeshError): void {

@@ -1,10 +1,16 @@
 import { networkInterfaces } from "node:os";
 
+import { metaOf, type Tags } from "@quorate/mesh";
 import { type Address, formatAddress, isLoopback, parseAddress } from "@quorate/net";
 
 export interface MeshOptions {
   /** This member's name in the member lists, such as its host name. */
   readonly name: string;
+  /**
+   * Labels that the other members see in their member lists, such as `{ role: "worker", url: "http://10.0.0.7:3000" }`.
+   * The name and the tags together may have about 500 bytes.
+   */
+  readonly tags?: Tags;
   /** The TCP port. Default 7946; 0 chooses a free one, which `address` shows. */
   readonly port?: number;
   /**
@@ -12,8 +18,13 @@ export interface MeshOptions {
    * address of a host name is tried, and names are resolved again every few seconds.
    */
   readonly seeds?: readonly string[];
-  /** A secret that all members share. Without it, the mesh is restricted to this machine. */
-  readonly secret?: string | undefined;
+  /**
+   * A secret that all members share. Without it, the mesh is restricted to this machine.
+   *
+   * To rotate the secret, pass a list. A member connects to others with the first secret, and accepts all of them. So
+   * deploy `[old, next]`, then `[next, old]`, and then `next` alone.
+   */
+  readonly secret?: string | readonly string[] | undefined;
   /** The interface to listen on. Default: all IPv4 interfaces if there is a `secret`, and 127.0.0.1 otherwise. */
   readonly host?: string;
   /**
@@ -36,17 +47,31 @@ export interface MeshOptions {
 /** The mesh options after validation, with defaults filled in. */
 export interface MeshSettings {
   readonly name: string;
+  readonly tags: Tags;
   readonly listen: Address;
   /** The address to tell other members. Port 0 means the port on which this member actually listens. */
   readonly advertise: Address;
   readonly seeds: readonly string[];
-  readonly secret: string | undefined;
+  /** The accepted secrets, of which the first is used to connect. The list is empty if the mesh has no secret. */
+  readonly secrets: readonly string[];
   readonly dataDir: string | undefined;
   readonly pruneAfterMs: number;
 }
 
 const DEFAULT_PORT = 7946;
-const NAMES = ["name", "port", "seeds", "secret", "host", "advertise", "dataDir", "pruneAfterMs"];
+/** SWIM's limit for the metadata of a member, which holds its name and its tags. */
+const META_BYTES = 512;
+const NAMES = [
+  "name",
+  "tags",
+  "port",
+  "seeds",
+  "secret",
+  "host",
+  "advertise",
+  "dataDir",
+  "pruneAfterMs",
+];
 
 /**
  * Validates the options and fills in the defaults.
@@ -61,7 +86,11 @@ export function meshSettings(options: MeshOptions): MeshSettings {
     Number.isInteger(port) && port >= 0 && port <= 0xffff,
     "port must be a number from 0 to 65535",
   );
-  check(secret === undefined || isText(secret), "secret must be a non-empty string");
+  const secrets = secret === undefined ? [] : [secret].flat();
+  check(
+    secret === undefined || (secrets.length > 0 && secrets.every(isText)),
+    "secret must be a non-empty string, or a non-empty list of them",
+  );
   check(dataDir === undefined || isText(dataDir), "dataDir must be a path");
   check(
     Number.isSafeInteger(pruneAfterMs) && pruneAfterMs >= 2000,
@@ -79,13 +108,30 @@ export function meshSettings(options: MeshOptions): MeshSettings {
   }
   return {
     name,
+    tags: checkTags(name, options.tags ?? {}),
     listen: { host, port },
     advertise,
     seeds: seeds.map(formatAddress),
-    secret,
+    secrets,
     dataDir,
     pruneAfterMs,
   };
+}
+
+/**
+ * Validates the tags of the member called `name`, and returns a copy.
+ * @throws TypeError
+ */
+export function checkTags(name: string, tags: Tags): Tags {
+  check(
+    typeof tags === "object" && tags !== null && !Array.isArray(tags),
+    'tags must be an object such as { role: "worker" }',
+  );
+  for (const [tag, value] of Object.entries(tags))
+    check(typeof value === "string", `the tag ${tag} must be a string`);
+  const bytes = metaOf(name, tags).length;
+  check(bytes <= META_BYTES, `name and tags have ${bytes} bytes, and the limit is ${META_BYTES}`);
+  return { ...tags };
 }
 
 function reachableHost(host: string, seeds: readonly Address[]): string {

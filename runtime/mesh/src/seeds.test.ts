@@ -1,26 +1,11 @@
 import assert from "node:assert/strict";
-import dns from "node:dns";
 import { test, type TestContext } from "node:test";
 
 import { ownAddress } from "@quorate/testkit/addresses";
 import { until } from "@quorate/testkit/wait";
 
+import { mockName } from "./mesh.fixture.ts";
 import { Mesh } from "./mesh.ts";
-
-/** Mocks DNS so that `name` resolves to whatever `answer` returns. */
-function publish(t: TestContext, name: string, answer: () => readonly string[]): void {
-  const system = dns.lookup;
-  t.mock.method(
-    dns,
-    "lookup",
-    (host: string, options: object, done: (...found: unknown[]) => void) => {
-      if (host !== name) return system(host, options, done);
-      const found = answer().map((address) => ({ address, family: 4 }));
-      const error = Object.assign(new Error("not found"), { code: "ENOTFOUND", hostname: name });
-      return found.length === 0 ? done(error) : done(null, found);
-    },
-  );
-}
 
 async function join(t: TestContext, host: string, seed: string): Promise<Mesh> {
   const mesh = await Mesh.join({
@@ -36,7 +21,7 @@ async function join(t: TestContext, host: string, seed: string): Promise<Mesh> {
 
 test("a member joins through every address of a seed's name, although its own comes first", async (t) => {
   const [first, second] = [ownAddress(), ownAddress()];
-  publish(t, "web.test", () => [second, first]);
+  mockName(t, "web.test", () => [second, first]);
   const early = await Mesh.join({ name: "first", host: first, secret: "s" });
   t.after(() => early.leave());
   early.counter("visits").increment();
@@ -48,7 +33,7 @@ test("a member joins through every address of a seed's name, although its own co
 test("members find each other when the name of their seed resolves only later", async (t) => {
   const hosts = [ownAddress(), ownAddress()];
   let published: readonly string[] = [];
-  publish(t, "late.test", () => published);
+  mockName(t, "late.test", () => published);
   const warnings: string[] = [];
   const meshes = await Promise.all(
     hosts.map(async (host) => {

@@ -8,6 +8,8 @@ import { isIPv6 } from "node:net";
 
 import { connectFault, formatAddress, isLoopback, parseAddress, resolver } from "@quorate/net";
 
+import { MeshError } from "./errors.ts";
+
 export interface ResolvedSeeds {
   /** `host:port` of each address. A name that does not resolve is listed as it is, so that its failure gets reported. */
   readonly addresses: readonly string[];
@@ -41,4 +43,34 @@ export async function resolveSeeds(
   };
   const addresses = await Promise.all(seeds.map(expand));
   return { addresses: [...new Set(addresses.flat())], faults };
+}
+
+/** A member is reported as alone when this many checks in a row have found it so. They are five seconds apart. */
+const CHECKS_ALONE = 3;
+
+/**
+ * Notices that a member stays alone although it has seeds. Such a member serves requests as usual, so without a warning
+ * nobody would see that its counters and messages no longer reach the other instances.
+ */
+export class Solitude {
+  private checks = 0;
+
+  /** Returns a warning once for each period in which the member at `self` is alone. */
+  check(
+    isAlone: boolean,
+    { addresses, faults }: ResolvedSeeds,
+    self: string,
+  ): MeshError | undefined {
+    this.checks = isAlone && addresses.length > 0 ? this.checks + 1 : 0;
+    if (this.checks !== CHECKS_ALONE) return undefined;
+    const seeds = addresses.map((address) => {
+      const note = address === self ? "this member itself" : faults.get(address);
+      return note === undefined ? address : `${address} (${note})`;
+    });
+    return new MeshError(
+      "alone",
+      `this member is alone: it has found no other member at ${seeds.join(", ")}. It keeps trying. ` +
+        `If others are running, check the seeds and the secret, and that they can reach ${self}`,
+    );
+  }
 }

@@ -5,9 +5,11 @@
  * A connection carries messages in one direction, and its first message is the sender's address. It is opened when
  * there is something to send and closed when idle, so a member has a few dozen connections at most, however large the
  * mesh is.
+ *
+ * The failure detector's messages have connections of their own. TCP delivers in order, so on a shared connection a
+ * ping would wait for all the data in front of it, also in the kernel's buffers, where we could not overtake it.
  */
 
-import { scrypt } from "node:crypto";
 import { connect, createSecureContext, type TLSSocket } from "node:tls";
 
 import {
@@ -37,6 +39,7 @@ import {
 } from "@quorate/net";
 
 import { MeshError } from "./errors.ts";
+import type { Key } from "./secrets.ts";
 
 export interface TransportEvents {
   /**
@@ -49,7 +52,7 @@ export interface TransportEvents {
   onWarning(warning: MeshError): void;
 }
 
-const VERSION = 1;
+const VERSION = 2;
 const helloCodec = struct<{ version: number; address: string }>({ version: uint, address: text });
 
 /** With a pre-shared key, OpenSSL only accepts cipher suites that use SHA-256. */
@@ -77,40 +80,37 @@ interface Link {
   isOpen: boolean;
 }
 
-/**
- * Derives the TLS key from the secret. This is slow on purpose, because an attacker who records a handshake can try to
- * guess the secret offline.
- */
-export function keyOf(secret: string | undefined): Promise<Buffer> {
-  if (secret === undefined) return Promise.resolve(Buffer.alloc(32));
-  return new Promise((resolve, reject) => {
-    scrypt(secret, "quorate mesh", 32, (error, key) => (error ? reject(error) : resolve(key)));
-  });
-}
-
 export class Transport {
   /** Where others reach this member. Set by {@link listen}. */
   address: NodeId = "";
-  private readonly key: Buffer;
+  /** The key with which this member connects to others. */
+  private readonly key: Key;
   private readonly turn: Turn;
   private readonly events: TransportEvents;
   private readonly port: Port;
   /** Trusts no CA, so that a server which presents a certificate instead of the key is rejected. */
   private readonly secureContext = createSecureContext({ ...TLS, ca: [] });
-  private readonly links = new Map<NodeId, Link>();
+  private readonly dataLinks = new Map<NodeId, Link>();
+  private readonly urgentLinks = new Map<NodeId, Link>();
   private readonly warnings: PeerWarnings;
 
-  constructor(key: Buffer, turn: Turn, events: TransportEvents) {
+  constructor(keys: readonly Key[], turn: Turn, events: TransportEvents) {
     // Bun 1.5 and Deno 2.9 ignore `pskCallback`, so every member would stay alone.
     if ("bun" in process.versions || "deno" in process.versions) {
       throw new Error("quorate/mesh needs Node: Bun and Deno have no TLS with pre-shared keys");
     }
-    this.key = key;
+    this.key = keys[0]!;
     this.turn = turn;
     this.events = events;
     this.warnings = new PeerWarnings((address, reason, cause) => this.warn(address, reason, cause));
     this.port = new Port({
-      tls: { ...TLS, pskCallback: () => key },
+      tls: {
+        ...TLS,
+        // An unknown identity gets our first key. The handshake then fails with an error that both sides recognize as
+        // a wrong secret.
+        pskCallback: (_socket, identity) =>
+          (keys.find((key) => key.identity === identity) ?? this.key).psk,
+      },
       warnings: this.warnings,
       onConnection: (incoming) => this.accept(incoming),
     });
@@ -122,19 +122,21 @@ export class Transport {
     this.address = formatAddress({ host: advertise.host, port: advertise.port || port });
   }
 
-  send<M>(to: NodeId, _group: number, codec: Codec<M>, message: M): void {
-    const link = this.links.get(to) ?? this.open(to);
+  send<M>(to: NodeId, _group: number, codec: Codec<M>, message: M, isUrgent = false): void {
+    const links = isUrgent ? this.urgentLinks : this.dataLinks;
+    const link = links.get(to) ?? this.open(to, links);
     if (link === undefined || link.out.length + link.socket.writableLength > UNSENT_BYTES) return;
     if (link.isOpen && link.out.length === 0) this.turn.atEnd(() => flush(link));
     frame(link.out, codec, message);
   }
 
   async close(): Promise<void> {
-    for (const { socket } of this.links.values()) socket.destroy();
+    for (const { socket } of [...this.dataLinks.values(), ...this.urgentLinks.values()])
+      socket.destroy();
     await this.port.close();
   }
 
-  private open(to: NodeId): Link | undefined {
+  private open(to: NodeId, links: Map<NodeId, Link>): Link | undefined {
     const address = parseAddress(to);
     if (address === undefined) return undefined;
     const attempt = resolver.attempt(address);
@@ -142,13 +144,13 @@ export class Transport {
       ...address,
       ...attempt.options,
       secureContext: this.secureContext,
-      pskCallback: () => ({ identity: "mesh", psk: this.key }),
+      pskCallback: () => this.key,
       // Skip the host name check. The pre-shared key authenticates the other member, and no certificate is involved.
       checkServerIdentity: () => undefined,
     });
     const endLimit = attempt.limit(CONNECT_MS, () => socket.destroy());
     const link: Link = { socket, out: new Writer(), isOpen: false };
-    this.links.set(to, link);
+    links.set(to, link);
     frame(link.out, helloCodec, { version: VERSION, address: this.address });
     let isIdle = false;
     socket.setNoDelay().resume();
@@ -169,7 +171,7 @@ export class Transport {
     socket.once("close", () => {
       endLimit();
       if (!link.isOpen) attempt.fail();
-      this.links.delete(to);
+      links.delete(to);
       if (!isIdle) this.events.onUnreachable(to);
     });
     return link;
@@ -207,7 +209,7 @@ export class Transport {
       WRONG_KEY.test(reason)
         ? new MeshError(
             "wrongSecret",
-            `${address} has a different secret: all members need the same one`,
+            `${address} has a different secret: each member must accept the first secret of every other`,
           )
         : new MeshError("unreachable", `a connection from ${address} failed: ${reason}`, { cause }),
     );

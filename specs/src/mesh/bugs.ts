@@ -1,7 +1,7 @@
 /** Planted bugs for the mesh. Each is a subclass of a production class with one method changed. */
 
 import type { Actor, Dot } from "@quorate/clocks";
-import type { Context } from "@quorate/kernel";
+import type { Context, NodeId } from "@quorate/kernel";
 import {
   type Change,
   Confirmations,
@@ -10,6 +10,8 @@ import {
   type MeshConfig,
   MeshNode,
   type MeshVocabulary,
+  type MessageBatch,
+  Messaging,
   Pruning,
   Replica,
 } from "@quorate/mesh";
@@ -68,6 +70,17 @@ class ConfirmsEverything extends Confirmations {
   protected override storedOf(_replica: Replica, dot: Dot): number {
     return dot.counter;
   }
+}
+
+class DeliversOnArrival extends Messaging {
+  override receive(ctx: Context<MeshVocabulary>, from: NodeId, batch: MessageBatch): void {
+    if (from === ctx.self) return super.receive(ctx, from, batch);
+    ctx.outputEagerly({ type: "messages", batch });
+  }
+}
+
+class SkipsSilently extends Messaging {
+  protected override reportMissed(): void {}
 }
 
 export const meshBugs: readonly Planted<MeshConfig, MeshNode>[] = [
@@ -137,5 +150,19 @@ export const meshBugs: readonly Planted<MeshConfig, MeshNode>[] = [
     ["mesh-I4"],
     ["partitions"],
     (config) => new MeshNode(config, { confirmations: new ConfirmsEverything() }),
+  ),
+  planted(
+    "delivers-on-arrival",
+    "a message waits for its predecessors, and is delivered once (mesh-R20)",
+    ["mesh-I10", "mesh-I11"],
+    ["swarm"],
+    (config) => new MeshNode(config, { messaging: new DeliversOnArrival(config) }),
+  ),
+  planted(
+    "skips-silently",
+    "a member reports the messages that it gives up waiting for (mesh-R22)",
+    ["mesh-I11"],
+    ["partitions"],
+    (config) => new MeshNode(config, { messaging: new SkipsSilently(config) }),
   ),
 ];

@@ -1,6 +1,6 @@
 /**
- * The workload for the mesh. It writes to all four data types at random, and compares each replica with the reference
- * model and with its own earlier states.
+ * The workload for the mesh. It writes to all four data types and publishes messages at random. It compares each
+ * replica with the reference model and with its own earlier states, and checks the messages that it delivers.
  */
 
 import type { Actor } from "@quorate/clocks";
@@ -18,6 +18,7 @@ import {
   type MeshVocabulary,
 } from "@quorate/mesh";
 
+import { Deliveries, DELIVERY_INVARIANTS } from "./deliveries.ts";
 import { type History, intersection, lacks, MeshModel, union } from "./model.ts";
 
 export const INVARIANTS: readonly Invariant<unknown>[] = [
@@ -33,6 +34,7 @@ export const INVARIANTS: readonly Invariant<unknown>[] = [
   },
   { name: "mesh-I4", sentence: "a write that n replicas have confirmed was on n disks" },
   { name: "mesh-I5", sentence: "a member recovers the changes that were on its disk" },
+  ...DELIVERY_INVARIANTS,
 ];
 
 export const MARKS: readonly Mark[] = [
@@ -42,6 +44,7 @@ export const MARKS: readonly Mark[] = [
   { name: "pruned", text: "a pruned member returns as a new one" },
   { name: "sweep", text: "a replica removes expired entries" },
   { name: "replicated", text: "other replicas confirm a write" },
+  { name: "missed", text: "a member skips messages that are no longer kept" },
 ];
 
 /** The longest time to live. It is about the length of a fault, so that entries expire during partitions. */
@@ -82,6 +85,7 @@ interface Observed {
 export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
   private readonly run: RunView<MeshVocabulary, MeshNode>;
   private readonly model: MeshModel = new MeshModel();
+  private readonly deliveries: Deliveries = new Deliveries();
   private readonly nodes: Map<NodeId, Observed> = new Map();
   private readonly lagMs: number;
   /** Recent samples, the oldest first. Each holds all changes that existed anywhere in the mesh at that time. */
@@ -119,6 +123,7 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
   }
 
   started(node: NodeId, { replica }: MeshNode): void {
+    this.deliveries.onStart(node);
     const before = this.nodes.get(node);
     const history = this.model.historyOf(replica);
     const actor = before && lacks(history, before.durable);
@@ -169,7 +174,10 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
     this.run.mark(note.type);
   }
 
-  output(node: NodeId, { type }: MeshOutput): void {
+  output(node: NodeId, output: MeshOutput): void {
+    const { type } = output;
+    this.broken ??= this.deliveries.onOutput(node, this.run.process(node)?.actor ?? "", output);
+    if (type === "missed") this.run.mark(type);
     if (type !== "pruned") return;
     this.nodes.get(node)!.hasReportedPruning = true;
     this.run.mark(type);
@@ -201,6 +209,7 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
   }
 
   ask(op: number, random: Random, node: NodeId): MeshRequest {
+    if (random.chance(1, 5)) return { type: "publish", topic: "news", data: `${op}` };
     const key = KEYS[random.below(KEYS.length)]!;
     const value = random.chance(2, 5) ? undefined : `${op}`;
     const kind = random.below(8);
@@ -283,7 +292,7 @@ export class MeshWorkload implements Workload<MeshVocabulary, MeshNode> {
       if (replica.store.entries().some((entry) => hasExpired(entry, wallMs)))
         return `${node} keeps an expired entry`;
     }
-    return undefined;
+    return this.deliveries.missing(core, actors);
   }
 
   private sample(): void {

@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+
+import { until } from "@quorate/testkit/wait";
+
+import { member } from "./mesh.fixture.ts";
+
+test("100 messages of one turn reach the subscribers of every member, one by one and in order", async (t) => {
+  const a = await member(t, "a");
+  const b = await member(t, "b", { seeds: [a.address] });
+  const c = await member(t, "c", { seeds: [b.address] });
+  const inboxes = [a, b, c].map((mesh) => {
+    const inbox: unknown[] = [];
+    mesh.subscribe("news", (message, publisher) => inbox.push([publisher, message]));
+    mesh.subscribe("other", () => inbox.push("wrong topic"));
+    return inbox;
+  });
+  const messages = Array.from({ length: 100 }, (_, i) => (i % 2 ? { i } : Uint8Array.of(i)));
+  for (const message of messages) a.publish("news", message);
+  await until("all have the messages", () => inboxes.every(({ length }) => length >= 100));
+  const expected = messages.map((message) => ["a", message]);
+  for (const inbox of inboxes) assert.deepEqual(inbox, expected);
+});
+
+test("the largest messages arrive, and so does one that is published just before leaving", async (t) => {
+  const a = await member(t, "a");
+  const b = await member(t, "b", { seeds: [a.address] });
+  const sizes: number[] = [];
+  b.subscribe<Uint8Array>("files", ({ length }) => sizes.push(length));
+  const expected = [100_000, 512 << 10, 512 << 10, 0];
+  for (const size of expected) a.publish("files", new Uint8Array(size));
+  await a.leave();
+  await until("b has the messages", () => sizes.length === expected.length);
+  assert.deepEqual(sizes, expected);
+  assert.throws(() => a.publish("files", 1), { code: "closed" });
+});
+
+test("unsubscribing takes effect at once, and each subscriber gets its own copy", async (t) => {
+  const a = await member(t, "a");
+  const seen: number[] = [];
+  const unsubscribe = a.subscribe<Uint8Array>("t", (bytes) => {
+    seen.push(-bytes[0]!);
+    bytes.fill(0);
+    unsubscribe();
+  });
+  a.subscribe<Uint8Array>("t", (bytes) => seen.push(bytes[0]!));
+  const reused = Buffer.of(1);
+  a.publish("t", reused);
+  a.publish("t", reused.fill(2));
+  await until(() => seen.includes(2));
+  assert.deepEqual(seen, [-1, 1, 2]);
+});
+
+test("invalid messages and tags are rejected", async (t) => {
+  const a = await member(t, "a");
+  assert.throws(() => a.publish("t", undefined), TypeError);
+  assert.throws(() => a.publish("t", { at: new Date() }), /message.at is a Date/);
+  assert.throws(() => a.publish("t", "é".repeat(300_000)), { code: "tooLarge" });
+  assert.throws(() => a.setTags({ url: "x".repeat(512) }), /the limit is 512/);
+  await assert.rejects(
+    member(t, "b", { tags: JSON.parse('{"port":80}') }),
+    /port must be a string/,
+  );
+});
+
+test("all members agree on a key's owner, and follow changes of the tags", async (t) => {
+  const a = await member(t, "a", { tags: { role: "web" } });
+  const b = await member(t, "b", { seeds: [a.address], tags: { role: "worker" } });
+  await until(() => a.members.length === 2);
+  const keys = Array.from({ length: 100 }, (_, i) => `user/${i}`);
+  const [atA, atB] = [a, b].map((mesh) => keys.map((key) => mesh.owner(key).name));
+  assert.deepEqual(atA, atB);
+  assert.equal(new Set(atA).size, 2);
+  const worker = { name: "b", address: b.address, tags: { role: "worker" } };
+  assert.deepEqual(a.owner("job", { role: "worker" }), worker);
+
+  b.setTags({ role: "draining" });
+  assert.deepEqual(await once(a, "update"), [{ ...worker, tags: { role: "draining" } }]);
+  assert.equal(a.owner("job", { role: "worker" }), undefined);
+});

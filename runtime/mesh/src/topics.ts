@@ -1,0 +1,69 @@
+/** The local side of publish and subscribe: it encodes the application's messages, and calls its subscribers. */
+
+import { jsonCopy, MultiMap } from "@quorate/kernel";
+import type { MessageBatch, Publication } from "@quorate/mesh";
+
+import { checkKey } from "./data-types.ts";
+import { MeshError } from "./errors.ts";
+
+/** Receives a message, and the name of the member that published it. */
+export type Subscriber<T> = (message: T, publisher: string) => void;
+
+/** Plumtree carries at most 1 MiB at once, and a message may share that with a batch of smaller ones. */
+const MESSAGE_BYTES = 512 << 10;
+
+/**
+ * Validates a message and copies it, so that the caller may change the original afterwards.
+ * @throws TypeError, or MeshError `tooLarge`.
+ */
+export function publicationOf(topic: string, message: unknown): Publication {
+  checkKey("a topic", topic);
+  if (message === undefined) throw new TypeError(`the message for "${topic}" is undefined`);
+  const data =
+    message instanceof Uint8Array
+      ? new Uint8Array(message)
+      : JSON.stringify(jsonCopy(message, ["message"]));
+  const bytes = Buffer.byteLength(data);
+  if (bytes <= MESSAGE_BYTES) return { topic, data };
+  const limit = `the limit is ${MESSAGE_BYTES}`;
+  throw new MeshError("tooLarge", `the message for "${topic}" has ${bytes} bytes, and ${limit}`);
+}
+
+interface Subscription {
+  readonly subscriber: Subscriber<never>;
+  isActive: boolean;
+}
+
+export class Topics {
+  private readonly subscriptions = new MultiMap<string, Subscription>();
+
+  /** Adds a subscriber, and returns the function that removes it. */
+  subscribe(topic: string, subscriber: Subscriber<never>): () => void {
+    checkKey("a topic", topic);
+    if (typeof subscriber !== "function") throw new TypeError("a subscriber must be a function");
+    const subscription = { subscriber, isActive: true };
+    this.subscriptions.add(topic, subscription);
+    return () => {
+      subscription.isActive = false;
+      this.subscriptions.delete(topic, subscription);
+    };
+  }
+
+  /**
+   * Passes each message to the subscribers of its topic. Every call gets a microtask of its own, so that it runs
+   * outside the protocol's step, and so that a subscriber which throws keeps no message from the others.
+   */
+  deliver({ name, messages }: MessageBatch): void {
+    for (const { topic, data } of messages) {
+      for (const subscription of this.subscriptions.get(topic)) {
+        queueMicrotask(() => {
+          if (!subscription.isActive) return;
+          // Each subscriber gets a copy, because this member keeps the original for members that have lost it.
+          const message: unknown = typeof data === "string" ? JSON.parse(data) : data.slice();
+          // The cast stands for the application's claim about the type of this topic's messages.
+          subscription.subscriber(message as never, name);
+        });
+      }
+    }
+  }
+}
