@@ -20,10 +20,12 @@ laptop.mutate((items) => {
   items.push().title.set("water plants");
 }, Date.now());
 
-const [fromPhone, fromLaptop] = [phone.delta(), laptop.delta()]; // bytes, for any network
-laptop.merge(fromPhone);
-phone.merge(fromLaptop);
-phone.merge(fromLaptop); // a repeated message changes nothing
+// Online again: each device asks the other for what its own version lacks. The answers are bytes, for any network.
+laptop.observe((changes) => {
+  for (const { type, path } of changes) console.log(`laptop: ${type} at ${path.join(".")}`);
+});
+laptop.merge(phone.encode(laptop.version));
+phone.merge(laptop.encode(phone.version));
 
 for (const { actor, value } of [phone, laptop]) {
   const items = value.map(({ title, done }) => `[${done ? "x" : " "}] ${title}`);
@@ -31,5 +33,7 @@ for (const { actor, value } of [phone, laptop]) {
 }
 
 // Prints:
+// laptop: remove at 1
+// laptop: insert at 0
 // phone: [x] book train, [ ] pack, [ ] water plants
 // laptop: [x] book train, [ ] pack, [ ] water plants

@@ -4,7 +4,11 @@
  */
 
 export {
+  applyChanges,
   boundedCounter,
+  type Change,
+  type ChangeListener,
+  type Connection,
   counter,
   CrdtError,
   type CrdtErrorCode,
@@ -21,6 +25,7 @@ export {
   map,
   mapOf,
   mv,
+  type Path,
   removeWinsSet,
   Replica,
   ROOT,

@@ -2,50 +2,36 @@
  * The bytes of states and deltas: a header, the context, and the dot store.
  *
  *     version    of the format, one byte
- *     schema     crc32c of its name, four bytes
  *     written    ms and count: the latest time of a write
- *     after      version vector: the version that a replica needs to merge it; empty except in deltas with garbage
- *                collection
- *     actors     in ascending order; the rest refers to them by their position here
- *     taken      for each actor the ranges of merged dots, as distances and lengths
- *     context    1 if it equals `taken`; otherwise 0, and for each actor the ranges of observed dots
+ *     actors     in ascending order; the rest refers to them by their position here. Each has its name, and its counter
+ *                in the version that a replica needs to merge these bytes (`after`), which is usually 0
+ *     taken      for each actor the ranges of merged dots after that counter, as distances and lengths
+ *     context    1 if it equals `taken`; otherwise 0, and for each actor the ranges of the other observed dots
+ *     schema     the type, with those fields that occur in the store (see `schema.ts`)
  *     store      a leaf: number of dots, and for each one actor, counter, item
  *                a node: twice the number of keys, plus 1 if it is complete, and for each one key and store
  *
  * Actors, keys and dots are sorted, so that replicas in the same state write the same bytes. Keys are written without
- * the prefix that they share with the previous one.
+ * the prefix that they share with the previous one, a field as its number in the schema, and the time of a write as its
+ * distance from the latest one.
  *
  * A delta is written directly from the state: the dots that were added, at the changed places, with a context of the
  * added and removed dots. It contains no other dots, so it can be joined to any state, in any order.
  */
 
-import {
-  type Actor,
-  actorCodec,
-  compareActors,
-  COUNTS,
-  type VersionVector,
-  versionVectorCodec,
-} from "@quorate/clocks";
-import {
-  bool,
-  crc32c,
-  MalformedInput,
-  Reader,
-  text,
-  uint,
-  utf8,
-  type Writer,
-} from "@quorate/kernel";
+import { type Actor, actorCodec, compareActors, COUNTS, VersionVector } from "@quorate/clocks";
+import { bool, MalformedInput, Reader, text, uint, Writer } from "@quorate/kernel";
 
 import { CausalContext } from "./causal/context.ts";
 import { counterOf, indexOf, MAX_COUNTER, pack, type PackedDot } from "./causal/dots.ts";
 import { MAX_MS, type State, type Touched, type Written } from "./causal/state.ts";
 import { type Key, Leaf, Node, type Store } from "./causal/stores.ts";
 import { CrdtError } from "./errors.ts";
+import { type Field, readSchema, type UsedFields, writeSchema } from "./schema.ts";
+import { MapType } from "./types/map.ts";
 import { type AnyType } from "./types/type.ts";
 
-const VERSION = 1;
+const VERSION = 2;
 
 /**
  * Maximum nesting depth of stores. It must fit JSON with {@link MAX_NESTING} levels, each of which takes four levels of
@@ -60,14 +46,13 @@ export interface Incoming {
   /** The dots of the changes that this state or delta contains. */
   readonly taken: CausalContext;
   readonly store: Store;
+  /** The dots in `store`, except those whose items were amended. */
+  readonly unchanged: ReadonlySet<PackedDot>;
+  /** The receiver's type, extended by the fields that only these bytes have. */
+  readonly type: AnyType;
   readonly written: Written;
   /** The version that a replica must have reached before it can merge this input. */
   readonly after: VersionVector;
-}
-
-/** Returns the checksum of a type's name, which identifies the schema on the wire. */
-export function schemaOf(type: AnyType): number {
-  return crc32c(utf8(type.name));
 }
 
 /** The part of a state to encode: all of it, or a delta if `touched` is given. */
@@ -79,38 +64,45 @@ export interface Extract {
   readonly touched: Touched | undefined;
 }
 
-export function write(
-  writer: Writer,
-  type: AnyType,
-  schema: number,
-  state: State,
-  { context, taken, written, after, touched }: Extract,
-): void {
+export function write(type: AnyType, state: State, extract: Extract): Uint8Array {
+  const { context, taken, written, after, touched } = extract;
+  const writer = new Writer();
   writer.byte(VERSION);
-  for (let shift = 24; shift >= 0; shift -= 8) writer.byte((schema >>> shift) & 0xff);
   uint.write(writer, written.ms);
   uint.write(writer, written.count);
-  versionVectorCodec.write(writer, after);
-  const indexes = context
-    .indexes()
-    .toSorted((a, b) => compareActors(state.actors[a]!, state.actors[b]!));
+  const required = after.actors.map((actor) => state.indexes.get(actor)!);
+  const indexes = [...context.indexes(), ...required.filter((at) => context.highest(at) === 0)];
+  indexes.sort((a, b) => compareActors(state.actors[a]!, state.actors[b]!));
+  const starts = indexes.map((index) => after.get(state.actors[index]!));
   uint.write(writer, indexes.length);
-  for (const index of indexes) actorCodec.write(writer, state.actors[index]!);
-  for (const index of indexes) writeRanges(writer, taken, index);
+  const places: number[] = [];
+  for (const [place, index] of indexes.entries()) {
+    places[index] = place;
+    actorCodec.write(writer, state.actors[index]!);
+    uint.write(writer, starts[place]!);
+  }
+  for (const [place, index] of indexes.entries()) writeRanges(writer, taken, index, starts[place]!);
   const same = taken.includes(context);
   bool.write(writer, same);
-  if (!same) for (const index of indexes) writeRanges(writer, context, index);
-  const places: number[] = [];
-  for (const [place, index] of indexes.entries()) places[index] = place;
-  const store = new StoreWriter(writer, places, touched === undefined ? undefined : context);
-  store.write(type, state.root, touched);
+  if (!same) {
+    const others = context.minus(taken);
+    for (const index of indexes) writeRanges(writer, others, index, 0);
+  }
+  // The schema precedes the store, but only writing the store shows which fields the schema has to describe.
+  const body = new Writer();
+  const used: UsedFields = new Map();
+  const only = touched === undefined ? undefined : context;
+  new StoreWriter(body, places, only, written).write(type, state.root, touched, used);
+  writeSchema(writer, type, used);
+  writer.raw(body.finish());
+  return writer.finish();
 }
 
-function writeRanges(writer: Writer, context: CausalContext, index: number): void {
+function writeRanges(writer: Writer, context: CausalContext, index: number, start: number): void {
   const ranges: number[] = [];
   context.eachRange(index, (from, to) => ranges.push(from, to));
   uint.write(writer, ranges.length / 2);
-  let end = 0;
+  let end = start;
   for (let i = 0; i < ranges.length; i += 2) {
     uint.write(writer, ranges[i]! - end);
     uint.write(writer, ranges[i + 1]! - ranges[i]!);
@@ -124,16 +116,28 @@ class StoreWriter {
   private readonly places: readonly number[];
   /** For a delta, the dots to write. If undefined, all dots are written. */
   private readonly only: CausalContext | undefined;
+  private readonly latest: Written;
 
-  constructor(writer: Writer, places: readonly number[], only: CausalContext | undefined) {
+  constructor(
+    writer: Writer,
+    places: readonly number[],
+    only: CausalContext | undefined,
+    latest: Written,
+  ) {
+    this.latest = latest;
     this.writer = writer;
     this.places = places;
     this.only = only;
   }
 
-  write(type: AnyType, store: Store | undefined, touched: Touched | undefined): void {
+  write(
+    type: AnyType,
+    store: Store | undefined,
+    touched: Touched | undefined,
+    used: UsedFields,
+  ): void {
     if (type.leaf) this.writeLeaf(type, store as Leaf | undefined);
-    else this.writeNode(type, store as Node | undefined, touched);
+    else this.writeNode(type, store as Node | undefined, touched, used);
   }
 
   private writeLeaf(type: AnyType, leaf: Leaf | undefined): void {
@@ -156,14 +160,22 @@ class StoreWriter {
     const dot = leaf.dots[at]!;
     uint.write(this.writer, this.places[indexOf(dot)]!);
     uint.write(this.writer, counterOf(dot));
-    type.item?.write(this.writer, leaf.items[at]);
+    const item = leaf.items[at];
+    if (!type.dated) return type.item?.write(this.writer, item);
+    const dated = item as Written;
+    type.item!.write(this.writer, { ...dated, ms: this.latest.ms - dated.ms });
   }
 
   private compareDots(a: PackedDot, b: PackedDot): number {
     return this.places[indexOf(a)]! - this.places[indexOf(b)]! || a - b;
   }
 
-  private writeNode(type: AnyType, node: Node | undefined, touched: Touched | undefined): void {
+  private writeNode(
+    type: AnyType,
+    node: Node | undefined,
+    touched: Touched | undefined,
+    used: UsedFields,
+  ): void {
     const { writer } = this;
     const delta = this.only !== undefined;
     const keys = [...((delta ? touched?.children : node?.children)?.keys() ?? [])];
@@ -173,9 +185,17 @@ class StoreWriter {
     uint.write(writer, keys.length * 2 + (!delta || touched?.whole === true ? 1 : 0));
     let before = "";
     for (const key of keys) {
-      writeKey(writer, key, before);
+      let inner = used;
+      if (!(type instanceof MapType)) writeKey(writer, key, before);
+      else if (typeof key === "number") writer.byte(0);
+      else {
+        if (!used.has(key)) used.set(key, { number: used.size + 1, inner: new Map() });
+        const field = used.get(key)!;
+        uint.write(writer, field.number);
+        inner = field.inner;
+      }
       if (typeof key === "string") before = key;
-      this.write(type.child(key), node?.children.get(key), touched?.children?.get(key));
+      this.write(type.child(key), node?.children.get(key), touched?.children?.get(key), inner);
     }
   }
 }
@@ -208,57 +228,52 @@ function isHighSurrogate(code: number): boolean {
 export type Intern = (actor: Actor) => number;
 
 /** Decodes a state or a delta of a schema. @throws CrdtError `malformed` or `wrongType` */
-export function read(input: Uint8Array, type: AnyType, schema: number, intern: Intern): Incoming {
+export function read(input: Uint8Array, type: AnyType, intern: Intern): Incoming {
   try {
-    return readAll(new Reader(input), type, schema, intern);
+    return readAll(new Reader(input), type, intern);
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;
     throw new CrdtError("malformed", `not a state or a delta: ${error.message}`);
   }
 }
 
-function readAll(reader: Reader, type: AnyType, expected: number, intern: Intern): Incoming {
+function readAll(reader: Reader, known: AnyType, intern: Intern): Incoming {
   if (reader.byte() !== VERSION) throw new MalformedInput("unknown format version");
-  let schema = 0;
-  for (let i = 0; i < 4; i++) schema = schema * 0x100 + reader.byte();
-  if (schema !== expected) {
-    throw new CrdtError(
-      "wrongType",
-      `the bytes were encoded with a different schema than ${type.name}`,
-    );
-  }
   const written = { ms: uint.read(reader), count: uint.read(reader) };
   if (written.ms > MAX_MS || written.count >= COUNTS) throw new MalformedInput("time out of range");
-  const after = versionVectorCodec.read(reader);
   const count = uint.read(reader);
   if (count > reader.left) throw new MalformedInput("more actors than bytes");
   const indexes: number[] = [];
+  const required: [Actor, number][] = [];
   let before = "";
   for (let i = 0; i < count; i++) {
     const actor = actorCodec.read(reader);
     if (actor <= before) throw new MalformedInput("actors out of order");
     before = actor;
     indexes.push(intern(actor));
+    required.push([actor, uint.read(reader)]);
   }
-  const taken = readContext(reader, indexes);
-  const context = bool.read(reader) ? taken : readContext(reader, indexes);
-  if (!context.includes(taken))
-    throw new MalformedInput("merged changes are not among the observed dots");
-  const store = new StoreReader(reader, indexes, context, written).read(type, MAX_DEPTH);
+  const taken = new CausalContext();
+  for (const [i, index] of indexes.entries()) readRanges(reader, taken, index, required[i]![1]);
+  let context = taken;
+  if (!bool.read(reader)) {
+    context = new CausalContext();
+    for (const index of indexes) readRanges(reader, context, index, 0);
+    context.merge(taken);
+  }
+  const { type, fields } = readSchema(reader, known);
+  const stores = new StoreReader(reader, indexes, context, written);
+  const store = stores.read(type, fields, MAX_DEPTH);
   if (reader.left > 0) throw new MalformedInput("bytes after the end");
-  return { context, taken, store, written, after };
+  for (const dot of stores.amended) stores.seen.delete(dot);
+  const after = VersionVector.of(required);
+  return { context, taken, store, unchanged: stores.seen, type, written, after };
 }
 
-function readContext(reader: Reader, indexes: readonly number[]): CausalContext {
-  const context = new CausalContext();
-  for (const index of indexes) readRanges(reader, context, index);
-  return context;
-}
-
-function readRanges(reader: Reader, context: CausalContext, index: number): void {
+function readRanges(reader: Reader, context: CausalContext, index: number, start: number): void {
   const count = uint.read(reader);
   if (count * 2 > reader.left) throw new MalformedInput("more ranges than bytes");
-  let end = 0;
+  let end = start;
   for (let i = 0; i < count; i++) {
     const distance = uint.read(reader);
     const from = end + distance;
@@ -277,7 +292,8 @@ class StoreReader {
   private readonly context: CausalContext;
   /** The latest write time according to the header. A write with a later time makes the input malformed. */
   private readonly latest: Written;
-  private readonly seen = new Set<PackedDot>();
+  readonly seen = new Set<PackedDot>();
+  readonly amended: PackedDot[] = [];
 
   constructor(reader: Reader, indexes: readonly number[], context: CausalContext, latest: Written) {
     this.latest = latest;
@@ -286,9 +302,9 @@ class StoreReader {
     this.context = context;
   }
 
-  read(type: AnyType, depth: number): Store {
+  read(type: AnyType, fields: readonly Field[], depth: number): Store {
     if (depth === 0) throw new MalformedInput("nested too deeply");
-    return type.leaf ? this.readLeaf(type) : this.readNode(type, depth);
+    return type.leaf ? this.readLeaf(type) : this.readNode(type, fields, depth);
   }
 
   private readLeaf(type: AnyType): Leaf {
@@ -307,19 +323,24 @@ class StoreReader {
       if (this.seen.has(dot)) throw new MalformedInput("duplicate dot");
       this.seen.add(dot);
       const item = type.item?.read(reader);
-      if (type.dated) this.checkDate(item as Written);
+      if (type.dated) this.restoreDate(item as Written);
+      if (type.isAmended?.(item) === true) this.amended.push(dot);
       leaf.insert(dot, item);
     }
     return leaf;
   }
 
-  private checkDate({ ms, count }: Written): void {
+  /** Turns the distance that an item has in place of its time back into that time. */
+  private restoreDate(item: { ms: number; readonly count: number }): void {
     const { latest } = this;
-    if (ms < latest.ms || (ms === latest.ms && count <= latest.count)) return;
-    throw new MalformedInput("a write after the latest time");
+    if (item.ms > latest.ms) throw new MalformedInput("time out of range");
+    if (item.ms === 0 && item.count > latest.count) {
+      throw new MalformedInput("a write after the latest time");
+    }
+    item.ms = latest.ms - item.ms;
   }
 
-  private readNode(type: AnyType, depth: number): Node {
+  private readNode(type: AnyType, fields: readonly Field[], depth: number): Node {
     const { reader } = this;
     const header = uint.read(reader);
     const node = new Node();
@@ -328,16 +349,26 @@ class StoreReader {
     if (count > reader.left) throw new MalformedInput("more keys than bytes");
     let before: Key | undefined;
     for (let i = 0; i < count; i++) {
-      const key = readKey(reader, typeof before === "string" ? before : "");
+      const field = type instanceof MapType ? readField(reader, fields) : undefined;
+      const key: Key = field?.name ?? readKey(reader, typeof before === "string" ? before : "");
       if (before !== undefined && compareKeys(before, key) >= 0) {
         throw new MalformedInput("keys out of order");
       }
       if (!type.isKey(key)) throw new MalformedInput("a key that is not in the schema");
       before = key;
-      node.children.set(key, this.read(type.child(key), depth - 1));
+      node.children.set(key, this.read(type.child(key), field?.inner ?? fields, depth - 1));
     }
     return node;
   }
+}
+
+/** Number 0 stands for the key that marks a map as existing, which is not a field of the schema. */
+const NO_FIELD: Field = { name: 0, inner: [] };
+
+function readField(reader: Reader, fields: readonly Field[]): Field {
+  const number = uint.read(reader);
+  if (number > fields.length) throw new MalformedInput("a field that is not in the schema");
+  return fields[number - 1] ?? NO_FIELD;
 }
 
 function readKey(reader: Reader, before: string): Key {

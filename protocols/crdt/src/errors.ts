@@ -2,7 +2,7 @@
 export type CrdtErrorCode =
   /** Invalid bytes: truncated, corrupted or forged. */
   | "malformed"
-  /** The state has another schema. */
+  /** The bytes give a field, or the whole value, another type than this replica's schema does. The message names the field. */
   | "wrongType"
   /**
    * Two replicas use the same actor. The bytes have unknown changes under this replica's own actor, or contradict known
@@ -11,7 +11,10 @@ export type CrdtErrorCode =
   | "duplicateActor"
   /** Changes or times are further in the future than the limits allow. */
   | "ahead"
-  /** Earlier deltas are missing: there are more gaps than the limits allow, or garbage was collected. */
+  /**
+   * Earlier changes are missing: the bytes were encoded for a version that this replica has not reached, garbage was
+   * collected, or there are more gaps than the limits allow.
+   */
   | "gap"
   /** A clock, a length or a nesting depth is larger than a replica can store. */
   | "tooLarge"

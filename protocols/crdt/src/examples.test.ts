@@ -25,7 +25,7 @@ test("the counter in the README includes the increments of both replicas", () =>
   here.mutate((likes) => likes.increment());
   there.mutate((likes) => likes.increment(2));
   here.merge(there.encode()); // Whole states, in any order, any number of times …
-  there.merge(here.delta()!); // … or what changed since the last time.
+  there.merge(here.delta()); // … or what changed since the last time.
   assert.equal(here.value, 3);
   assert.equal(there.value, 3);
 });
@@ -36,11 +36,11 @@ test("the cart in the README keeps what was added during a concurrent removal", 
   const phone = new Replica(cart, "phone");
   const laptop = new Replica(cart, "laptop");
   phone.mutate((items) => items.at("milk").pieces.increment(2));
-  laptop.merge(phone.delta()!);
+  laptop.merge(phone.delta());
   phone.mutate((items) => items.remove("milk"));
   laptop.mutate((items) => items.at("milk").pieces.increment());
-  laptop.merge(phone.delta()!);
-  phone.merge(laptop.delta()!);
+  laptop.merge(phone.delta());
+  phone.merge(laptop.delta());
   assert.deepEqual(phone.value["milk"]?.pieces, 1); // The one that the phone had not seen.
   // endregion
   assert.deepEqual(laptop.value, phone.value);

@@ -8,20 +8,23 @@
  * _join_: a dot survives if both sides have it, or if one side has it and the other has not observed it. Joins are
  * commutative, associative and idempotent, so deltas may arrive in any order and more than once.
  *
- * A replica is plain data (K2), except for its schema, which is frozen.
+ * A replica is plain data (K2), except for its schema, which is frozen, and for its listeners and connections, which a
+ * simulated process does not use.
  */
 
 import { type Actor, VersionVector } from "@quorate/clocks";
-import { invariant, Writer } from "@quorate/kernel";
+import { invariant } from "@quorate/kernel";
 
 import { type CausalContext, CausalContext as Context } from "./causal/context.ts";
 import { Cursor } from "./causal/cursor.ts";
 import { counterOf, indexOf, INDEXES } from "./causal/dots.ts";
 import { State } from "./causal/state.ts";
 import { join, Leaf, type Node, type Store } from "./causal/stores.ts";
-import { type Incoming, read, schemaOf, write } from "./codec.ts";
+import { changesSince, recordRemovals } from "./catch-up.ts";
+import { type Incoming, read, write } from "./codec.ts";
 import { type Crdt } from "./crdt.ts";
 import { CrdtError } from "./errors.ts";
+import { Audience, type ChangeListener, type Connection } from "./observe/audience.ts";
 import { wellFormed } from "./values.ts";
 import { type AnyType, emptyStore, type Stability, type Type } from "./types/type.ts";
 
@@ -50,8 +53,8 @@ export const LIMITS: Limits = Object.freeze({
 });
 
 /**
- * One replica of a value. `delta` returns its changes as bytes, which other replicas can `merge` in any order, any
- * number of times.
+ * One replica of a value. Edit it with `mutate`, store it with `encode`, and keep it in step with other replicas with
+ * `sync`. To move the bytes yourself, pass the result of `delta` or `encode` to another replica's `merge`.
  * @example
  * const [phone, laptop] = [new Replica(counter, "phone"), new Replica(counter, "laptop")];
  * phone.mutate((likes) => likes.increment(2));
@@ -60,40 +63,48 @@ export const LIMITS: Limits = Object.freeze({
  */
 export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   private readonly type: Type<Value, Handle>;
-  private readonly schema: number;
+  /** The schema of the stored data: `type`, plus the fields that this replica has only received from others. */
+  private stored: AnyType;
   private readonly limits: Limits;
   private readonly state: State;
+  /** The listeners and connections. It is created when the first one is added. */
+  private audience: Audience | undefined = undefined;
 
   /**
    * Creates an empty replica.
    * @param type - The schema: `counter`, `map({ … })`, …
-   * @param actor - A name that was never used before: see `Incarnations` in `@quorate/clocks`.
+   * @param actor - A name that no other replica has ever had, such as `crypto.randomUUID().slice(-12)`.
+   * @param limits - Overrides the limits for received changes.
    */
-  constructor(type: Type<Value, Handle>, actor: Actor, limits: Limits = LIMITS) {
+  constructor(type: Type<Value, Handle>, actor: Actor, limits: Partial<Limits> = {}) {
     invariant(
       actor !== "" && wellFormed(actor) === actor,
       "an actor has a non-empty name without unpaired surrogates",
     );
-    invariant(limits.actors <= INDEXES, "a replica has at most 65,536 actors");
+    this.limits = { ...LIMITS, ...limits };
+    invariant(this.limits.actors <= INDEXES, "a replica has at most 65,536 actors");
     this.type = type;
-    this.schema = schemaOf(type);
-    this.limits = limits;
+    this.stored = type;
     this.state = new State(actor, emptyStore(type));
   }
 
   /**
    * Restores a replica from the result of `encode`. Pass the original actor to continue that replica, or a new one for
-   * a copy that runs alongside it.
-   * @throws CrdtError
+   * a copy that runs alongside it. The bytes may come from a schema with more or fewer fields.
+   * @throws CrdtError `wrongType` if a field has another type in the bytes, `malformed` if they are damaged, and `gap`
+   *   if they hold only the changes since some version.
    */
   static decode<Value, Handle>(
     type: Type<Value, Handle>,
     actor: Actor,
     bytes: Uint8Array,
-    limits: Limits = LIMITS,
+    limits: Partial<Limits> = {},
   ): Replica<Value, Handle> {
     const replica = new Replica(type, actor, limits);
-    replica.recover(bytes);
+    const incoming = replica.read(bytes);
+    replica.checkReached(incoming.after);
+    replica.take(incoming);
+    replica.state.markPublished();
     return replica;
   }
 
@@ -130,7 +141,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     try {
       edit(this.root);
     } finally {
-      this.state.end();
+      if (this.state.end()) this.audience?.edited();
     }
   }
 
@@ -138,35 +149,128 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     const { state } = this;
     const { touched, pending: context, made: taken, pendingWritten: written } = state;
     if (touched === undefined) return undefined;
-    const writer = new Writer();
     const after = state.pendingAfter;
-    write(writer, this.type, this.schema, state, { context, taken, written, after, touched });
+    const bytes = write(this.stored, state, { context, taken, written, after, touched });
     state.pendingAfter = VersionVector.empty;
     state.pending = new Context();
     state.made = new Context();
     state.touched = undefined;
     state.pendingWritten = { ms: 0, count: 0 };
     state.markPublished();
-    return writer.finish();
+    return bytes;
   }
 
-  encode(): Uint8Array {
-    const { state } = this;
-    const writer = new Writer();
+  /**
+   * Returns the whole state, or only what a replica with the version `since` lacks, including removals.
+   *
+   * @param since - The other replica's `version`, or that version after `JSON.stringify` and `JSON.parse`. Only a
+   *   replica that has reached this version can merge the result.
+   * @throws ClockError `malformed` if `since` is not a version.
+   * @example
+   * laptop.merge(phone.encode(laptop.version));
+   */
+  encode(since?: VersionVector | { readonly [actor: string]: number }): Uint8Array {
+    const { state, stored } = this;
+    state.markPublished();
+    if (since !== undefined) {
+      const version = since instanceof VersionVector ? since : VersionVector.fromJSON(since);
+      return write(stored, state, changesSince(stored, state, version));
+    }
     const { context, taken } = state;
     const after = VersionVector.empty;
-    write(writer, this.type, this.schema, state, {
-      context,
-      taken,
-      written: state,
-      after,
-      touched: undefined,
-    });
-    state.markPublished();
-    return writer.finish();
+    return write(stored, state, { context, taken, written: state, after, touched: undefined });
   }
 
-  merge(bytes: Uint8Array, wallMs?: number): boolean {
+  /**
+   * Merges the result of another replica's `delta` or `encode`, and returns whether anything was new. Merging the same
+   * bytes again does nothing, and so does merging `undefined`, which `delta` returns if there were no edits.
+   *
+   * @param wallMs - The wall clock. If given, writes with times too far ahead of it are rejected.
+   * @throws CrdtError if the bytes cannot be merged. The replica is then unchanged.
+   */
+  merge(bytes: Uint8Array | undefined, wallMs?: number): boolean {
+    if (bytes === undefined || !this.join(bytes, wallMs)) return false;
+    this.audience?.merged(bytes);
+    return true;
+  }
+
+  /**
+   * Calls `listener` after each `mutate` that edits something and each merge that brings something new. It receives
+   * the changes that turn the previous `value` into the current one. That array is empty if the value stayed the same.
+   *
+   * If a listener throws, the others are still called, and then the call that made the change throws that error.
+   *
+   * @returns a function that removes the listener.
+   * @example
+   * const stop = replica.observe((changes) => changes.forEach(({ path }) => redraw(path)));
+   */
+  observe(listener: ChangeListener): () => void {
+    return this.openAudience().observe(listener);
+  }
+
+  /**
+   * Keeps this replica in step with another one over a channel that delivers messages in order, such as a WebSocket.
+   * Both sides call `sync`. They first exchange what the other lacks, and then every change as it happens. Changes from
+   * one connection are forwarded to the others, so a server needs one replica and one connection for each client.
+   *
+   * If the channel breaks, close the connection and call `sync` again on the next channel. Connections call `delta`
+   * themselves, so do not use both on one replica.
+   *
+   * @param send - Sends a message to the other side. It is first called before `sync` returns.
+   * @example
+   * const connection = replica.sync((message) => socket.send(message));
+   * socket.onmessage = ({ data }) => connection.receive(data);
+   * socket.onclose = () => connection.close();
+   */
+  sync(send: (message: Uint8Array<ArrayBuffer>) => void): Connection {
+    return this.openAudience().connect(send);
+  }
+
+  /**
+   * Merges this actor's own changes from before a restart: deltas from a log, in order.
+   *
+   * @throws CrdtError
+   */
+  recover(bytes: Uint8Array): void {
+    this.take(this.read(bytes));
+    this.state.markPublished();
+    this.audience?.merged(bytes);
+  }
+
+  stable(frontier: VersionVector): number {
+    const { state } = this;
+    const upTo = state.actors.map((actor) => frontier.get(actor));
+    invariant(state.version.includes(frontier), "the stable version was merged here");
+    const stability: Stability = {
+      isStable: (dot) => counterOf(dot) <= upTo[indexOf(dot)]!,
+      quiet: frontier.includes(state.version) && this.gaps === 0,
+    };
+    const { version } = state;
+    state.begin(0);
+    const dropped = this.type.settle(this.cursor, stability);
+    const edited = state.end();
+    // Garbage collection has removed tombstones, and the next delta removes them at the other replicas too. A replica
+    // that is behind may still need such a tombstone to hide an addition. So it may merge that delta only once it has
+    // reached our version.
+    if (dropped > 0) state.pendingAfter = version.with(this.actor, state.made.lowest(0) - 1);
+    if (edited) this.audience?.edited();
+    return dropped;
+  }
+
+  private get cursor(): Cursor {
+    return new Cursor(this.state, this.type);
+  }
+
+  private openAudience(): Audience {
+    return (this.audience ??= new Audience(this.type, this.state, {
+      delta: () => this.delta(),
+      encode: (since) => this.encode(since),
+      join: (bytes, wallMs) => this.join(bytes, wallMs),
+    }));
+  }
+
+  /** Merges without telling listeners and connections. */
+  private join(bytes: Uint8Array, wallMs: number | undefined): boolean {
     const before = this.state.actors.length;
     try {
       const incoming = this.read(bytes);
@@ -184,41 +288,8 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     }
   }
 
-  /**
-   * Merges this actor's own changes from before a restart: deltas from a log, in order.
-   *
-   * @throws CrdtError
-   */
-  recover(bytes: Uint8Array): void {
-    this.take(this.read(bytes));
-    this.state.markPublished();
-  }
-
-  stable(frontier: VersionVector): number {
-    const { state } = this;
-    const upTo = state.actors.map((actor) => frontier.get(actor));
-    invariant(state.version.includes(frontier), "the stable version was merged here");
-    const stability: Stability = {
-      isStable: (dot) => counterOf(dot) <= upTo[indexOf(dot)]!,
-      quiet: frontier.includes(state.version) && this.gaps === 0,
-    };
-    const { version } = state;
-    state.begin(0);
-    const dropped = this.type.settle(this.cursor, stability);
-    state.end();
-    // Garbage collection has removed tombstones, and the next delta removes them at the other replicas too. A replica
-    // that is behind may still need such a tombstone to hide an addition. So it may merge that delta only once it has
-    // reached our version.
-    if (dropped > 0) state.pendingAfter = version.with(this.actor, state.made.lowest(0) - 1);
-    return dropped;
-  }
-
-  private get cursor(): Cursor {
-    return new Cursor(this.state, this.type);
-  }
-
   private read(bytes: Uint8Array): Incoming {
-    return read(bytes, this.type, this.schema, (actor) => {
+    return read(bytes, this.stored, (actor) => {
       const full = this.state.actors.length >= this.limits.actors;
       if (full && !this.state.indexes.has(actor)) {
         throw new CrdtError("tooManyActors", `more than ${this.limits.actors} actors`);
@@ -227,9 +298,12 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     });
   }
 
-  private take({ context, taken, store, written }: Incoming): void {
+  private take(incoming: Incoming): void {
+    const { context, taken, store, type, written } = incoming;
     const { state } = this;
-    join(this.type, state.root, store, state.context, context);
+    this.stored = type;
+    recordRemovals(state, incoming);
+    join(type, state.root, store, state.context, context);
     state.context.merge(context);
     state.taken.merge(taken);
     state.witness(written);
@@ -239,12 +313,7 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   private check(incoming: Incoming, wallMs: number | undefined): void {
     const { context, taken, store, written, after } = incoming;
     const { state, limits } = this;
-    if (after.size > 0 && !state.version.includes(after)) {
-      throw new CrdtError(
-        "gap",
-        "this delta was made after a garbage collection that depends on earlier deltas; merge these first",
-      );
-    }
+    this.checkReached(after);
     if (context.highest(0) > state.context.upTo(0)) {
       throw new CrdtError(
         "duplicateActor",
@@ -262,7 +331,15 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
     if (exceeds(limits.gaps, state.context, context) || exceeds(limits.gaps, state.taken, taken)) {
       throw new CrdtError("gap", `more than ${limits.gaps} gaps; merge a full state first`);
     }
-    checkSame(this.type, state.root, store);
+    checkSame(incoming.type, state.root, store);
+  }
+
+  private checkReached(after: VersionVector): void {
+    if (after.size === 0 || this.state.version.includes(after)) return;
+    throw new CrdtError(
+      "gap",
+      "these bytes build on changes that this replica lacks; merge the sender's encode(version) for this replica's version instead",
+    );
   }
 }
 

@@ -43,9 +43,15 @@ export function withChecks(code: string): string {
     }`;
 }
 
-/** Returns the examples from the libraries guide, keyed by the file name under which each is to be saved. */
+/** The blocks of the CRDT guide that need no network. They build on each other. */
+export function crdtGuide(): string {
+  const blocks = blocksOf("docs/guides/crdts.md");
+  return blocks.filter((code) => !code.includes("WebSocket")).join("\n");
+}
+
+/** Returns an example from the guides for each library, keyed by the file name under which it is to be saved. */
 export function guideExamples(): ReadonlyMap<string, string> {
-  const blocks = blocksOf("docs/guides/libraries.md");
+  const blocks = [...blocksOf("docs/guides/libraries.md"), crdtGuide()];
   return new Map(
     blocks.map((code) => [`${/quorate\/(\w+)/.exec(code)![1]}.mjs`, withChecks(code)]),
   );

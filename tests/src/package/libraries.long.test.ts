@@ -11,7 +11,14 @@ import { gzipSync } from "node:zlib";
 
 import { build, type BuildOptions } from "esbuild";
 
-import { blocksOf, ENTRY_POINTS, guideExamples, LIBRARIES, withChecks } from "./documented-code.ts";
+import {
+  blocksOf,
+  crdtGuide,
+  ENTRY_POINTS,
+  guideExamples,
+  LIBRARIES,
+  withChecks,
+} from "./documented-code.ts";
 import { STORE_A_DOCUMENT } from "./programs.ts";
 import { InstalledPackage, ROOT } from "./installed-package.ts";
 
@@ -61,6 +68,32 @@ test("the guide has an example that runs for each library", async () => {
   await installed.succeeds("node guide.mjs");
 });
 
+test("the CRDT guide's server and clients converge, also after their sockets were cut", async () => {
+  const blocks = blocksOf("docs/guides/crdts.md");
+  const ws = JSON.stringify(import.meta.resolve("ws"));
+  const network = blocks.filter((code) => code.includes("WebSocket")).join("\n");
+  installed.write(
+    "sockets.mjs",
+    `import { once } from "node:events";
+    import { WebSocket } from ${ws};
+    ${blocks[0]}
+    ${network.replace('"ws"', ws).replace("8080", "0")}
+    await once(server, "listening");
+    const laptop = new Replica(schema, newActor());
+    const reaches = (length) => new Promise((done) => laptop.observe(() => laptop.root.todos.length === length && done()));
+    for (const replica of [phone, laptop]) connect(replica, "ws://127.0.0.1:" + server.address().port);
+    await reaches(1);
+    for (const length of [2, 3]) {
+      phone.mutate(({ todos }) => todos.push().title.set("item " + length));
+      await reaches(length);
+      for (const socket of server.clients) socket.terminate();
+    }
+    console.log(laptop.value.todos.map(({ title }) => title).join());
+    process.exit();`,
+  );
+  assert.match(await installed.succeeds("node sockets.mjs"), /^pack,item 2,item 3$/m);
+});
+
 test("each class and function of the libraries has an @example that runs", async () => {
   const require = createRequire(path.join(installed.directory, "package.json"));
   const files = LIBRARIES.flatMap((library) => {
@@ -88,6 +121,7 @@ test("each class and function of the libraries has an @example that runs", async
 
 test("the tutorial compiles and passes, and types follow from the classes", async () => {
   installed.write("maximum.test.mts", blocksOf("docs/guides/writing-a-protocol.md").join("\n"));
+  installed.write("crdts.mts", `${crdtGuide()}\nlaptop.merge(phone.delta());`);
   installed.write(
     "typed.cts",
     `import { execute, JsonStateMachine, Raft, raftDefaults, Replica } from "quorate/consensus";
@@ -107,7 +141,7 @@ test("the tutorial compiles and passes, and types follow from the classes", asyn
   const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
   const types = `--types node --typeRoots ${path.join(ROOT, "node_modules/@types")}`;
   await installed.succeeds(
-    `node ${compiler} --strict --target es2022 --module nodenext ${types} maximum.test.mts typed.cts`,
+    `node ${compiler} --strict --target es2022 --module nodenext ${types} maximum.test.mts typed.cts crdts.mts`,
   );
   // Unset NODE_TEST_CONTEXT, which would suppress the nested test runner's report and exit status.
   const report = await installed.succeeds("env -u NODE_TEST_CONTEXT node --test maximum.test.mjs");

@@ -54,6 +54,16 @@ export class CausalContext {
     return gaps;
   }
 
+  /** Number of dots. */
+  get size(): number {
+    let size = 0;
+    for (const upTo of this.vector) size += upTo;
+    for (const ranges of this.cloud.values()) {
+      for (let i = 0; i < ranges.length; i += 2) size += ranges[i + 1]! - ranges[i]! + 1;
+    }
+    return size;
+  }
+
   add(dot: PackedDot): void {
     const counter = counterOf(dot);
     this.addRange(indexOf(dot), counter, counter);
@@ -102,6 +112,27 @@ export class CausalContext {
     for (const index of other.indexes()) {
       other.eachRange(index, (from, to) => this.addRange(index, from, to));
     }
+  }
+
+  /** Returns the dots of this context that are not in `other`. */
+  minus(other: CausalContext): CausalContext {
+    const rest = new CausalContext();
+    for (const index of this.indexes()) {
+      const holes: Ranges = [];
+      other.eachRange(index, (from, to) => holes.push(from, to));
+      let at = 0;
+      this.eachRange(index, (from, to) => {
+        let next = from;
+        for (; at < holes.length && holes[at]! <= to; at += 2) {
+          if (holes[at]! > next) rest.addRange(index, next, holes[at]! - 1);
+          next = Math.max(next, holes[at + 1]! + 1);
+          // A hole that reaches beyond this range may also cut the next one.
+          if (next > to) return;
+        }
+        rest.addRange(index, next, to);
+      });
+    }
+    return rest;
   }
 
   includes(other: CausalContext): boolean {

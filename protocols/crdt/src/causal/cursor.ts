@@ -11,6 +11,7 @@ import {
   type Key,
   Leaf,
   Node,
+  noteChange,
   outdate,
   type Shape,
   type Store,
@@ -64,7 +65,10 @@ export class Cursor {
 
   private touch(): Touched {
     if (this.parent === undefined) return this.state.touch();
-    return this.parent.touch().touch(this.key);
+    const touched = this.parent.touch().touch(this.key);
+    const node = this.parent.peekNode();
+    if (node !== undefined) noteChange(node, this.key);
+    return touched;
   }
 
   /** Adds an item with a new dot to this leaf. */
@@ -114,8 +118,8 @@ export class Cursor {
     eachDot(store, (dot) => this.state.cover(dot));
     if (store instanceof Leaf) store.clear();
     else {
+      for (const key of store.children.keys()) outdate(store, key);
       store.children.clear();
-      outdate(store);
     }
     this.prune();
   }
@@ -126,7 +130,7 @@ export class Cursor {
     if (this.parent === undefined || store === undefined || !isEmpty(store)) return;
     const parent = this.parent.peek() as Node;
     parent.children.delete(this.key);
-    outdate(parent);
+    outdate(parent, this.key);
     this.parent.prune();
   }
 }

@@ -13,6 +13,7 @@ import { invariant } from "@quorate/kernel";
 
 import { CausalContext } from "./context.ts";
 import { indexOf, INDEXES, MAX_COUNTER, pack, type PackedDot } from "./dots.ts";
+import { Removals } from "./removals.ts";
 import { type Key, type Store } from "./stores.ts";
 
 /** Time of a write: a hybrid logical clock. Ties are broken by the greater actor. */
@@ -67,6 +68,8 @@ export class State {
    */
   readonly taken: CausalContext = new CausalContext();
   readonly root: Store;
+  /** What recent changes have removed, for replicas that catch up by version. */
+  readonly removals: Removals = new Removals();
 
   /**
    * The hybrid logical clock: the latest time that the replica has written or merged. The next write gets a later time.
@@ -98,6 +101,8 @@ export class State {
   private wallMs: number | undefined = undefined;
   private minted = 0;
   private changed = false;
+  /** The dots that the current change has removed or amended. */
+  private covered: PackedDot[] = [];
 
   constructor(actor: Actor, root: Store) {
     this.actors = [actor];
@@ -134,10 +139,18 @@ export class State {
     this.changed = false;
   }
 
-  /** Ends a change. A change that only removes gets a dot of its own, so that the version includes it. */
-  end(): void {
+  /**
+   * Ends a change, and returns whether it has edited anything. A change that only removes gets a dot of its own, so
+   * that the version includes it.
+   */
+  end(): boolean {
     if (this.changed && this.minted === 0) this.mint();
+    if (this.covered.length > 0) {
+      this.removals.record([pack(0, this.context.upTo(0))], this.covered);
+      this.covered = [];
+    }
     this.wallMs = undefined;
+    return this.changed;
   }
 
   /** Creates a dot of this replica. */
@@ -155,6 +168,8 @@ export class State {
   cover(dot: PackedDot): void {
     this.mustChange();
     this.pending.add(dot);
+    // A replica that lacks an unsent dot is told about that dot anyway when it catches up.
+    if (!this.isUnsent(dot)) this.covered.push(dot);
   }
 
   /** Returns the time of a write: later than all observed times. */

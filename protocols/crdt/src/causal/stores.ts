@@ -63,12 +63,21 @@ export class Node {
   whole = true;
   /** A cache that the type computes from the children. Not part of the state. */
   derived: Derived | undefined = undefined;
+  /** Whether observers know this node's content. Only then are changes recorded in `unreported`. */
+  observed = false;
+  /** The keys under which something has changed since observers were last told. */
+  unreported: Set<Key> | undefined = undefined;
 }
 
 /** The base of a node's cache. Each type adds its own fields, and `outdated` is set when the node's children change. */
 export interface Derived {
   outdated: boolean;
+  /** A cache that can be repaired key by key has this set. Changed keys are added to it instead of setting `outdated`. */
+  readonly changed?: Set<Key>;
 }
+
+/** If more keys than this have changed, a cache is rebuilt instead of repaired. */
+const MAX_REPAIRS = 1024;
 
 export function isEmpty(store: Store): boolean {
   if (store instanceof Leaf) return store.dots.length === 0;
@@ -115,6 +124,7 @@ export function join(
     for (const [key, child] of mine.children) {
       if (children.has(key) || !purge(child, heard)) continue;
       changed = true;
+      outdate(mine, key);
       if (isEmpty(child)) mine.children.delete(key);
     }
   }
@@ -124,15 +134,16 @@ export function join(
     if (known === undefined && their instanceof Leaf && isNew(their, seen)) {
       mine.children.set(key, their);
       changed = true;
+      outdate(mine, key);
       continue;
     }
     const child = known ?? (childShape.leaf ? new Leaf() : new Node());
     if (!join(childShape, child, their, seen, heard)) continue;
     changed = true;
+    outdate(mine, key);
     if (isEmpty(child)) mine.children.delete(key);
     else mine.children.set(key, child);
   }
-  if (changed) outdate(mine);
   return changed;
 }
 
@@ -197,13 +208,23 @@ function purge(store: Store, heard: CausalContext): boolean {
   for (const [key, child] of store.children) {
     if (!purge(child, heard)) continue;
     changed = true;
+    outdate(store, key);
     if (isEmpty(child)) store.children.delete(key);
   }
-  if (changed) outdate(store);
   return changed;
 }
 
-/** Marks the cache of a node as outdated. */
-export function outdate(node: Node): void {
-  if (node.derived !== undefined) node.derived.outdated = true;
+/** Records a change under `key` for observers, and for a cache that can be repaired key by key. */
+export function noteChange(node: Node, key: Key): void {
+  if (node.observed) (node.unreported ??= new Set()).add(key);
+  const { derived } = node;
+  if (derived?.changed === undefined || derived.outdated) return;
+  if (derived.changed.add(key).size > MAX_REPAIRS) derived.outdated = true;
+}
+
+/** Like {@link noteChange}, but also discards a cache that cannot be repaired. */
+export function outdate(node: Node, key: Key): void {
+  noteChange(node, key);
+  if (node.derived !== undefined && node.derived.changed === undefined)
+    node.derived.outdated = true;
 }

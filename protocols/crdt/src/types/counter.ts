@@ -11,7 +11,7 @@
  * removed from a map, an actor that increments it concurrently keeps its whole total.
  */
 
-import { invariant, struct, uint } from "@quorate/kernel";
+import { bool, type Codec, invariant, struct, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
 import { indexOf } from "../causal/dots.ts";
@@ -24,6 +24,25 @@ interface Amounts {
 }
 
 const amounts = struct<Amounts>({ plus: uint, minus: uint });
+
+/**
+ * The item of a `counter`. `summed` says that garbage collection has added earlier dots to it. A replica that catches
+ * up by version may know the dot with its former amounts, so it has to receive such an item again.
+ */
+interface Sum extends Amounts {
+  readonly summed?: boolean;
+}
+
+const sumCodec: Codec<Sum> = {
+  write(writer, item) {
+    amounts.write(writer, item);
+    bool.write(writer, item.summed === true);
+  },
+  read(reader) {
+    const item = amounts.read(reader);
+    return bool.read(reader) ? { ...item, summed: true } : item;
+  },
+};
 
 function total(store: Store | undefined): number {
   let sum = 0;
@@ -113,9 +132,10 @@ function unsigned(by: number): number {
  * Merges two replicas' amounts for the same dot by taking the greater ones. They differ only if garbage collection has
  * added the amounts of earlier dots on one side.
  */
-function joinItems(mine: unknown, theirs: unknown): Amounts {
-  const [a, b] = [mine as Amounts, theirs as Amounts];
-  return { plus: Math.max(a.plus, b.plus), minus: Math.max(a.minus, b.minus) };
+function joinItems(mine: unknown, theirs: unknown): Sum {
+  const [a, b] = [mine as Sum, theirs as Sum];
+  const greater = { plus: Math.max(a.plus, b.plus), minus: Math.max(a.minus, b.minus) };
+  return a.summed === true || b.summed === true ? { ...greater, summed: true } : greater;
 }
 
 /**
@@ -140,7 +160,7 @@ function settle(cursor: Cursor, stability: Stability): number {
   }
   for (const [index, { plus, minus }] of sums) {
     const at = leaf.dots.indexOf(last.get(index)!);
-    cursor.amend(at, added(leaf.items[at] as Amounts, plus, minus));
+    cursor.amend(at, { ...added(leaf.items[at] as Amounts, plus, minus), summed: true });
   }
   return dropped;
 }
@@ -164,9 +184,10 @@ export const upDownCounter: Type<number, UpDownCounterHandle> = leafType({
 /** A counter with resets. Value: a number. */
 export const counter: Type<number, CounterHandle> = leafType({
   name: "counter",
-  item: amounts,
+  item: sumCodec,
   read: total,
   joinItems,
+  isAmended: (item) => (item as Sum).summed === true,
   collects: true,
   settle,
   open: (type, cursor) => new CounterHandle(type, cursor),

@@ -33,6 +33,8 @@ const ENTRIES = 2;
 const ARRAY = 3;
 const ELEMENTS = 4;
 
+const SHOWN = { object: ENTRIES, array: ELEMENTS, plain: PLAIN } as const;
+
 class JsonType extends Type<Json | undefined, JsonHandle> {
   readonly leaf = false;
   readonly name = "json";
@@ -56,15 +58,8 @@ class JsonType extends Type<Json | undefined, JsonHandle> {
   }
 
   read(store: Store | undefined, state: State): Json | undefined {
-    const { children } = (store as Node | undefined) ?? { children: new Map<Key, Store>() };
-    switch (kindOf(store)) {
-      case "object":
-        return entries().read(children.get(ENTRIES), state) as Json;
-      case "array":
-        return elements().read(children.get(ELEMENTS), state) as Json;
-      case "plain":
-        return lww.json.read(children.get(PLAIN), state);
-    }
+    const [type, part] = shownPart(store);
+    return type.read(part, state) as Json | undefined;
   }
 
   handle(cursor: Cursor): JsonHandle {
@@ -87,6 +82,12 @@ function kindOf(store: Store | undefined): "object" | "array" | "plain" {
   if (children.has(OBJECT) || entries().isPresent(children.get(ENTRIES))) return "object";
   if (children.has(ARRAY) || elements().isPresent(children.get(ELEMENTS))) return "array";
   return "plain";
+}
+
+/** Returns the type and the store of the part that a JSON node shows as its value. */
+export function shownPart(store: Store | undefined): readonly [AnyType, Store | undefined] {
+  const key = SHOWN[kindOf(store)];
+  return [jsonDocument.child(key), (store as Node | undefined)?.children.get(key)];
 }
 
 class JsonHandle extends Handle<Json | undefined> {

@@ -14,6 +14,7 @@ import { type State } from "../causal/state.ts";
 import { type Derived, type Key, type Leaf, type Node, type Store } from "../causal/stores.ts";
 import { between, branchOf, type Extent, isPosition } from "../position.ts";
 import { datedCodec, lastOf } from "./register.ts";
+import { Sequence } from "./sequence.ts";
 import {
   type AnyType,
   frozen,
@@ -33,7 +34,7 @@ import {
  */
 const PRESENCE = 0;
 const MOVED = 1;
-const VALUE = 2;
+export const VALUE = 2;
 
 /** Encodes a position; decoding validates it. */
 export const placeCodec: Codec<string> = {
@@ -109,9 +110,8 @@ class ElementType extends Type<undefined, undefined> {
  * keep new positions short (see `position.ts`).
  */
 interface Order extends Derived {
-  /** Keys and positions of the elements, in two parallel arrays. */
-  readonly keys: string[];
-  readonly places: string[];
+  readonly elements: Sequence;
+  readonly changed: Set<Key>;
   readonly own: Map<string, Extent>;
 }
 
@@ -130,7 +130,7 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
   }
 
   get length(): number {
-    return this.order()?.keys.length ?? 0;
+    return this.order()?.elements.length ?? 0;
   }
 
   /** A handle on the element at an index, to read and edit it. */
@@ -144,11 +144,7 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
     const own = this.order()?.own ?? new Map<string, Extent>();
     const place = this.placeFor(index, own);
     this.cursor.child(place).child(PRESENCE).add();
-    const node = this.cursor.peekNode()!;
-    node.derived ??= { outdated: false, keys: [], places: [], own } as Order;
-    const order = node.derived as Order;
-    order.keys.splice(index, 0, place);
-    order.places.splice(index, 0, place);
+    this.cursor.peekNode()!.derived ??= emptyOrder(own);
     return this.elementHandle(place);
   }
 
@@ -158,10 +154,6 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
 
   remove(index: number): void {
     this.cursor.child(this.keyAt(index)).clear();
-    this.resume((order) => {
-      order.keys.splice(index, 1);
-      order.places.splice(index, 1);
-    });
   }
 
   /** Moves the element at `from` so that its new index is `to`. */
@@ -176,10 +168,6 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
       .child(key)
       .child(MOVED)
       .replace({ ...written, value: place });
-    order.keys.splice(from, 1);
-    order.places.splice(from, 1);
-    order.keys.splice(to, 0, key);
-    order.places.splice(to, 0, place);
   }
 
   private elementHandle(key: string): HandleOf<T> {
@@ -187,16 +175,16 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
   }
 
   private keyAt(index: number): string {
-    const key = this.order()?.keys[index];
+    const key = this.order()?.elements.at(index)?.key;
     invariant(key !== undefined, "the index is out of range");
     return key;
   }
 
   /** Creates a position between the elements at `index - 1` and `index`. */
   private placeFor(index: number, own: Map<string, Extent>): string {
-    const order = this.order();
+    const elements = this.order()?.elements;
     const { state } = this.cursor;
-    return between(order?.places[index - 1], order?.places[index], own, () => {
+    return between(elements?.at(index - 1)?.place, elements?.at(index)?.place, own, () => {
       if (own.size >= BRANCHES) own.delete(own.keys().next().value!);
       return branchOf(state.actors[0]!, state.context.upTo(0) + 1);
     });
@@ -205,14 +193,6 @@ export class ListHandle<T extends AnyType> extends Handle<readonly ValueOf<T>[]>
   private order(): Order | undefined {
     const node = this.cursor.peekNode();
     return node === undefined ? undefined : this.list.order(node, this.cursor.state);
-  }
-
-  /** Patches the cached order after a local removal, which avoids sorting the list again. */
-  private resume(edit: (order: Order) => void): void {
-    const derived = this.cursor.peekNode()?.derived as Order | undefined;
-    if (derived === undefined) return;
-    derived.outdated = false;
-    edit(derived);
   }
 }
 
@@ -242,7 +222,7 @@ export class ListType<T extends AnyType> extends Type<readonly ValueOf<T>[], Lis
   read(store: Store | undefined, state: State): readonly ValueOf<T>[] {
     if (store === undefined) return [];
     const { children } = store as Node;
-    return this.order(store as Node, state).keys.map((key) => {
+    return this.order(store as Node, state).elements.all.map(({ key }) => {
       const element = children.get(key) as Node;
       return this.elements.read(element.children.get(VALUE), state) as ValueOf<T>;
     });
@@ -260,34 +240,33 @@ export class ListType<T extends AnyType> extends Type<readonly ValueOf<T>[], Lis
     return false;
   }
 
-  /**
-   * Returns the elements in order. The result is cached, and sorted again after any change that did not come through a
-   * handle, such as a merge.
-   */
+  /** Returns the current position of the element with this key, or `undefined` if the list has no such element. */
+  placeOf(node: Node | undefined, key: Key, state: State): string | undefined {
+    const element = node?.children.get(key) as Node | undefined;
+    if (!this.element.isPresent(element)) return undefined;
+    const leaf = element!.children.get(MOVED) as Leaf | undefined;
+    return lastOf<string>(leaf, state)?.value ?? (key as string);
+  }
+
+  /** Returns the elements in order. The result is cached, and only the elements that have changed are placed again. */
   order(node: Node, state: State): Order {
-    const derived = node.derived as Order | undefined;
-    if (derived !== undefined && !derived.outdated) return derived;
-    const placed: { readonly key: string; readonly place: string }[] = [];
-    for (const [key, child] of node.children) {
-      if (!this.element.isPresent(child)) continue;
-      const leaf = (child as Node).children.get(MOVED) as Leaf | undefined;
-      const place = lastOf<string>(leaf, state)?.value ?? (key as string);
-      placed.push({ key: key as string, place });
+    let order = node.derived as Order | undefined;
+    const placeOf = (key: Key): string | undefined => this.placeOf(node, key, state);
+    if (order === undefined || order.outdated) {
+      order = emptyOrder(order?.own ?? new Map<string, Extent>());
+      order.outdated = false;
+      order.elements.update(node.children.keys(), placeOf);
+      node.derived = order;
+    } else if (order.changed.size > 0) {
+      order.elements.update(order.changed, placeOf);
+      order.changed.clear();
     }
-    placed.sort((a, b) => compareText(a.place, b.place) || compareText(a.key, b.key));
-    const order: Order = {
-      outdated: false,
-      keys: placed.map(({ key }) => key),
-      places: placed.map(({ place }) => place),
-      own: derived?.own ?? new Map<string, Extent>(),
-    };
-    node.derived = order;
     return order;
   }
 }
 
-function compareText(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+function emptyOrder(own: Map<string, Extent>): Order {
+  return { outdated: true, elements: new Sequence(), changed: new Set(), own };
 }
 
 /**

@@ -19,6 +19,7 @@ import {
   Handle,
   type HandleOf,
   presence,
+  type Stability,
   Type,
   type ValueOf,
 } from "./type.ts";
@@ -38,7 +39,7 @@ export class MapType<F extends Fields> extends Type<FieldValues<F>, FieldHandles
   readonly name: string;
   override readonly removable: boolean;
   override readonly collects: boolean;
-  private readonly fields: ReadonlyMap<string, AnyType>;
+  readonly fields: ReadonlyMap<string, AnyType>;
 
   constructor(fields: F) {
     super();
@@ -77,6 +78,16 @@ export class MapType<F extends Fields> extends Type<FieldValues<F>, FieldHandles
     return handles as FieldHandles<F>;
   }
 
+  /** Collects garbage in the fields of this schema. Fields that only other schemas have are left to their replicas. */
+  override settle(cursor: Cursor, stability: Stability): number {
+    let dropped = 0;
+    for (const [name, type] of this.fields) {
+      const field = cursor.child(name);
+      if (type.collects && field.peek() !== undefined) dropped += type.settle(field, stability);
+    }
+    return dropped;
+  }
+
   override create(cursor: Cursor): void {
     cursor.child(PRESENCE).replace();
   }
@@ -84,6 +95,9 @@ export class MapType<F extends Fields> extends Type<FieldValues<F>, FieldHandles
 
 /**
  * A map of named fields. Value: an object of the fields' values.
+ *
+ * A later release of your application may add and drop fields. A field without data reads as empty, and a replica keeps
+ * and forwards the data of fields that its schema lacks. A field cannot change its type.
  *
  * @example
  * const replica = new Replica(map({ likes: counter }), "phone");

@@ -354,12 +354,14 @@ test("changes beyond the limits for future times are rejected without an effect"
 
 test("a time above the maximum, or later than the latest time in the header, is malformed", () => {
   const b = new Replica(lww.string, "b");
-  const late = [1, ...Array<number>(4).fill(0), ...Array<number>(7).fill(0xff), 0x01, 0, 0, 0];
+  const late = [2, ...Array<number>(7).fill(0xff), 0x01, 0, 0, 0];
   assert.throws(() => b.merge(Uint8Array.from(late)), CrdtError);
   assert.throws(() => b.mutate((r) => r.set("x"), 2 ** 48), /wall clocks/);
   const c = new Replica(lww.string, "c");
+  edit(c, (r) => r.set("w"), 100);
   edit(c, (r) => r.set("x"), 100);
   const bytes = c.encode();
-  bytes[5] = 99; // Sets the header's time to before the write's time.
+  assert.deepEqual([...bytes.subarray(1, 3)], [100, 1]);
+  bytes[2] = 0; // Sets the header's time to before the write's time.
   assert.throws(() => b.merge(bytes), { code: "malformed" });
 });

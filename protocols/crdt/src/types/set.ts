@@ -49,7 +49,7 @@ abstract class AnySetHandle<T> extends Handle<ReadonlySet<T>> {
  * A set type. It stores one leaf per element, and the `member` type decides from that leaf whether the element is in
  * the set.
  */
-class SetType<T, H> extends Type<ReadonlySet<T>, H> {
+export class SetType<T, H> extends Type<ReadonlySet<T>, H> {
   readonly leaf = false;
   readonly name: string;
   readonly handle: (cursor: Cursor) => H;

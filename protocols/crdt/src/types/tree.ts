@@ -60,8 +60,8 @@ interface Played {
 const moveCodec = struct<Move>({ ms: uint, count: uint, parent: text, place: placeCodec });
 
 /** The keys under which a tree node stores its parts: its moves and its value. */
-const MOVES = 0;
-const VALUE = 1;
+export const MOVES = 0;
+export const VALUE = 1;
 
 const moves = leafType({ name: "moves", dated: true, item: moveCodec, read: hidden, open: hidden });
 

@@ -32,10 +32,12 @@ export interface Stability {
 /** A type with a value of type `Value`, edited through `Handle`. */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- what ValueOf and HandleOf infer
 export abstract class Type<Value, Handle> implements Shape {
-  /** Identifies the schema; replicas with different names cannot be merged. */
+  /** Describes the type, as in `list(counter)`. */
   abstract readonly name: string;
   abstract readonly leaf: boolean;
   readonly joinItems: JoinItems | undefined = undefined;
+  /** For a type with `joinItems`: whether an item may differ from the one that its dot was first sent with. */
+  readonly isAmended: ((item: unknown) => boolean) | undefined = undefined;
   /**
    * Whether a value of this type may be placed where it can be removed while others edit it, as in a list or a `mapOf`.
    */
@@ -92,7 +94,10 @@ export type HandleOf<T extends AnyType> = T extends Type<unknown, infer Handle> 
  * their defaults.
  */
 export interface LeafParts<Value, Handle> extends Partial<
-  Pick<AnyType, "item" | "dated" | "joinItems" | "removable" | "isPresent" | "collects" | "settle">
+  Pick<
+    AnyType,
+    "item" | "dated" | "joinItems" | "isAmended" | "removable" | "isPresent" | "collects" | "settle"
+  >
 > {
   readonly name: string;
   readonly read: (store: Store | undefined, state: State) => Value;

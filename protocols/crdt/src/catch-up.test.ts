@@ -1,0 +1,94 @@
+/** Tests catching up by version (crdt-P10). */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import * as Y from "yjs";
+
+import { MAX_REMOVALS } from "./causal/removals.ts";
+import { counter, list, lww, map, mapOf, Replica } from "./index.ts";
+import { History, LATEST, RELEASES, SEEDS } from "./releases.fixture.ts";
+
+const todos = list(map({ title: lww.string }));
+
+test("catching up by version gives the same state as merging the whole state", () => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const history = new History(seed, seed % 2 === 0 ? RELEASES : [LATEST, LATEST, LATEST]);
+    for (let i = 0; i < 120; i++) {
+      history.step();
+      if (i % 25 === 0) history.restart();
+      const [from, to] = [history.one(), history.one()];
+      const [partial, whole] = ["x", "y"].map((actor) =>
+        Replica.decode(LATEST, actor, to.encode()),
+      );
+      assert.equal(partial!.merge(from.encode(to.version)), whole!.merge(from.encode()));
+      assert.deepEqual(partial!.encode(), whole!.encode(), `seed ${seed}, step ${i}`);
+    }
+  }
+});
+
+test("one missed edit of a long list takes at most three times the bytes of Yjs, however long the history", () => {
+  const doc = new Y.Doc();
+  doc.clientID = 2 ** 31;
+  const server = new Replica(todos, "server");
+  server.mutate((items) => {
+    for (let i = 0; i < 2000; i++) items.push().title.set(`item ${i}`);
+  }, 1.8e12);
+  doc.getArray().push(server.value.map((item) => new Y.Map(Object.entries(item))));
+  for (let i = 0; i < 500; i++) server.mutate((items) => items.remove(2 * i));
+  const client = Replica.decode(todos, "client", server.encode());
+  const vector = Y.encodeStateVector(doc);
+  doc.getArray<Y.Map<string>>().get(700).set("title", "changed");
+  const limit = 3 * Y.encodeStateAsUpdate(doc, vector).length;
+  for (const edit of [
+    () => server.root.at(700).title.set("changed"),
+    () => server.root.remove(3),
+    () => server.root.push().title.set("new"),
+  ]) {
+    server.mutate(edit, 1.8e12 + 1000);
+    const missed = server.encode(JSON.parse(JSON.stringify(client.version)));
+    assert.ok(missed.length <= limit, `${missed.length} bytes, and the limit is ${limit}`);
+    client.merge(missed);
+    assert.deepEqual(client.value, server.value);
+  }
+});
+
+test("a replica that is further behind than the log of removals reaches still loses what was removed", () => {
+  const type = mapOf(lww.number);
+  const server = new Replica(type, "server");
+  server.mutate((all) => ["gone", "kept"].forEach((key) => all.at(key).set(0)));
+  const client = Replica.decode(type, "client", server.encode());
+  server.mutate((all) => all.remove("gone"));
+  for (let i = 0; i < MAX_REMOVALS; i++) {
+    server.mutate((all) => all.at("busy").set(i));
+    server.delta();
+  }
+  client.merge(server.encode(client.version));
+  assert.deepEqual(client.value, { busy: MAX_REMOVALS - 1, kept: 0 });
+});
+
+test("the sums of a garbage collection reach a replica that catches up, also from a restarted relay", () => {
+  const author = new Replica(counter, "author");
+  const [relay, client] = [new Replica(counter, "relay"), new Replica(counter, "client")];
+  for (const by of [1, 2, 4]) {
+    author.mutate((count) => count.increment(by));
+    for (const other of [relay, client]) other.merge(author.encode(other.version));
+  }
+  assert.equal(author.stable(author.version), 2);
+  relay.merge(author.encode(relay.version));
+  for (const source of [relay, Replica.decode(counter, "relay", relay.encode())]) {
+    const copy = Replica.decode(counter, "client", client.encode());
+    copy.merge(source.encode(copy.version));
+    assert.deepEqual(copy.encode(), author.encode());
+  }
+});
+
+test("bytes for a version are rejected by a replica that has not reached it", () => {
+  const author = new Replica(todos, "author");
+  author.mutate((items) => items.push());
+  const { version } = author;
+  author.mutate((items) => items.push());
+  assert.throws(() => new Replica(todos, "other").merge(author.encode(version)), { code: "gap" });
+  assert.throws(() => Replica.decode(todos, "other", author.encode(version)), { code: "gap" });
+  assert.throws(() => author.encode({ author: -1 }), { code: "malformed" });
+});

@@ -1,0 +1,98 @@
+/**
+ * Catching up by version: works out what a replica with a given version lacks.
+ *
+ * The result is an ordinary delta. Its context has every dot beyond that version, plus the older dots that have been
+ * removed or amended since. Its store has those dots of the context that are still live. The join then removes the
+ * others, and leaves alone all dots that the context does not name.
+ */
+
+import { type VersionVector } from "@quorate/clocks";
+
+import { CausalContext } from "./causal/context.ts";
+import { pack, type PackedDot } from "./causal/dots.ts";
+import { MAX_REMOVALS } from "./causal/removals.ts";
+import { type State, Touched } from "./causal/state.ts";
+import { Leaf, type Store } from "./causal/stores.ts";
+import { type Extract, type Incoming } from "./codec.ts";
+import { type AnyType } from "./types/type.ts";
+
+export function changesSince(type: AnyType, state: State, version: VersionVector): Extract {
+  const after = version.meet(state.version);
+  const known = new CausalContext();
+  for (const [i, actor] of after.actors.entries()) {
+    known.addRange(state.indexes.get(actor)!, 1, after.counters[i]!);
+  }
+  const removals = state.removals.since(known);
+  const omitted =
+    removals === undefined ? unchangedDots(type, state.root, known) : known.minus(setOf(removals));
+  const context = state.context.minus(omitted);
+  const taken = state.taken.minus(known);
+  return { context, taken, written: state, after, touched: pathsTo(context, state.root) };
+}
+
+/** Logs what a state or delta removes, so that this replica can pass the removals on to replicas that catch up. */
+export function recordRemovals(state: State, { context, taken, unchanged }: Incoming): void {
+  const causes = taken.indexes().map((index) => pack(index, taken.highest(index)));
+  const count = context.size - unchanged.size;
+  if (count === 0) return;
+  if (count > MAX_REMOVALS / 2) return state.removals.forget(causes);
+  const dots: PackedDot[] = [];
+  for (const index of context.indexes()) {
+    context.eachRange(index, (from, to) => {
+      for (let counter = from; counter <= to; counter++) {
+        if (!unchanged.has(pack(index, counter))) dots.push(pack(index, counter));
+      }
+    });
+  }
+  state.removals.record(causes, dots);
+}
+
+/** Returns the dots in `known` that are still live, with the items that they were first sent with. */
+function unchangedDots(rootType: AnyType, root: Store, known: CausalContext): CausalContext {
+  const dots: PackedDot[] = [];
+  const visit = (type: AnyType, store: Store): void => {
+    if (!(store instanceof Leaf))
+      return store.children.forEach((child, key) => visit(type.child(key), child));
+    for (const [i, dot] of store.dots.entries()) {
+      if (known.has(dot) && type.isAmended?.(store.items[i]) !== true) dots.push(dot);
+    }
+  };
+  visit(rootType, root);
+  return setOf(dots);
+}
+
+function setOf(dots: readonly PackedDot[]): CausalContext {
+  const context = new CausalContext();
+  // A context adds dots fastest in ascending order.
+  for (const dot of Float64Array.from(dots).toSorted()) context.add(dot);
+  return context;
+}
+
+/**
+ * Returns the paths to the live dots of `context`. If the context also has removed dots, their paths are no longer
+ * known. The nodes are then marked as complete, which makes the receiver look for those dots everywhere.
+ */
+function pathsTo(context: CausalContext, root: Store): Touched {
+  const found: Touched[] = [];
+  let removed = context.size;
+  const visit = (store: Store): Touched | undefined => {
+    let touched: Touched | undefined;
+    if (store instanceof Leaf) {
+      const before = removed;
+      for (const dot of store.dots) if (context.has(dot)) removed -= 1;
+      return removed < before ? new Touched() : undefined;
+    }
+    for (const [key, child] of store.children) {
+      // Every dot has been found, so the rest of the state has nothing to send.
+      if (removed === 0) break;
+      const below = visit(child);
+      if (below === undefined) continue;
+      if (touched === undefined) found.push((touched = new Touched()));
+      (touched.children ??= new Map()).set(key, below);
+    }
+    return touched;
+  };
+  const paths = visit(root) ?? new Touched();
+  for (const touched of [paths, ...found]) touched.whole = removed > 0;
+  return paths;
+}

@@ -1,0 +1,183 @@
+/**
+ * Tells a replica's listeners and connections about its changes.
+ *
+ * A connection uses two messages, told apart by their first byte. Each side starts by sending its version. The other
+ * side answers with the changes that this version lacks, and from then on sends every change that it makes or merges.
+ * Because the channel keeps the order, the receiver always has everything that a message builds on.
+ */
+
+import { type VersionVector, versionVectorCodec } from "@quorate/clocks";
+import { MalformedInput, Reader, Writer } from "@quorate/kernel";
+
+import { type State } from "../causal/state.ts";
+import { CrdtError } from "../errors.ts";
+import { type AnyType } from "../types/type.ts";
+import { type Change } from "./changes.ts";
+import { type View } from "./view.ts";
+import { stopRecording, viewOf } from "./views.ts";
+
+/** Receives the changes of a replica's value. `local` is true for the replica's own edits, and false for merges. */
+export type ChangeListener = (
+  changes: readonly Change[],
+  origin: { readonly local: boolean },
+) => void;
+
+/** One side of a connection between two replicas, as returned by `Replica.sync`. */
+export interface Connection {
+  /**
+   * Handles a message that the other side has sent.
+   * @param wallMs - The wall clock. If given, writes with times too far ahead of it are rejected.
+   * @throws CrdtError if the message cannot be merged. The replica is then unchanged, and you should close the channel.
+   */
+  receive(message: Uint8Array | ArrayBuffer, wallMs?: number): void;
+  /** Stops sending, and ignores later messages. */
+  close(): void;
+}
+
+/** What connections need from their replica. `join` merges without telling the audience. */
+interface Source {
+  delta(): Uint8Array | undefined;
+  encode(since: VersionVector): Uint8Array;
+  join(bytes: Uint8Array, wallMs: number | undefined): boolean;
+}
+
+interface Peer {
+  readonly send: (message: Uint8Array<ArrayBuffer>) => void;
+  isClosed: boolean;
+}
+
+const VERSION = 0;
+const CHANGES = 1;
+
+export class Audience {
+  private readonly type: AnyType;
+  private readonly state: State;
+  private readonly source: Source;
+  private readonly listeners = new Set<{ readonly listener: ChangeListener }>();
+  /** What the listeners know. It exists only while there are listeners. */
+  private view: View | undefined = undefined;
+  /** The peers that have been sent what they lacked, and now get every change. */
+  private readonly peers = new Set<Peer>();
+  /** The calls of user code that are due. If a listener edits the replica, the queue keeps the changes in order. */
+  private readonly calls: (() => void)[] = [];
+  private isCalling = false;
+
+  constructor(type: AnyType, state: State, source: Source) {
+    this.type = type;
+    this.state = state;
+    this.source = source;
+  }
+
+  observe(listener: ChangeListener): () => void {
+    const entry = { listener };
+    this.view ??= viewOf(this.type, this.state.root, this.state);
+    this.listeners.add(entry);
+    return () => {
+      if (!this.listeners.delete(entry) || this.listeners.size > 0) return;
+      this.view = undefined;
+      stopRecording(this.state.root);
+    };
+  }
+
+  connect(send: Peer["send"]): Connection {
+    const peer: Peer = { send, isClosed: false };
+    const writer = new Writer();
+    this.state.markPublished();
+    versionVectorCodec.write(writer, this.state.version);
+    send(messageOf(VERSION, writer.finish()));
+    return {
+      receive: (message, wallMs) => this.receive(peer, message, wallMs),
+      close: () => {
+        peer.isClosed = true;
+        this.peers.delete(peer);
+      },
+    };
+  }
+
+  edited(): void {
+    this.announce(true, this.peers.size > 0 ? this.source.delta() : undefined, undefined);
+  }
+
+  merged(bytes: Uint8Array): void {
+    this.announce(false, bytes, undefined);
+  }
+
+  private receive(peer: Peer, message: Uint8Array | ArrayBuffer, wallMs: number | undefined): void {
+    if (peer.isClosed) return;
+    // A WebSocket delivers text frames as strings, which `Uint8Array` would take for a length.
+    if (typeof message !== "object")
+      throw new CrdtError(
+        "malformed",
+        "sync needs a channel for binary messages, but received text",
+      );
+    const bytes = ArrayBuffer.isView(message) ? message : new Uint8Array(message);
+    const body = bytes.subarray(1);
+    if (bytes[0] === CHANGES) {
+      if (this.source.join(body, wallMs)) this.announce(false, body, peer);
+      return;
+    }
+    const missed = messageOf(CHANGES, this.source.encode(versionIn(bytes)));
+    // Edits made without any peer are part of `missed`, so the next delta need not repeat them.
+    if (this.peers.size === 0) this.source.delta();
+    this.peers.add(peer);
+    this.calls.push(() => peer.isClosed || peer.send(missed));
+    this.call();
+  }
+
+  private announce(local: boolean, bytes: Uint8Array | undefined, sender: Peer | undefined): void {
+    if (bytes !== undefined) {
+      for (const peer of this.peers) {
+        if (peer === sender) continue;
+        // Each peer gets its own copy, which it may transfer to a worker.
+        const message = messageOf(CHANGES, bytes);
+        this.calls.push(() => peer.isClosed || peer.send(message));
+      }
+    }
+    const changes: Change[] = [];
+    this.view?.(this.state.root, [], changes);
+    for (const entry of this.listeners) {
+      this.calls.push(() => this.listeners.has(entry) && entry.listener(changes, { local }));
+    }
+    this.call();
+  }
+
+  /** Makes all calls that are due, even if some throw, and then throws the first error. */
+  private call(): void {
+    if (this.isCalling) return;
+    this.isCalling = true;
+    const errors: unknown[] = [];
+    for (const call of this.calls) {
+      try {
+        call();
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    this.calls.length = 0;
+    this.isCalling = false;
+    if (errors.length > 0) throw errors[0];
+  }
+}
+
+function messageOf(kind: number, body: Uint8Array): Uint8Array<ArrayBuffer> {
+  const message = new Uint8Array(1 + body.length);
+  message[0] = kind;
+  message.set(body, 1);
+  return message;
+}
+
+function versionIn(message: Uint8Array): VersionVector {
+  try {
+    const reader = new Reader(message);
+    if (reader.byte() !== VERSION) throw new MalformedInput("unknown kind of message");
+    const version = versionVectorCodec.read(reader);
+    if (reader.left > 0) throw new MalformedInput("bytes after the end");
+    return version;
+  } catch (error) {
+    if (!(error instanceof MalformedInput)) throw error;
+    throw new CrdtError(
+      "malformed",
+      `not a binary message from another replica's sync: ${error.message}`,
+    );
+  }
+}
