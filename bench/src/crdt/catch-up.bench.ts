@@ -56,11 +56,11 @@ function quorate(observer: () => void): Pair {
   };
 }
 
-function yjs(observer: () => void): Pair {
+function yjs(observer: (path: unknown) => void): Pair {
   const [server, client] = [new Y.Doc(), new Y.Doc()];
   server.clientID = 2 ** 31;
   const items = server.getArray<Y.Map<string>>("list");
-  client.getArray("list").observeDeep((events) => events.forEach(({ path }) => path && observer()));
+  client.getArray("list").observeDeep((events) => events.forEach(({ path }) => observer(path)));
   return {
     set: (index, title) => items.get(index).set("title", title),
     insert: (index, title) => items.insert(index, [new Y.Map([["title", title]])]),

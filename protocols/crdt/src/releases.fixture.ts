@@ -18,7 +18,6 @@ import {
   map,
   mapOf,
   mv,
-  type Path,
   removeWinsSet,
   Replica,
   ROOT,
@@ -205,7 +204,7 @@ function editTree(
 const JSON_VALUES: readonly Json[] = [1, null, [], {}, [1, [2, 3], { a: 4 }], { a: { b: [5, 6] } }];
 
 function editJson(document: HandleOf<typeof jsonDocument>, random: Random): void {
-  let path: Path = [];
+  const path: (string | number)[] = [];
   for (
     let part = document.value;
     typeof part === "object" && part !== null;
@@ -218,7 +217,7 @@ function editJson(document: HandleOf<typeof jsonDocument>, random: Random): void
       return document.insert(path, random.below(length + 1), pick(random, JSON_VALUES));
     }
     if (random.chance(1, 8)) break;
-    path = [...path, length === undefined ? pick(random, WORDS) : random.below(length)];
+    path.push(length === undefined ? pick(random, WORDS) : random.below(length));
   }
   if (path.length > 0 && random.chance(1, 3)) document.remove(path);
   else document.set(path, pick(random, JSON_VALUES));
