@@ -168,7 +168,7 @@ test("a stored copy can remove, and others merge the removal", () => {
   first.mutate((all) => all.add("x"));
   const restored = Replica.decode(set.string, "b", first.encode());
   restored.mutate((all) => all.remove("x"));
-  first.merge(restored.delta()!);
+  first.merge(restored.delta());
   assert.equal(first.value.size, 0);
 
   const doc = new Doc({ client: 1 });

@@ -107,7 +107,7 @@ function deltas(): readonly Row[] {
         const [here, there] = [new Replica(upDownCounter, "a"), new Replica(upDownCounter, "b")];
         for (let i = 0; i < COUNT; i++) {
           here.mutate((n) => n.increment());
-          there.merge(here.delta()!);
+          there.merge(here.delta());
         }
         return there.value;
       }),
@@ -120,7 +120,7 @@ function deltas(): readonly Row[] {
         const [here, there] = [new Replica(set.string, "a"), new Replica(set.string, "b")];
         for (const key of KEYS) {
           here.mutate((elements) => elements.add(key));
-          there.merge(here.delta()!);
+          there.merge(here.delta());
         }
         return there;
       }),
@@ -133,7 +133,7 @@ function deltas(): readonly Row[] {
         const [here, there] = [new Replica(registers, "a"), new Replica(registers, "b")];
         for (const key of KEYS) {
           here.mutate((entries) => entries.at(key).set(key), 1);
-          there.merge(here.delta()!);
+          there.merge(here.delta());
         }
         return there;
       }),
@@ -213,7 +213,7 @@ function besideYjs(): readonly Row[] {
         const [here, there] = [new Replica(registers, "a"), new Replica(registers, "b")];
         for (const key of KEYS) {
           here.mutate((entries) => entries.at(key).set(key), 1);
-          there.merge(here.delta()!);
+          there.merge(here.delta());
         }
         return there;
       }),

@@ -87,7 +87,7 @@ function ourSets(): Contestant {
   });
   return () => {
     const replica = Replica.decode(set.string, "a", here!);
-    return () => Number(replica.merge(there!)) * replica.root.size;
+    return () => Number(replica.merge(there)) * replica.root.size;
   };
 }
 

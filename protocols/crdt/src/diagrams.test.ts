@@ -45,7 +45,7 @@ class RecordedReplicas<Value, Handle> {
 
   merge(sent: Sent, name: string, title: string = "merge"): Sent {
     const replica = this.replicas.get(name)!;
-    replica.merge(this.deltas.get(sent)!);
+    replica.merge(this.deltas.get(sent));
     return this.run.receive(sent, name, title, this.show(replica.value));
   }
 }

@@ -40,7 +40,7 @@ test("an unpaired surrogate becomes U+FFFD, locally and at other replicas", () =
   const type = mapOf(lww.string);
   const [a, b] = [new Replica(type, "a"), new Replica(type, "b")];
   a.mutate((entries) => entries.at("k\ud800").set("v\udc00"));
-  b.merge(a.delta()!);
+  b.merge(a.delta());
   assert.deepEqual(a.value, b.value);
   const [c, d] = [new Replica(set.string, "a"), new Replica(set.string, "b")];
   c.mutate((elements) =>
@@ -65,7 +65,7 @@ test("other replicas can decode a document of maximum depth, and a deeper one ca
   const type = list(mapOf(jsonDocument));
   const [a, b] = [new Replica(type, "a"), new Replica(type, "b")];
   a.mutate((documents) => documents.push().at("d").set(deepest, 1));
-  b.merge(a.delta()!);
+  b.merge(a.delta());
   assert.deepEqual(b.value, a.value);
   a.mutate((documents) => {
     assert.throws(

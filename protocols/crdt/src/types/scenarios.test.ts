@@ -341,11 +341,11 @@ test("changes beyond the limits for future times are rejected without an effect"
   const deltas = [1, 2, 3, 4, 5, 6].map((n) => edit(source, (r) => r.set(String(n)), 120_000));
   const limited = new Replica(lww.string, "b", { ...LIMITS, gaps: 1, actors: 2, aheadCounters: 5 });
   const before = limited.encode();
-  assert.throws(() => limited.merge(deltas[0]!, 1_000), { code: "ahead" });
-  assert.throws(() => limited.merge(deltas[5]!), { code: "ahead" });
+  assert.throws(() => limited.merge(deltas[0], 1_000), { code: "ahead" });
+  assert.throws(() => limited.merge(deltas[5]), { code: "ahead" });
   assert.deepEqual(limited.encode(), before);
-  limited.merge(deltas[1]!);
-  assert.throws(() => limited.merge(deltas[3]!), { code: "gap" });
+  limited.merge(deltas[1]);
+  assert.throws(() => limited.merge(deltas[3]), { code: "gap" });
   const stranger = new Replica(lww.string, "c");
   assert.throws(() => limited.merge(edit(stranger, (r) => r.set("?"))), { code: "tooManyActors" });
   limited.merge(source.encode());
