@@ -32,7 +32,7 @@ export function blocksOf(file: string): readonly string[] {
  * be wrapped in `console.log`. The resulting code imports no Node module.
  */
 export function withChecks(code: string): string {
-  const line = /^(?:console\.log\((.+)\)|(.+)); \/\/ ((?:[\d"'[{]|true|false).*)$/gm;
+  const line = /^ *(?:console\.log\((.+)\)|(.+)); \/\/ ((?:[\d"'[{]|true|false).*)$/gm;
   const checked = code.replaceAll(line, (_, logged?: string, plain?: string, literal?: string) => {
     return `expectSame(${logged ?? plain}, ${literal});`;
   });
