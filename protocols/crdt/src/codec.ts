@@ -88,14 +88,19 @@ export function write(type: AnyType, state: State, extract: Extract): Uint8Array
     const others = context.minus(taken);
     for (const index of indexes) writeRanges(writer, others, index, 0);
   }
-  // The schema precedes the store, but only writing the store shows which fields the schema has to describe.
-  const body = new Writer();
+  // The schema precedes the store, but only writing the store shows which fields the schema has to describe. So the
+  // two are written in the opposite order, and swapped in the result. That saves allocating a second buffer for each delta.
   const used: UsedFields = new Map();
   const only = touched === undefined ? undefined : context;
-  new StoreWriter(body, places, only, written).write(type, state.root, touched, used);
+  const storeAt = writer.length;
+  new StoreWriter(writer, places, only, written).write(type, state.root, touched, used);
+  const schemaAt = writer.length;
   writeSchema(writer, type, used);
-  writer.raw(body.finish());
-  return writer.finish();
+  const bytes = writer.finish();
+  const schemaLength = bytes.length - schemaAt;
+  bytes.copyWithin(storeAt + schemaLength, storeAt, schemaAt);
+  for (let i = 0; i < schemaLength; i++) bytes[storeAt + i] = writer.bytes[schemaAt + i]!;
+  return bytes;
 }
 
 function writeRanges(writer: Writer, context: CausalContext, index: number, start: number): void {
@@ -161,9 +166,8 @@ class StoreWriter {
     uint.write(this.writer, this.places[indexOf(dot)]!);
     uint.write(this.writer, counterOf(dot));
     const item = leaf.items[at];
-    if (!type.dated) return type.item?.write(this.writer, item);
-    const dated = item as Written;
-    type.item!.write(this.writer, { ...dated, ms: this.latest.ms - dated.ms });
+    if (type.dated) uint.write(this.writer, this.latest.ms - (item as Written).ms);
+    type.item?.write(this.writer, item);
   }
 
   private compareDots(a: PackedDot, b: PackedDot): number {
@@ -244,17 +248,19 @@ function readAll(reader: Reader, known: AnyType, intern: Intern): Incoming {
   const count = uint.read(reader);
   if (count > reader.left) throw new MalformedInput("more actors than bytes");
   const indexes: number[] = [];
-  const required: [Actor, number][] = [];
+  const required: Actor[] = [];
+  const starts: number[] = [];
   let before = "";
   for (let i = 0; i < count; i++) {
     const actor = actorCodec.read(reader);
     if (actor <= before) throw new MalformedInput("actors out of order");
     before = actor;
     indexes.push(intern(actor));
-    required.push([actor, uint.read(reader)]);
+    starts.push(uint.read(reader));
+    if (starts[i]! > 0) required.push(actor);
   }
   const taken = new CausalContext();
-  for (const [i, index] of indexes.entries()) readRanges(reader, taken, index, required[i]![1]);
+  for (const [i, index] of indexes.entries()) readRanges(reader, taken, index, starts[i]!);
   let context = taken;
   if (!bool.read(reader)) {
     context = new CausalContext();
@@ -266,7 +272,10 @@ function readAll(reader: Reader, known: AnyType, intern: Intern): Incoming {
   const store = stores.read(type, fields, MAX_DEPTH);
   if (reader.left > 0) throw new MalformedInput("bytes after the end");
   for (const dot of stores.amended) stores.seen.delete(dot);
-  const after = VersionVector.of(required);
+  const after = VersionVector.ofSorted(
+    required,
+    starts.filter((start) => start > 0),
+  );
   return { context, taken, store, unchanged: stores.seen, type, written, after };
 }
 
@@ -322,22 +331,23 @@ class StoreReader {
       const dot = pack(index, counter);
       if (this.seen.has(dot)) throw new MalformedInput("duplicate dot");
       this.seen.add(dot);
+      const distance = type.dated ? uint.read(reader) : 0;
       const item = type.item?.read(reader);
-      if (type.dated) this.restoreDate(item as Written);
+      if (type.dated) this.restoreDate(item as Written, distance);
       if (type.isAmended?.(item) === true) this.amended.push(dot);
       leaf.insert(dot, item);
     }
     return leaf;
   }
 
-  /** Turns the distance that an item has in place of its time back into that time. */
-  private restoreDate(item: { ms: number; readonly count: number }): void {
+  /** Gives a decoded item its time, which is `distance` milliseconds before the latest one. */
+  private restoreDate(item: { ms: number; readonly count: number }, distance: number): void {
     const { latest } = this;
-    if (item.ms > latest.ms) throw new MalformedInput("time out of range");
-    if (item.ms === 0 && item.count > latest.count) {
+    if (distance > latest.ms) throw new MalformedInput("time out of range");
+    if (distance === 0 && item.count > latest.count) {
       throw new MalformedInput("a write after the latest time");
     }
-    item.ms = latest.ms - item.ms;
+    item.ms = latest.ms - distance;
   }
 
   private readNode(type: AnyType, fields: readonly Field[], depth: number): Node {

@@ -21,15 +21,15 @@ export interface Dated<T> extends Written {
   readonly value: T;
 }
 
+/** Encodes a dated item without its milliseconds, which `codec.ts` writes relative to the latest time, and fills in. */
 export function datedCodec<T>(value: Codec<T>): Codec<unknown> {
   const codec: Codec<Dated<T>> = {
     write(writer, item) {
-      uint.write(writer, item.ms);
       uint.write(writer, item.count);
       value.write(writer, item.value);
     },
     read: (reader) => ({
-      ms: uint.read(reader),
+      ms: 0,
       count: uint.read(reader),
       value: value.read(reader),
     }),

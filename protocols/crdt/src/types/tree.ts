@@ -10,7 +10,7 @@
  * Moves are kept until they are stable. Then only each node's last effective move is kept, and the trash is emptied.
  */
 
-import { invariant, struct, text, uint } from "@quorate/kernel";
+import { type Codec, invariant, text, uint } from "@quorate/kernel";
 
 import { type Cursor } from "../causal/cursor.ts";
 import { type PackedDot } from "../causal/dots.ts";
@@ -57,7 +57,20 @@ interface Played {
   readonly move: Move;
 }
 
-const moveCodec = struct<Move>({ ms: uint, count: uint, parent: text, place: placeCodec });
+/** Like every dated item, a move is encoded without its milliseconds (see `datedCodec`). */
+const moveCodec: Codec<Move> = {
+  write(writer, move) {
+    uint.write(writer, move.count);
+    text.write(writer, move.parent);
+    placeCodec.write(writer, move.place);
+  },
+  read: (reader) => ({
+    ms: 0,
+    count: uint.read(reader),
+    parent: text.read(reader),
+    place: placeCodec.read(reader),
+  }),
+};
 
 /** The keys under which a tree node stores its parts: its moves and its value. */
 export const MOVES = 0;
