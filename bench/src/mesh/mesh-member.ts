@@ -10,8 +10,24 @@ import type * as MeshModule from "quorate/mesh";
 const { Mesh } = (await import(process.argv[2]!)) as typeof MeshModule;
 let mesh: MeshModule.Mesh;
 
-const commands = {
-  async join(seeds: string[]) {
+export interface Commands {
+  /** Returns the member's address, and the longest pause of its event loop during the join. */
+  join(seeds: string[]): Promise<{ address: string; pauseMs: number }>;
+  fill(type: "counters" | "registers", count: number, value: string): Promise<void>;
+  /** Increments a counter ten times a second. Returns the processor time that the process has used meanwhile, in ms. */
+  write(count: number): Promise<number>;
+  /** Writes the time of day to a register, from which members that `listen` see how long a write takes to arrive. */
+  stamp(count: number): Promise<void>;
+  listen(): void;
+  latencies(): number[];
+  hits(): number;
+  members(): number;
+  usedBytes(): number;
+}
+
+const latenciesMs: number[] = [];
+const commands: Commands = {
+  async join(seeds) {
     const delays = monitorEventLoopDelay({ resolution: 1 });
     delays.enable();
     mesh = await Mesh.join({ name: `${process.pid}`, port: 0, seeds });
@@ -20,7 +36,7 @@ const commands = {
     delays.disable();
     return { address: mesh.address, pauseMs: delays.max / 1e6 };
   },
-  async fill(type: "counters" | "registers", count: number, value: string) {
+  async fill(type, count, value) {
     for (let i = 0; i < count; i++) {
       if (type === "counters") mesh.counter(`key:${i}`).increment();
       else mesh.register(`key:${i}`).set(value);
@@ -28,8 +44,7 @@ const commands = {
     }
     await mesh.replicated(mesh.members.length, { timeoutMs: 60_000 });
   },
-  /** Increments a counter ten times a second. Returns the processor time in ms. */
-  async write(count: number) {
+  async write(count) {
     const before = process.cpuUsage();
     const startMs = performance.now() + Math.random() * 100;
     for (let i = 0; i < count; i++) {
@@ -39,8 +54,7 @@ const commands = {
     const { user, system } = process.cpuUsage(before);
     return (user + system) / 1000;
   },
-  /** Writes the time of day to a register, from which the other members see how long a write takes to arrive. */
-  async stamp(count: number) {
+  async stamp(count) {
     for (let i = 0; i < count; i++) {
       await setTimeout(330);
       mesh.register("stamp").set(Date.now());
@@ -56,9 +70,6 @@ const commands = {
   members: () => mesh.members.length,
   usedBytes,
 };
-const latenciesMs: number[] = [];
-
-export type Commands = typeof commands;
 
 process.on("disconnect", () => process.exit());
 process.on("message", ({ id, name, args }: { id: number; name: keyof Commands; args: unknown[] }) => {

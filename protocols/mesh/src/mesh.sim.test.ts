@@ -20,6 +20,8 @@ class Cluster {
   /** The nodes that have reported that they were pruned. */
   readonly pruned: NodeId[] = [];
   bytesSent = 0;
+  /** The size of the largest message, and the most keys that a node has reported as changed in one step. */
+  readonly most = { bytes: 0, keys: 0 };
 
   /**
    * Starts a simulated mesh with the nodes in `names`, which are separated by spaces.
@@ -43,11 +45,15 @@ class Cluster {
           isDurable: true,
         }),
       observer: {
-        output: (node, { type }) => type === "pruned" && this.pruned.push(node),
+        output: (node, output) => {
+          if (output.type === "pruned") this.pruned.push(node);
+          if (output.type === "change") this.most.keys = Math.max(this.most.keys, output.keys.length);
+        },
         sent: (_from, _to, message) => {
           const bytes = encode(meshMessageCodec, message);
           assert.deepEqual(encode(meshMessageCodec, decode(meshMessageCodec, bytes)), bytes);
           if (message.type !== "swim") this.bytesSent += bytes.length;
+          this.most.bytes = Math.max(this.most.bytes, bytes.length);
         },
         persisted: (_node, record) => {
           assert.deepEqual(decode(meshRecordCodec, encode(meshRecordCodec, record)), record);
@@ -262,4 +268,60 @@ test("idle traffic does not depend on the amount of data", () => {
     return cluster.bytesSent - before;
   });
   assert.ok(many! < 1.1 * few!, `${many} and ${few} bytes`);
+});
+
+test("expired data leaves the memory of every member by its own clock, and does not come back", () => {
+  // The clock of c is 2 s behind, and c is cut off while the others' data expires.
+  const cluster = new Cluster("a b c", (node) => (node === "c" ? 1e9 - 2000 : 1e9));
+  const { simulation } = cluster;
+  const expiresMs = 1e9 + simulation.now + 500;
+  for (const collection of [USERS, ROOM, collectionOf("register", "cart")]) {
+    simulation.request("a", { type: "write", collection, key: "", value: "1", expiresMs }, () => {});
+  }
+  simulation.request("a", { type: "increment", collection: VISITS, amount: 1, expiresMs }, () => {});
+  const entries = (): number[] => cluster.nodes.map((node) => cluster.at(node).store.entries().length);
+  simulation.runFor(400);
+  assert.deepEqual(entries(), [4, 4, 4]);
+  simulation.partition(["c"]);
+  cluster.count("c", 10);
+  simulation.runFor(400);
+  assert.deepEqual(entries(), [0, 0, 4]);
+  simulation.heal();
+  simulation.runFor(1500);
+  assert.equal(cluster.at("a").digest, cluster.at("c").digest);
+  assert.deepEqual(entries(), [0, 0, 4]);
+  simulation.runFor(500);
+  assert.deepEqual(entries(), [0, 0, 0]);
+});
+
+test("a new member receives a large state in small pieces, and keeps it on its disk", () => {
+  const cluster = new Cluster("a b");
+  const { simulation } = cluster;
+  simulation.crash("b");
+  simulation.wipe("b");
+  for (let i = 0; i < 3000; i++) cluster.write("a", `u${i}`, "");
+  cluster.wait(0.1);
+  Object.assign(cluster.most, { bytes: 0, keys: 0 });
+  cluster.start("b");
+  cluster.wait(0.5);
+  assert.equal(cluster.at("b").store.size(USERS), 3000);
+  assert.ok(cluster.most.bytes < 3000 && cluster.most.keys <= 1000, JSON.stringify(cluster.most));
+  for (const node of cluster.nodes) simulation.crash(node);
+  cluster.start("b");
+  assert.equal(cluster.at("b").store.size(USERS), 3000);
+});
+
+test("a member that writes without pause sends many writes in one message", () => {
+  const [slow, fast] = [50, 1].map((gapMs) => {
+    const cluster = new Cluster("a b");
+    const before = cluster.bytesSent;
+    for (let i = 0; i < 500; i++) {
+      cluster.write("a", `u${i}`, "");
+      cluster.simulation.runFor(gapMs);
+    }
+    cluster.simulation.runFor(20);
+    assert.equal(cluster.at("b").store.size(USERS), 500);
+    return cluster.bytesSent - before;
+  });
+  assert.ok(fast! < 0.5 * slow!, `${fast} and ${slow} bytes`);
 });

@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { collectionOf } from "./change.ts";
+import { Replica } from "./replica.ts";
+import { ROW } from "./table.ts";
+
+const HITS = collectionOf("counter", "hits");
+const USERS = collectionOf("set", "users");
+
+function sendChanges(from: Replica, to: Replica): void {
+  from.takeUnsent();
+  to.takeUnsent();
+  to.receive(from.since(to.version)!.changes);
+}
+
+function sendState(from: Replica, to: Replica): void {
+  from.takeUnsent();
+  to.takeUnsent();
+  const snapshot = from.snapshot();
+  to.stage(snapshot.rows);
+  to.join(snapshot);
+}
+
+for (const send of [sendChanges, sendState]) {
+  test(`a delete wins over concurrent increments, and later ones count from 0 (${send.name})`, () => {
+    const [a, b] = [new Replica(10_000), new Replica(10_000)];
+    a.increment("1-a", { collection: HITS, amount: 100 });
+    send(a, b);
+    a.increment("1-a", { collection: HITS, amount: 10 });
+    b.delete("1-b", HITS, "");
+    b.increment("1-b", { collection: HITS, amount: 1 });
+    send(a, b);
+    send(b, a);
+    assert.deepEqual([a.store.count(HITS), b.store.count(HITS)], [1, 1]);
+    a.delete("1-a", HITS, "");
+    send(a, b);
+    assert.deepEqual([a.store.rows(), b.store.rows()], [[], []]);
+  });
+}
+
+test("writes that happen while a state arrives in pieces survive the join", () => {
+  const [a, b] = [new Replica(10_000), new Replica(10_000)];
+  a.increment("1-a", { collection: HITS, amount: 100 });
+  for (const key of ["early", "late", "kept"]) a.write("1-a", { collection: USERS, key, value: "" });
+  const changes = a.takeUnsent();
+  a.increment("1-a", { collection: HITS, amount: 10 });
+  const snapshot = a.snapshot();
+  b.receive(changes.slice(0, 2));
+  b.delete("1-b", USERS, "early");
+  b.takeUnsent();
+  for (let at = 0; at < snapshot.rows.length; at += ROW) b.stage(snapshot.rows.slice(at, at + ROW));
+  b.receive(changes);
+  b.delete("1-b", USERS, "late");
+  b.increment("1-b", { collection: HITS, amount: 1 });
+  b.takeUnsent();
+  b.join(snapshot);
+  assert.deepEqual([b.store.keys(USERS), b.store.count(HITS)], [["kept"], 111]);
+});
