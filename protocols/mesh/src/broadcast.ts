@@ -1,4 +1,11 @@
-/** Sends changes to all members along Plumtree's spanning tree, so that each member receives each change about once. */
+/**
+ * Sends changes to all members along Plumtree's spanning tree, so that each member receives each change about once.
+ *
+ * Plumtree prunes a link on which a duplicate arrives. If many members broadcast at once, their messages meet at
+ * different links of the same cycle and prune them all. The tree falls apart, the repairs add new cycles, and it never
+ * settles. So only the duplicates of one source, the _root_, prune links here (mesh-R12). It is the source with the
+ * lowest name that has sent something within the last interval.
+ */
 
 import { type BroadcastVocabulary, Plumtree, PLUMTREE_DEFAULTS } from "@quorate/gossip";
 import { decode, Embedded, type Embedding, encode, type NodeId } from "@quorate/kernel";
@@ -49,10 +56,15 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   /** This member's changes that wait for the next round, and other members' changes that wait to be forwarded. */
   private readonly unsent: Change[] = [];
   private readonly held: Held[] = [];
+  /** The source whose duplicates prune the tree, and the time until which it keeps that role without a new message. */
+  private root = "";
+  private rootUntil = -Infinity;
+  private readonly intervalMs: number;
   private delivered: Uint8Array | undefined = undefined;
   private published: Uint8Array | undefined = undefined;
 
   constructor({ intervalMs, bufferBytes }: MeshConfig) {
+    this.intervalMs = intervalMs;
     this.pacing = new Pacing(intervalMs);
     this.tree = new Plumtree({
       ...PLUMTREE_DEFAULTS,
@@ -63,7 +75,8 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
       graftMs: Math.max(100, intervalMs >> 1),
       regraftMs: 100,
       seenMax: 8192,
-      keptBytes: bufferBytes,
+      // Plumtree needs a payload only for the repairs of the next second. Anti-entropy supplies older ones.
+      keptBytes: Math.min(bufferBytes, 1 << 20),
     });
   }
 
@@ -112,6 +125,12 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 
   /** Passes a message to Plumtree, and returns the changes that it delivered, if any. */
   onMessage(ctx: Ctx, from: NodeId, message: BroadcastVocabulary["Message"]): readonly Change[] {
+    if (
+      message.type === "gossip" &&
+      this.tree.hasSeen(message.id) &&
+      sourceOf(message.id) !== this.root
+    )
+      return [];
     this.tree.onMessage(new Holding(ctx, this, this.held), from, message);
     const { delivered } = this;
     this.delivered = undefined;
@@ -149,9 +168,19 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 
   reply(): void {}
 
-  output(_ctx: Ctx, { id, payload, hops }: BroadcastVocabulary["Output"]): void {
+  output(ctx: Ctx, { id, payload, hops }: BroadcastVocabulary["Output"]): void {
+    const source = sourceOf(id);
+    if (source <= this.root || ctx.now >= this.rootUntil) {
+      this.root = source;
+      this.rootUntil = ctx.now + this.intervalMs;
+    }
     if (hops === 0) return;
     if (id.startsWith(PUBLISHED)) this.published = payload;
     else this.delivered = payload;
   }
+}
+
+/** The part of a message's id that names its sender. */
+function sourceOf(id: string): string {
+  return id.slice(0, id.lastIndexOf("."));
 }

@@ -47,7 +47,8 @@ class Cluster {
       observer: {
         output: (node, output) => {
           if (output.type === "pruned") this.pruned.push(node);
-          if (output.type === "change") this.most.keys = Math.max(this.most.keys, output.keys.length);
+          if (output.type === "change")
+            this.most.keys = Math.max(this.most.keys, output.keys.length);
         },
         sent: (_from, _to, message) => {
           const bytes = encode(meshMessageCodec, message);
@@ -276,10 +277,19 @@ test("expired data leaves the memory of every member by its own clock, and does 
   const { simulation } = cluster;
   const expiresMs = 1e9 + simulation.now + 500;
   for (const collection of [USERS, ROOM, collectionOf("register", "cart")]) {
-    simulation.request("a", { type: "write", collection, key: "", value: "1", expiresMs }, () => {});
+    simulation.request(
+      "a",
+      { type: "write", collection, key: "", value: "1", expiresMs },
+      () => {},
+    );
   }
-  simulation.request("a", { type: "increment", collection: VISITS, amount: 1, expiresMs }, () => {});
-  const entries = (): number[] => cluster.nodes.map((node) => cluster.at(node).store.entries().length);
+  simulation.request(
+    "a",
+    { type: "increment", collection: VISITS, amount: 1, expiresMs },
+    () => {},
+  );
+  const entries = (): number[] =>
+    cluster.nodes.map((node) => cluster.at(node).store.entries().length);
   simulation.runFor(400);
   assert.deepEqual(entries(), [4, 4, 4]);
   simulation.partition(["c"]);

@@ -48,7 +48,9 @@ class Instances {
       LIMIT: `${LIMIT}`,
       WINDOW_MS: `${this.windowMs}`,
     };
-    const program = new Program(process.execPath, ["server.mjs"], variables, { cwd: installed.directory });
+    const program = new Program(process.execPath, ["server.mjs"], variables, {
+      cwd: installed.directory,
+    });
     this.running.set(number, program);
     await program.prints(/listening/);
   }
@@ -60,7 +62,9 @@ class Instances {
 
   /** Waits until all instances have exactly these counters. */
   async agreeOn(hits: Record<string, number>): Promise<void> {
-    const expected = Object.fromEntries(Object.entries(hits).map(([user, count]) => [`rate-limit/${user}`, count]));
+    const expected = Object.fromEntries(
+      Object.entries(hits).map(([user, count]) => [`rate-limit/${user}`, count]),
+    );
     for (const number of this.running.keys()) {
       await until(`instance ${number} has ${JSON.stringify(hits)}`, async () =>
         isDeepStrictEqual(await (await fetch(urlOf(number, "usage"))).json(), expected),
@@ -84,8 +88,13 @@ test("one limit holds while every instance is killed and replaced", async (t) =>
   const instances = new Instances(t, 3_600_000);
   for (const number of [0, 1, 2]) await instances.start(number);
   for (const oldest of [0, 1, 2]) {
-    const answers = await Promise.all([...instances.running.keys()].map((number) => hello(number, "ada")));
-    assert.deepEqual(answers.map(([status]) => status), [200, 200, 200]);
+    const answers = await Promise.all(
+      [...instances.running.keys()].map((number) => hello(number, "ada")),
+    );
+    assert.deepEqual(
+      answers.map(([status]) => status),
+      [200, 200, 200],
+    );
     await instances.agreeOn({ ada: 3 * (oldest + 1) });
     await instances.kill(oldest);
     await instances.start(oldest + 3);
@@ -100,7 +109,8 @@ test("one limit holds while every instance is killed and replaced", async (t) =>
   assert.equal(await instances.running.get(5)!.terminate(), 0);
   instances.running.delete(5);
   await instances.agreeOn({ ada: 1, bob: 1 });
-  for (const { stderr } of instances.running.values()) assert.doesNotMatch(stderr, /ValidationError/);
+  for (const { stderr } of instances.running.values())
+    assert.doesNotMatch(stderr, /ValidationError/);
 });
 
 test("a client's counter disappears from all instances when its window ends", async (t) => {

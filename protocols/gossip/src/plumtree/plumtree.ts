@@ -168,6 +168,11 @@ export class Plumtree
     return { ids: this.seen.size, payloads: this.kept.size, bytes: this.bytesKept };
   }
 
+  /** Whether this node remembers having delivered a message, so that it would treat another copy as a duplicate. */
+  hasSeen(id: BroadcastId): boolean {
+    return this.seen.has(id);
+  }
+
   private onTreeMessage(ctx: Ctx, from: NodeId, message: TreeMessage): void {
     switch (message.type) {
       case "gossip":
