@@ -14,6 +14,7 @@ cache=$(node --input-type=module -e 'console.log((await import("@quorate/testkit
 declare -A recipes=(
   [anvil]="from_npm @foundry-rs/anvil@1.7.1"
   [bun]="from_npm bun@1.5.0"
+  [chat]="from_project ../examples/chat $(git hash-object examples/chat/package.json)"
   [deno]="from_npm deno@2.9.6"
   [earlier]="from_history $(cat tests/data/earlier-commit)"
   [editor]="from_project ../examples/editor $(git hash-object examples/editor/package.json)"

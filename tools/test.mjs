@@ -51,6 +51,7 @@ const SUITES = {
         "gossip/experiments/",
         "lab-memory.",
         "mesh/crowd.",
+        "mesh/dist/rolling.",
         "models/lock-models.",
         "models/raft-guided.",
         "node/damage.",

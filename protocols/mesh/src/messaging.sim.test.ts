@@ -125,7 +125,8 @@ test("a new member receives the messages from its join on, and no earlier ones",
   assert.deepEqual(mesh.received.get("late"), ["after"]);
 });
 
-for (let seed = 1; seed <= Number(process.env["QUORATE_SEEDS"] ?? 5); seed++) {
+// A run of 48 members takes about a second, so this test takes only every tenth of the requested seeds.
+for (let seed = 1; seed <= Number(process.env["QUORATE_SEEDS"] ?? 50); seed += 10) {
   test(`a rolling replacement of 24 members keeps one mesh, and loses no message or increment (seed ${seed})`, () => {
     const nodes = Array.from({ length: 48 }, (_, i) => `n${i}`);
     const mesh = new Deployment(nodes, seed);

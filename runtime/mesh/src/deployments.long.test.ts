@@ -1,4 +1,4 @@
-/** The mesh in the ways that applications are deployed: in cluster workers, with rolling updates, on slow links. */
+/** The mesh in the ways that applications are deployed: in cluster workers, behind DNS names, on slow links. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -69,33 +69,6 @@ test("a member whose seed leads only to itself says that it is alone", async (t)
   const [warning] = (await once(await member(t, "a", options), "warning")) as [MeshError];
   assert.equal(warning.code, "alone");
   assert.ok(warning.message.includes(`${host}:7946 (this member itself)`), warning.message);
-});
-
-test("24 members behind one name stay one mesh while all of them are replaced", async (t) => {
-  const running = new Map<string, Mesh | undefined>();
-  mockName(t, "web.test", () => [...running.keys()]);
-  const start = async (): Promise<void> => {
-    const host = ownAddress();
-    running.set(host, undefined);
-    const options = { host, port: 7946, secret: "s", seeds: ["web.test"], pruneAfterMs: 600_000 };
-    const mesh = await member(t, host, options);
-    mesh
-      .on("warning", () => {})
-      .counter("starts")
-      .increment();
-    running.set(host, mesh);
-  };
-  const startSix = () => Promise.all(Array.from({ length: 6 }, start));
-  for (let i = 0; i < 4; i++) await startSix();
-  for (let i = 0; i < 4; i++) {
-    await startSix();
-    const old = [...running].slice(0, 6);
-    await Promise.all(old.map(([, mesh]) => mesh!.leave()));
-    for (const [host] of old) running.delete(host);
-  }
-  const isComplete = (mesh: Mesh | undefined): boolean =>
-    mesh!.members.length === 24 && mesh!.counter("starts").value === 48;
-  await until("there is one mesh", () => [...running.values()].every(isComplete), DEADLINE_MS);
 });
 
 test("three rolling restarts change the secret, and the old one is then refused", async (t) => {

@@ -1,0 +1,53 @@
+// One instance of a chat. Users can connect to any instance, and see the same messages and the same list of users.
+
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+
+import { Mesh } from "quorate/mesh";
+import { Server } from "socket.io";
+
+import { createAdapter } from "./mesh-adapter.mjs";
+
+const { HOST, PORT = 3000, MESH_PORT = 7946, MESH_SEEDS, MESH_SECRET } = process.env;
+
+const mesh = await Mesh.join({
+  name: `chat-${PORT}`,
+  host: HOST,
+  port: Number(MESH_PORT),
+  seeds: MESH_SEEDS?.split(","),
+  secret: MESH_SECRET,
+});
+
+const page = readFileSync(new URL("index.html", import.meta.url));
+const http = createServer((_request, response) => {
+  response.setHeader("content-type", "text/html; charset=utf-8").end(page);
+});
+const io = new Server(http, { adapter: createAdapter(mesh) });
+
+io.on("connection", (socket) => {
+  const user = String(socket.handshake.auth.user).slice(0, 40);
+  const room = `room/${String(socket.handshake.auth.room).slice(0, 40).toWellFormed()}`;
+  void socket.join(room);
+
+  // The adapter carries this broadcast to the room's users on the other instances.
+  socket.on("say", (text) => {
+    if (typeof text === "string") io.to(room).emit("said", { user, text: text.slice(0, 2000) });
+  });
+
+  // A presence entry disappears with its instance, so a crash leaves no ghosts in the list of users.
+  mesh.presence(room).track(socket.id, user);
+  socket.on("disconnect", () => mesh.presence(room).untrack(socket.id));
+});
+
+// Every instance sees each change of the presence, so it only has to tell its own users.
+mesh.on("change", ({ type, name }) => {
+  if (type !== "presence") return;
+  const users = mesh.presence(name).list.map(({ value }) => value);
+  io.local.to(name).emit("users", users);
+});
+
+http.listen(Number(PORT), HOST, () => console.log(`listening on port ${PORT}`));
+
+for (const signal of ["SIGINT", "SIGTERM"]) {
+  process.once(signal, () => void io.close().then(() => mesh.leave()));
+}

@@ -1,0 +1,147 @@
+/** The Socket.IO chat of `examples/chat`, run from the packed package with Socket.IO's own server and client. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { createRequire } from "node:module";
+import path from "node:path";
+import { after, before, test, type TestContext } from "node:test";
+
+import { ownAddress } from "@quorate/testkit/addresses";
+import { atEnd } from "@quorate/testkit/cleanup";
+import { peerFile } from "@quorate/testkit/peers/installed";
+import { Program } from "@quorate/testkit/programs";
+import { until } from "@quorate/testkit/wait";
+
+import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
+
+/** The part of socket.io-client that this test uses. */
+interface Socket {
+  on(event: "said", listener: (message: { user: string; text: string }) => void): void;
+  on(event: "users", listener: (users: string[]) => void): void;
+  emit(event: "say", text: string): void;
+  close(): void;
+}
+
+const installed = new InstalledPackage();
+const modules = peerFile("chat", "node_modules");
+const { io } = createRequire(`${modules}/`)("socket.io-client") as {
+  io: (url: string, options: object) => Socket;
+};
+
+before(async () => {
+  await installed.install();
+  for (const name of ["socket.io", "socket.io-adapter", "socket.io-client"])
+    fs.symlinkSync(path.join(modules, name), path.join(installed.directory, "node_modules", name));
+  for (const file of ["index.html", "mesh-adapter.mjs", "server.mjs"])
+    fs.copyFileSync(path.join(ROOT, "examples/chat", file), path.join(installed.directory, file));
+});
+after(() => installed.remove());
+
+/** An instance of the chat with one user, who records what arrives. */
+class Instance {
+  readonly host = ownAddress();
+  readonly user: string;
+  readonly heard: string[] = [];
+  users: readonly string[] = [];
+  program!: Program;
+  socket!: Socket;
+
+  constructor(user: string) {
+    this.user = user;
+  }
+
+  async start(t: TestContext, others: readonly Instance[]): Promise<this> {
+    const seeds = [this, ...others].map(({ host }) => host).join();
+    const env = { HOST: this.host, PORT: "7003", MESH_SEEDS: seeds, MESH_SECRET: "secret" };
+    this.program = new Program(process.execPath, ["server.mjs"], env, { cwd: installed.directory });
+    atEnd(t, () => this.program.killed());
+    await this.program.prints(/listening/, COMMAND_MS);
+    const auth = { user: this.user, room: "lobby" };
+    this.socket = io(`http://${this.host}:7003`, { auth, transports: ["websocket"] });
+    atEnd(t, () => this.socket.close());
+    this.socket.on("said", ({ user, text }) => this.heard.push(`${user}: ${text}`));
+    this.socket.on("users", (users) => (this.users = users));
+    await until("the user is in the room", () => this.users.includes(this.user), COMMAND_MS);
+    return this;
+  }
+}
+
+test("users hear each other once and in order while every instance is killed or stopped, and replaced", async (t) => {
+  const running: Instance[] = [];
+  for (const user of ["ada", "bob", "cy"]) running.push(await new Instance(user).start(t, running));
+  /** For each instance, the lines that were said while it was running. */
+  const due = new Map<Instance, string[]>();
+  let lines = 0;
+  const talk = (): void => {
+    for (const speaker of running) {
+      for (let i = 0; i < 20; i++) {
+        speaker.socket.emit("say", `${++lines}`);
+        for (const each of running)
+          due.set(each, [...(due.get(each) ?? []), `${speaker.user}: ${lines}`]);
+      }
+    }
+  };
+  const allHaveHeard = async (): Promise<void> => {
+    const hasHeard = (each: Instance) => due.get(each)!.every((line) => each.heard.includes(line));
+    await until("all have heard everything", () => running.every(hasHeard), COMMAND_MS);
+    for (const each of running) {
+      const expected = due.get(each)!;
+      const heard = each.heard.filter((line) => expected.includes(line));
+      assert.deepEqual(bySpeaker(heard), bySpeaker(expected));
+    }
+  };
+
+  talk();
+  await allHaveHeard();
+  for (const [user, signal] of [
+    ["dee", "SIGKILL"],
+    ["eve", "SIGTERM"],
+    ["fay", "SIGKILL"],
+  ] as const) {
+    const { program, socket } = running.shift()!;
+    program.child.kill(signal);
+    socket.close();
+    // These messages are sent before the others have noticed, so some of them go to the instance that has gone.
+    talk();
+    if (signal === "SIGTERM")
+      await until("it exits cleanly", () => program.child.exitCode === 0, COMMAND_MS);
+    running.push(await new Instance(user).start(t, running));
+    talk();
+    await allHaveHeard();
+  }
+  const listsTheLiving = ({ users }: Instance) => users.toSorted().join() === "dee,eve,fay";
+  await until("the lists have no ghosts", () => running.every(listsTheLiving), COMMAND_MS);
+});
+
+test("the adapter carries buffers, acknowledgements and requests between instances", async () => {
+  installed.write(
+    "requests.mjs",
+    `import { once } from "node:events";
+    import { createServer } from "node:http";
+    import { Mesh } from "quorate/mesh";
+    import { Server } from "socket.io";
+    import { io } from "socket.io-client";
+    import { createAdapter } from "./mesh-adapter.mjs";
+
+    const first = await Mesh.join({ name: "a", port: 0 });
+    const second = await Mesh.join({ name: "b", port: 0, seeds: [first.address] });
+    const http = createServer().listen(0, "127.0.0.1");
+    const near = new Server(http, { adapter: createAdapter(first) });
+    const far = new Server({ adapter: createAdapter(second) });
+    await once(http, "listening");
+    const client = io("http://127.0.0.1:" + http.address().port);
+    client.on("reverse", (bytes, answer) => answer(bytes.reverse()));
+    near.on("ask", (answer) => answer("near"));
+    await once(client, "connect");
+    const sockets = await far.timeout(60_000).fetchSockets();
+    const [reversed] = await far.timeout(60_000).emitWithAck("reverse", Buffer.of(1, 2));
+    console.log(sockets[0].id === client.id, [...reversed], await far.serverSideEmitWithAck("ask"));
+    process.exit();`,
+  );
+  assert.equal(await installed.succeeds("node requests.mjs"), "true [ 2, 1 ] [ 'near' ]\n");
+});
+
+/** Groups lines by their speaker and keeps each speaker's order, which is the only order that the mesh promises. */
+function bySpeaker(lines: readonly string[]): readonly string[] {
+  return lines.toSorted((a, b) => a.split(":")[0]!.localeCompare(b.split(":")[0]!));
+}
