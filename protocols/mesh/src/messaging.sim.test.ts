@@ -75,7 +75,7 @@ function textsOf(output: MeshOutput): readonly string[] {
 }
 
 function started(...nodes: readonly NodeId[]): Deployment {
-  const deployment = new Deployment([...nodes, "late"]);
+  const deployment = new Deployment([...nodes, "late", "later"]);
   for (const node of nodes) deployment.join(node);
   deployment.simulation.runFor(3000);
   return deployment;
@@ -123,6 +123,20 @@ test("a new member receives the messages from its join on, and no earlier ones",
   mesh.publish("a", "after");
   mesh.simulation.runFor(10_000);
   assert.deepEqual(mesh.received.get("late"), ["after"]);
+});
+
+test("a departed publisher's messages do not reach a member that joins through another new one", () => {
+  const mesh = started("a", "b");
+  mesh.publish("a", "old");
+  mesh.request("a", { type: "leave" });
+  mesh.simulation.runFor(3000);
+  mesh.kill("a");
+  mesh.join("late");
+  // The name of the seeds no longer lists b, which still keeps the message.
+  mesh.running.shift();
+  mesh.join("later");
+  mesh.simulation.runFor(20_000);
+  assert.deepEqual(mesh.received.get("later"), []);
 });
 
 // A run of 48 members takes about a second, so this test takes only every tenth of the requested seeds.

@@ -82,6 +82,8 @@ export class Messaging {
   private readonly streams: Map<Actor, Stream> = new Map();
   private unsent: Publication[] = [];
   private isRepairDue = false;
+  /** When this member last took over a seed's cursors. */
+  private adoptedAt = -Infinity;
 
   constructor({ name, intervalMs, bufferBytes }: MeshConfig) {
     this.name = name;
@@ -187,13 +189,16 @@ export class Messaging {
     members: Members,
   ): void {
     if (purpose === "question") {
-      const own = this.cursors(ctx, members);
+      // A member that has just joined cannot tell which departed publishers' messages the others still keep. So it
+      // passes on all its cursors, or else the next new member would fetch those old messages.
+      const own = this.cursors(ctx, members, ctx.now - this.adoptedAt < this.keepMs);
       return ctx.sendEagerly(from, { type: "cursors", purpose: "answer", cursors: own });
     }
     for (const publisher of cursors.actors) {
       const [stream, theirs] = [this.streamOf(publisher), cursors.get(publisher)];
       if (purpose === "answer" && this.isJoining && theirs > stream.cursor) {
         stream.cursor = theirs;
+        this.adoptedAt = ctx.now;
         this.deliver(ctx, publisher, stream);
       }
       this.learn(ctx, from, stream, theirs);
@@ -240,10 +245,11 @@ export class Messaging {
     this.isRepairDue = true;
   }
 
-  private cursors(ctx: Ctx, members: Members): VersionVector {
+  private cursors(ctx: Ctx, members: Members, withInactive = false): VersionVector {
     return VersionVector.of(
       [...this.streams]
-        .filter(([at, stream]) => stream.cursor > 0 && this.isActive(ctx, at, stream, members))
+        .filter(([, { cursor }]) => cursor > 0)
+        .filter(([at, stream]) => withInactive || this.isActive(ctx, at, stream, members))
         .map(([publisher, { cursor }]) => [publisher, cursor] as const),
     );
   }
