@@ -96,6 +96,7 @@ const SUITES = {
         "ethereum/proof-of-work.",
         "ethereum/tools-by-stake.",
         "ethereum/tools-by-work.",
+        "package/chat.",
         "participants/mariadb-engines.",
         "zookeeper/applications/flink.",
         "zookeeper/applications/spark.",

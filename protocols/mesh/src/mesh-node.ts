@@ -243,7 +243,8 @@ export class MeshNode implements Process<MeshVocabulary> {
       this.broadcast.pacing.isHolding,
     );
     const isComplete = antiEntropy.hasCaughtUp || antiEntropy.hasFoundNoData(this.answered);
-    if (isComplete && this.members.size > 1) this.endJoin(ctx, { type: "done" });
+    if (isComplete && this.messaging.hasAnswer && this.members.size > 1)
+      this.endJoin(ctx, { type: "done" });
     for (const [collection, keys] of replica.store.takeChanged() ?? []) {
       ctx.outputEagerly({ type: "change", collection, keys: [...keys] });
     }

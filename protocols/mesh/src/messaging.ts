@@ -74,6 +74,8 @@ const DEPARTED_MAX = 4096;
 export class Messaging {
   /** Whether this member is still joining. Until it has joined, it skips the messages that the seeds already have. */
   isJoining = false;
+  /** Whether another member has answered with its cursors. A join is not complete before that. */
+  hasAnswer = false;
   private readonly name: string;
   private readonly keepMs: number;
   /** How long a gap may last before this member asks for the messages. Until then they are probably on their way. */
@@ -155,6 +157,8 @@ export class Messaging {
 
   /** Drops old messages, and gossips the cursors to `partners`. Call it once per interval. */
   onTick(ctx: Ctx, partners: readonly NodeId[], members: Members): void {
+    // The question or its answer may have been lost.
+    if (this.isJoining && !this.hasAnswer) this.join(ctx, partners);
     this.store.expire(ctx.now - this.keepMs);
     for (const [publisher, stream] of this.streams) {
       if (this.streams.size <= DEPARTED_MAX + members.size) break;
@@ -194,6 +198,7 @@ export class Messaging {
       const own = this.cursors(ctx, members, ctx.now - this.adoptedAt < this.keepMs);
       return ctx.sendEagerly(from, { type: "cursors", purpose: "answer", cursors: own });
     }
+    this.hasAnswer ||= purpose === "answer";
     for (const publisher of cursors.actors) {
       const [stream, theirs] = [this.streamOf(publisher), cursors.get(publisher)];
       if (purpose === "answer" && this.isJoining && theirs > stream.cursor) {

@@ -65,8 +65,12 @@ test("invalid messages and tags are rejected", async (t) => {
 });
 
 test("all members agree on a key's owner, and follow changes of the tags", async (t) => {
-  const a = await member(t, "a", { tags: { role: "web" } });
-  const b = await member(t, "b", { seeds: [a.address], tags: { role: "worker" } });
+  const a = await member(t, "a", { pruneAfterMs: 60_000, tags: { role: "web" } });
+  const b = await member(t, "b", {
+    pruneAfterMs: 60_000,
+    seeds: [a.address],
+    tags: { role: "worker" },
+  });
   await until(() => a.members.length === 2);
   const keys = Array.from({ length: 100 }, (_, i) => `user/${i}`);
   const [atA, atB] = [a, b].map((mesh) => keys.map((key) => mesh.owner(key).name));
