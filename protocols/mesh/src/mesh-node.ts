@@ -47,6 +47,8 @@ import type {
 
 /** A join request is answered after at most this time, even if the other members' data has not arrived. */
 const JOIN_MS = 30_000;
+/** The number of members to which a leaving member offers what it has. */
+const HEIRS = 4;
 /** The state of pruning is saved to disk this many times per `pruneAfterMs`. */
 const SAVES = 32;
 
@@ -148,10 +150,7 @@ export class MeshNode implements Process<MeshVocabulary> {
         return this.confirmations.wait({ id, counter, replicas, deadline: ctx.now + timeoutMs });
       }
       case "leave":
-        for (const entry of this.tracked())
-          this.write(ctx, { ...entry, type: "write", value: undefined });
-        this.leaving.push(id);
-        return this.membership.leave(ctx);
+        return this.onLeave(ctx, id);
       default:
         return unreachable(request);
     }
@@ -280,6 +279,22 @@ export class MeshNode implements Process<MeshVocabulary> {
     for (const seed of this.membership.seeds) {
       this.antiEntropy.sendDigest(ctx, seed, this.replica, this.pruning);
     }
+  }
+
+  /**
+   * Ends this member's presence, and offers its data and messages to a few others while the news of its leave spreads.
+   * In a rolling update many members leave at once, so this one may hold the last copy of another one's writes.
+   */
+  private onLeave(ctx: Ctx, id: RequestId): void {
+    for (const entry of this.tracked())
+      this.write(ctx, { ...entry, type: "write", value: undefined });
+    this.flush(ctx);
+    this.sendPublished(ctx);
+    const heirs = this.membership.sample(ctx, HEIRS);
+    for (const heir of heirs) this.antiEntropy.sendVersion(ctx, heir, this.replica, false);
+    this.messaging.gossip(ctx, heirs, this.members);
+    this.leaving.push(id);
+    this.membership.leave(ctx);
   }
 
   private endJoin(ctx: Ctx, response: MeshResponse): void {

@@ -59,6 +59,20 @@ class Deployment {
     this.simulation.crash(node);
   }
 
+  /** Lets members leave as the host does: each waits for another to confirm its writes, and exits once it has left. */
+  leave(nodes: readonly NodeId[]): void {
+    const { simulation } = this;
+    const [confirmed, left]: [NodeId[], NodeId[]] = [[], []];
+    const replicate: MeshRequest = { type: "replicate", replicas: 2, timeoutMs: 5000 };
+    for (const node of nodes) simulation.request(node, replicate, () => confirmed.push(node));
+    while (nodes.some((node) => simulation.isUp(node))) {
+      simulation.runFor(1);
+      for (const node of confirmed.splice(0))
+        simulation.request(node, { type: "leave" }, () => left.push(node));
+      for (const node of left.splice(0)) this.kill(node);
+    }
+  }
+
   request(node: NodeId, request: MeshRequest): void {
     this.simulation.request(node, request, () => {});
   }
@@ -147,8 +161,8 @@ for (let seed = 1; seed <= Number(process.env["QUORATE_SEEDS"] ?? 50); seed += 1
     const published: string[] = [];
     /** For each node, how many messages had been published when it joined. */
     const joinedAt = new Map<NodeId, number>();
-    const work = (): void => {
-      for (const node of mesh.running) {
+    const work = (members: readonly NodeId[]): void => {
+      for (const node of members) {
         mesh.request(node, { type: "increment", collection: VISITS, amount: 1 });
         published.push(`${node} ${published.length}`);
         mesh.publish(node, published.at(-1)!);
@@ -160,11 +174,13 @@ for (let seed = 1; seed <= Number(process.env["QUORATE_SEEDS"] ?? 50); seed += 1
       const [old, fresh] = [nodes.slice(at, at + 6), nodes.slice(24 + at, 30 + at)];
       mesh.join(...fresh);
       for (const node of fresh) joinedAt.set(node, published.length);
-      work();
-      for (const node of old.slice(3)) mesh.request(node, { type: "leave" });
-      mesh.simulation.runFor(1500);
-      for (const node of old) mesh.kill(node);
-      work();
+      // A crash may lose a member's latest writes, so only the members that will not be killed do any work.
+      const spared = (): NodeId[] =>
+        mesh.running.filter((node) => nodes.indexOf(node) % 6 >= 3 || nodes.indexOf(node) >= 24);
+      work(spared());
+      for (const node of old.slice(0, 3)) mesh.kill(node);
+      work(spared());
+      mesh.leave(old.slice(3));
     }
     mesh.simulation.runFor(45_000);
     for (const node of mesh.running) {

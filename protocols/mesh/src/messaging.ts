@@ -24,27 +24,7 @@ import {
   type Publication,
   publicationBytes,
 } from "./message-store.ts";
-import type { Ctx, Member, MeshConfig } from "./vocabulary.ts";
-
-export type MessagingMessage =
-  /**
-   * The sequence number that the sender has reached for each publisher. A joining member sends a `question`, and
-   * starts at the numbers in the `answer`.
-   */
-  | {
-      readonly type: "cursors";
-      readonly purpose: "gossip" | "question" | "answer";
-      readonly cursors: VersionVector;
-    }
-  /** Asks for a publisher's messages that follow the sequence number `after`. */
-  | { readonly type: "resend"; readonly publisher: Actor; readonly after: number }
-  | {
-      readonly type: "resent";
-      readonly publisher: Actor;
-      /** The publisher has dropped its messages up to this number. It is 0 if the sender is another member. */
-      readonly dropped: number;
-      readonly batches: readonly MessageBatch[];
-    };
+import type { Ctx, Member, MeshConfig, MessagingMessage } from "./vocabulary.ts";
 
 /** What this member knows about one publisher's messages. */
 interface Stream {
@@ -164,6 +144,11 @@ export class Messaging {
       if (this.streams.size <= DEPARTED_MAX + members.size) break;
       if (!this.isActive(ctx, publisher, stream, members)) this.streams.delete(publisher);
     }
+    this.gossip(ctx, partners, members);
+  }
+
+  /** Tells `partners` how far this member has got, so that they can ask for what they lack. */
+  gossip(ctx: Ctx, partners: readonly NodeId[], members: Members): void {
     const cursors = this.cursors(ctx, members);
     if (cursors.size === 0) return;
     for (const to of partners) ctx.sendEagerly(to, { type: "cursors", purpose: "gossip", cursors });

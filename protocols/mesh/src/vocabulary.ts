@@ -9,7 +9,6 @@ import type { Generation } from "./generation.ts";
 import type { StateHeader } from "./replica.ts";
 import type { Rows } from "./table.ts";
 import type { MessageBatch, Publication } from "./message-store.ts";
-import type { MessagingMessage } from "./messaging.ts";
 
 export interface MeshConfig {
   /** The member's display name. Members are identified by their actors, so two may have the same name. */
@@ -90,6 +89,27 @@ export interface Piece {
   readonly weight: number;
   readonly rows: Rows;
 }
+
+/** The messages that repair losses of published messages. `messaging.ts` explains their use. */
+export type MessagingMessage =
+  /**
+   * The sequence number that the sender has reached for each publisher. A joining member sends a `question`, and
+   * starts at the numbers in the `answer`.
+   */
+  | {
+      readonly type: "cursors";
+      readonly purpose: "gossip" | "question" | "answer";
+      readonly cursors: VersionVector;
+    }
+  /** Asks for a publisher's messages that follow the sequence number `after`. */
+  | { readonly type: "resend"; readonly publisher: Actor; readonly after: number }
+  | {
+      readonly type: "resent";
+      readonly publisher: Actor;
+      /** The publisher has dropped its messages up to this number. It is 0 if the sender is another member. */
+      readonly dropped: number;
+      readonly batches: readonly MessageBatch[];
+    };
 
 export type MeshMessage =
   | { readonly type: "swim"; readonly message: SwimVocabulary["Message"] }

@@ -124,7 +124,7 @@ export function meshSettings(options: MeshOptions): MeshSettings {
  */
 export function checkTags(name: string, tags: Tags): Tags {
   check(
-    typeof tags === "object" && tags !== null && !Array.isArray(tags),
+    Object.prototype.toString.call(tags) === "[object Object]",
     'tags must be an object such as { role: "worker" }',
   );
   for (const [tag, value] of Object.entries(tags))
