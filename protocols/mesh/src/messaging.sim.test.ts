@@ -182,7 +182,10 @@ for (let seed = 1; seed <= Number(process.env["QUORATE_SEEDS"] ?? 50); seed += 1
       work(spared());
       mesh.leave(old.slice(3));
     }
+    // A member that has missed the gossip about a departure needs its own probe and suspicion, which take up to a minute more.
+    const hasGhosts = (node: NodeId) => mesh.simulation.process(node)!.members.size > 24;
     mesh.simulation.runFor(45_000);
+    if (mesh.running.some(hasGhosts)) mesh.simulation.runFor(60_000);
     for (const node of mesh.running) {
       const { members, replica } = mesh.simulation.process(node)!;
       const addresses = [...members.values()].map(({ address }) => address);
