@@ -23,6 +23,10 @@ import type { Ctx, MeshConfig, MeshMessage, MeshNote, MeshVocabulary } from "./v
  */
 const BATCH_BYTES = 128 << 10;
 
+/** The prefix of Plumtree's timers that request a message which was announced, but has not arrived. */
+const MISSING = "missing:";
+const SOURCES_MAX = 4096;
+
 type TreeMessage = BroadcastVocabulary["Message"];
 
 interface Held {
@@ -59,12 +63,17 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   /** The source whose duplicates prune the tree, and the time until which it keeps that role without a new message. */
   private root = "";
   private rootUntil = -Infinity;
+  /** For each source, the number in the id of its last delivered message, and when that arrived. */
+  private readonly latest: Map<string, { readonly number: number; readonly at: number }> =
+    new Map();
   private readonly intervalMs: number;
+  private readonly graftMs: number;
   private delivered: Uint8Array | undefined = undefined;
   private published: Uint8Array | undefined = undefined;
 
   constructor({ intervalMs, bufferBytes }: MeshConfig) {
     this.intervalMs = intervalMs;
+    this.graftMs = Math.max(100, intervalMs >> 1);
     this.pacing = new Pacing(intervalMs);
     this.tree = new Plumtree({
       ...PLUMTREE_DEFAULTS,
@@ -72,7 +81,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
       // Ids are announced late and in large batches, because they are only needed after a failure. A member then waits
       // longer than pacing can delay a change on its way through the tree, so that a slow link is not taken for a broken one.
       lazyMs: Math.ceil(intervalMs / 4),
-      graftMs: Math.max(100, intervalMs >> 1),
+      graftMs: this.graftMs,
       regraftMs: 100,
       seenMax: 8192,
       // Plumtree needs a payload only for the repairs of the next second. Anti-entropy supplies older ones.
@@ -138,7 +147,21 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   }
 
   onTimer(ctx: Ctx, timer: BroadcastVocabulary["Timer"]): void {
+    if (timer.startsWith(MISSING) && this.isOnItsWay(ctx, timer.slice(MISSING.length))) {
+      return ctx.setTimer(this.timer(timer), this.graftMs);
+    }
     this.tree.onTimer(new Embedded(ctx, this), timer);
+  }
+
+  /**
+   * Whether the messages that precede this one from the same source are still arriving. The tree is then slow, but not
+   * broken. Repairing it would add links and duplicates, which would slow an overloaded mesh down even more.
+   */
+  private isOnItsWay(ctx: Ctx, id: string): boolean {
+    const latest = this.latest.get(sourceOf(id));
+    return (
+      latest !== undefined && latest.number < numberOf(id) && ctx.now - latest.at < this.graftMs
+    );
   }
 
   onUnreachable(ctx: Ctx, address: NodeId): void {
@@ -170,6 +193,9 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 
   output(ctx: Ctx, { id, payload, hops }: BroadcastVocabulary["Output"]): void {
     const source = sourceOf(id);
+    // Only the last moments matter, so the sources that have exited can simply be dropped with all others.
+    if (this.latest.size >= SOURCES_MAX) this.latest.clear();
+    this.latest.set(source, { number: numberOf(id), at: ctx.now });
     if (source <= this.root || ctx.now >= this.rootUntil) {
       this.root = source;
       this.rootUntil = ctx.now + this.intervalMs;
@@ -183,4 +209,9 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 /** The part of a message's id that names its sender. */
 function sourceOf(id: string): string {
   return id.slice(0, id.lastIndexOf("."));
+}
+
+/** The part of a message's id that grows with each message of its sender. */
+function numberOf(id: string): number {
+  return Number(id.slice(id.lastIndexOf(".") + 1));
 }
