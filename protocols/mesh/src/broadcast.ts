@@ -3,7 +3,7 @@
  *
  * Plumtree prunes a link on which a duplicate arrives. If many members broadcast at once, their messages meet at
  * different links of the same cycle and prune them all. The tree falls apart, the repairs add new cycles, and it never
- * settles. So only the duplicates of one source, the _root_, prune links here (mesh-R12). It is the source with the
+ * settles. So only the messages of one source, the _root_, add and prune links here (mesh-R12). It is the source with the
  * lowest name that has sent something within the last interval.
  */
 
@@ -60,7 +60,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
   /** This member's changes that wait for the next round, and other members' changes that wait to be forwarded. */
   private readonly unsent: Change[] = [];
   private readonly held: Held[] = [];
-  /** The source whose duplicates prune the tree, and the time until which it keeps that role without a new message. */
+  /** The source whose messages shape the tree, and the time until which it keeps that role without a new message. */
   private root = "";
   private rootUntil = -Infinity;
   /** For each source, the number in the id of its last delivered message, and when that arrived. */
@@ -134,13 +134,10 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
 
   /** Passes a message to Plumtree, and returns the changes that it delivered, if any. */
   onMessage(ctx: Ctx, from: NodeId, message: BroadcastVocabulary["Message"]): readonly Change[] {
-    if (
-      message.type === "gossip" &&
-      this.tree.hasSeen(message.id) &&
-      sourceOf(message.id) !== this.root
-    )
-      return [];
-    this.tree.onMessage(new Holding(ctx, this, this.held), from, message);
+    const holding = new Holding(ctx, this, this.held);
+    if (message.type === "gossip" && !this.isRoot(ctx, sourceOf(message.id))) {
+      this.tree.relay(holding, from, message);
+    } else this.tree.onMessage(holding, from, message);
     const { delivered } = this;
     this.delivered = undefined;
     return delivered === undefined ? [] : decode(changesCodec, delivered);
@@ -151,6 +148,11 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
       return ctx.setTimer(this.timer(timer), this.graftMs);
     }
     this.tree.onTimer(new Embedded(ctx, this), timer);
+  }
+
+  /** Whether a source is the root, or becomes it with its next message. */
+  private isRoot(ctx: Ctx, source: string): boolean {
+    return source <= this.root || ctx.now >= this.rootUntil;
   }
 
   /**
@@ -196,7 +198,7 @@ export class Broadcast implements Embedding<MeshVocabulary, BroadcastVocabulary>
     // Only the last moments matter, so the sources that have exited can simply be dropped with all others.
     if (this.latest.size >= SOURCES_MAX) this.latest.clear();
     this.latest.set(source, { number: numberOf(id), at: ctx.now });
-    if (source <= this.root || ctx.now >= this.rootUntil) {
+    if (this.isRoot(ctx, source)) {
       this.root = source;
       this.rootUntil = ctx.now + this.intervalMs;
     }

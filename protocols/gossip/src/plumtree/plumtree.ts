@@ -168,9 +168,14 @@ export class Plumtree
     return { ids: this.seen.size, payloads: this.kept.size, bytes: this.bytesKept };
   }
 
-  /** Whether this node remembers having delivered a message, so that it would treat another copy as a duplicate. */
-  hasSeen(id: BroadcastId): boolean {
-    return this.seen.has(id);
+  /**
+   * Delivers and forwards a GOSSIP as {@link onMessage} does, but leaves the tree as it is. If many nodes broadcast at
+   * once, the tree only settles if the messages of all but one of them are handled this way.
+   */
+  relay(ctx: Ctx, from: NodeId, { id, payload, hops }: TreeMessage & { type: "gossip" }): void {
+    if (payload.length > this.config.payloadBytes || this.seen.has(id)) return;
+    if (this.missing.delete(id)) ctx.cancelTimer(`missing:${id}`);
+    this.deliver(ctx, id, payload, hops, from);
   }
 
   private onTreeMessage(ctx: Ctx, from: NodeId, message: TreeMessage): void {
