@@ -30,7 +30,7 @@ class Cluster {
   constructor(names: string, wallMs = (_node: NodeId): number => 1e9) {
     this.nodes = names.split(" ");
     this.simulation = new Simulation<MeshVocabulary, MeshNode>({
-      seed: 2,
+      seed: 1,
       nodes: this.nodes,
       down: true,
       latencyMs: [1, 5],
