@@ -92,3 +92,29 @@ test("bytes for a version are rejected by a replica that has not reached it", ()
   assert.throws(() => Replica.decode(todos, "other", author.encode(version)), { code: "gap" });
   assert.throws(() => author.encode({ author: -1 }), { code: "malformed" });
 });
+
+test("a removal reaches a replica that caught up in the middle of the same mutate", () => {
+  const [author, other] = [new Replica(todos, "author"), new Replica(todos, "other")];
+  author.mutate((items) => {
+    items.push();
+    other.merge(author.encode(other.version));
+    items.remove(0);
+  });
+  other.merge(author.encode(other.version));
+  assert.deepEqual(other.value, []);
+});
+
+test("a truncated catch-up is rejected without an effect, and an ArrayBuffer gets advice", () => {
+  const history = new History(3, [LATEST]);
+  const author = history.one();
+  for (let i = 0; i < 5; i++) history.edit();
+  const old = Replica.decode(RELEASES[0]!, "old", author.encode());
+  for (let i = 0; i < 5; i++) history.edit();
+  const [before, missed] = [old.encode(), author.encode(old.version)];
+  for (let length = 0; length < missed.length; length++) {
+    assert.throws(() => old.merge(missed.subarray(0, length)), { code: "malformed" });
+  }
+  // @ts-expect-error JavaScript callers pass the result of `response.arrayBuffer()`.
+  assert.throws(() => old.merge(missed.buffer), /new Uint8Array\(buffer\)/);
+  assert.deepEqual(old.encode(), before);
+});

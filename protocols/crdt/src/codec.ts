@@ -233,6 +233,12 @@ export type Intern = (actor: Actor) => number;
 
 /** Decodes a state or a delta of a schema. @throws CrdtError `malformed` or `wrongType` */
 export function read(input: Uint8Array, type: AnyType, intern: Intern): Incoming {
+  if (!ArrayBuffer.isView(input)) {
+    throw new CrdtError(
+      "malformed",
+      "a state or a delta must be a Uint8Array; convert an ArrayBuffer with new Uint8Array(buffer)",
+    );
+  }
   try {
     return readAll(new Reader(input), type, intern);
   } catch (error) {

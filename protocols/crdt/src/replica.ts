@@ -89,8 +89,10 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
   }
 
   /**
-   * Restores a replica from the result of `encode`. Pass the original actor to continue that replica, or a new one for
-   * a copy that runs alongside it. The bytes may come from a schema with more or fewer fields.
+   * Restores a replica from the result of `encode`. The bytes may come from a schema with more or fewer fields.
+   *
+   * @param actor - Normally a new one. The original actor is safe only if the bytes hold every edit that it has ever
+   *   sent. Otherwise new edits get the numbers of the lost ones, and replicas can differ for good without an error.
    * @throws CrdtError `wrongType` if a field has another type in the bytes, `malformed` if they are damaged, and `gap`
    *   if they hold only the changes since some version.
    */
@@ -216,7 +218,9 @@ export class Replica<Value, Handle> implements Crdt<Value, Handle> {
    * If the channel breaks, close the connection and call `sync` again on the next channel. Connections call `delta`
    * themselves, so do not use both on one replica.
    *
-   * @param send - Sends a message to the other side. It is first called before `sync` returns.
+   * @param send - Sends a message to the other side. It is first called before `sync` returns, so it must not deliver
+   *   the message synchronously. If it throws, so does the call that made the change, and the next message makes up
+   *   for the lost one.
    * @example
    * const connection = replica.sync((message) => socket.send(message));
    * socket.onmessage = ({ data }) => connection.receive(data);

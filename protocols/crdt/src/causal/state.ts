@@ -211,6 +211,9 @@ export class State {
   /** Marks all changes so far as sent. */
   markPublished(): void {
     this.published = this.context.upTo(0);
+    // If this happens in the middle of a change, the rest of the change needs a new dot. Otherwise a replica that has
+    // received the first part would have the same version as this one, and would never be sent the rest.
+    this.minted = 0;
   }
 
   get version(): VersionVector {

@@ -190,3 +190,23 @@ test("a connection sends each edit once, stops when it is closed, and rejects ot
   a.mutate((all) => all.at("x").increment());
   assert.deepEqual(channel.queues, [[], []]);
 });
+
+test("an edit whose send has thrown arrives with the next message", () => {
+  const [a, b] = [new Replica(set.string, "a"), new Replica(set.string, "b")];
+  const channel = new Channel(a, b);
+  drain([channel]);
+  const queue = channel.queues[1]!;
+  // Pushing to a frozen queue throws, as sending does on a data channel whose buffer is full.
+  Object.freeze(queue);
+  assert.throws(() => a.mutate((all) => all.add("first")), TypeError);
+  channel.queues[1] = [];
+  a.mutate((all) => all.add("second"));
+  drain([channel]);
+  assert.deepEqual(b.value, new Set(["first", "second"]));
+});
+
+test("a Blob from a WebSocket is rejected with the setting that avoids it", () => {
+  const connection = new Replica(counter, "a").sync(() => {});
+  // @ts-expect-error The data of a WebSocket's event is untyped, so no compiler stops this in an application.
+  assert.throws(() => connection.receive(new Blob([])), /binaryType/);
+});

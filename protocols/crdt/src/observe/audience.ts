@@ -6,7 +6,7 @@
  * Because the channel keeps the order, the receiver always has everything that a message builds on.
  */
 
-import { type VersionVector, versionVectorCodec } from "@quorate/clocks";
+import { VersionVector, versionVectorCodec } from "@quorate/clocks";
 import { MalformedInput, Reader, Writer } from "@quorate/kernel";
 
 import { type State } from "../causal/state.ts";
@@ -44,6 +44,10 @@ interface Source {
 interface Peer {
   readonly send: (message: Uint8Array<ArrayBuffer>) => void;
   isClosed: boolean;
+  /** The version that the peer had when it connected. */
+  version: VersionVector;
+  /** Whether the last call of `send` threw, so that the peer may lack that message. */
+  hasMissed: boolean;
 }
 
 const VERSION = 0;
@@ -80,7 +84,7 @@ export class Audience {
   }
 
   connect(send: Peer["send"]): Connection {
-    const peer: Peer = { send, isClosed: false };
+    const peer: Peer = { send, isClosed: false, version: VersionVector.empty, hasMissed: false };
     const writer = new Writer();
     this.state.markPublished();
     versionVectorCodec.write(writer, this.state.version);
@@ -104,24 +108,39 @@ export class Audience {
 
   private receive(peer: Peer, message: Uint8Array | ArrayBuffer, wallMs: number | undefined): void {
     if (peer.isClosed) return;
-    // A WebSocket delivers text frames as strings, which `Uint8Array` would take for a length.
-    if (typeof message !== "object")
+    // A WebSocket delivers text frames as strings, and by default binary frames as Blobs.
+    if (typeof message?.byteLength !== "number") {
       throw new CrdtError(
         "malformed",
-        "sync needs a channel for binary messages, but received text",
+        'a message must be a Uint8Array or an ArrayBuffer; on a WebSocket, set binaryType to "arraybuffer"',
       );
+    }
     const bytes = ArrayBuffer.isView(message) ? message : new Uint8Array(message);
     const body = bytes.subarray(1);
     if (bytes[0] === CHANGES) {
       if (this.source.join(body, wallMs)) this.announce(false, body, peer);
       return;
     }
-    const missed = messageOf(CHANGES, this.source.encode(versionIn(bytes)));
+    peer.version = versionIn(bytes);
+    const missed = this.catchUp(peer);
     // Edits made without any peer are part of `missed`, so the next delta need not repeat them.
     if (this.peers.size === 0) this.source.delta();
     this.peers.add(peer);
-    this.calls.push(() => peer.isClosed || peer.send(missed));
+    this.calls.push(() => this.send(peer, missed));
     this.call();
+  }
+
+  private catchUp(peer: Peer): Uint8Array<ArrayBuffer> {
+    return messageOf(CHANGES, this.source.encode(peer.version));
+  }
+
+  /** Sends `message`. If the previous one failed, it sends a catch-up instead, which covers both. */
+  private send(peer: Peer, message: Uint8Array<ArrayBuffer>): void {
+    if (peer.isClosed) return;
+    const next = peer.hasMissed ? this.catchUp(peer) : message;
+    peer.hasMissed = true;
+    peer.send(next);
+    peer.hasMissed = false;
   }
 
   private announce(local: boolean, bytes: Uint8Array | undefined, sender: Peer | undefined): void {
@@ -130,7 +149,7 @@ export class Audience {
         if (peer === sender) continue;
         // Each peer gets its own copy, which it may transfer to a worker.
         const message = messageOf(CHANGES, bytes);
-        this.calls.push(() => peer.isClosed || peer.send(message));
+        this.calls.push(() => this.send(peer, message));
       }
     }
     const changes: Change[] = [];
