@@ -109,7 +109,7 @@ export class Audience {
   private receive(peer: Peer, message: Uint8Array | ArrayBuffer, wallMs: number | undefined): void {
     if (peer.isClosed) return;
     // A WebSocket delivers text frames as strings, and by default binary frames as Blobs.
-    if (typeof message?.byteLength !== "number") {
+    if (typeof message.byteLength !== "number") {
       throw new CrdtError(
         "malformed",
         'a message must be a Uint8Array or an ArrayBuffer; on a WebSocket, set binaryType to "arraybuffer"',
