@@ -56,3 +56,12 @@ export type {
 } from "./process.ts";
 export { Random } from "./random.ts";
 export { copy, fingerprint, freeze, shortFingerprint } from "./structure.ts";
+export {
+  AsyncCallbackError,
+  HANDLERS,
+  isProcess,
+  refuseAsync,
+  refuseAsyncProcess,
+  synchronous,
+  withSynchronous,
+} from "./synchronous.ts";

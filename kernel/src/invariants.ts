@@ -8,6 +8,7 @@
  */
 
 import type { NodeId, Process, Vocabulary } from "./process.ts";
+import { refuseAsync, synchronous } from "./synchronous.ts";
 
 type MessageOf<P> = P extends Process<infer V extends Vocabulary> ? V["Message"] : never;
 
@@ -68,6 +69,7 @@ export class InvariantChecker<P> {
    * are not checked.
    */
   constructor(invariants: readonly Invariant<P>[], recovered?: (node: NodeId) => P) {
+    for (const each of invariants) refuseAsync(each, ["check", "checkMessage", "checkDisks"]);
     this.invariants = invariants.filter((each) => each.check !== undefined);
     this.ofMessages = invariants.filter((each) => each.checkMessage !== undefined);
     this.ofDisks = invariants.filter((each) => each.checkDisks !== undefined);
@@ -79,12 +81,12 @@ export class InvariantChecker<P> {
     const restarted = this.processes.get(node) !== process;
     if (restarted) this.processes.set(node, process);
     for (const invariant of this.invariants) {
-      const text = invariant.check!(node, process, restarted);
+      const text = synchronous(invariant.check!(node, process, restarted), invariant, "check");
       if (text !== undefined) return { invariant: invariant.name, text };
     }
     if (this.recovered === undefined) return undefined;
     for (const invariant of this.ofDisks) {
-      const text = invariant.checkDisks!(this.recovered);
+      const text = synchronous(invariant.checkDisks!(this.recovered), invariant, "checkDisks");
       if (text !== undefined) return { invariant: invariant.name, text };
     }
     return undefined;
@@ -95,7 +97,11 @@ export class InvariantChecker<P> {
     if (this.recovered === undefined || this.ofMessages.length === 0) return undefined;
     const recovered = this.recovered(node);
     for (const invariant of this.ofMessages) {
-      const text = invariant.checkMessage!(node, message, recovered);
+      const text = synchronous(
+        invariant.checkMessage!(node, message, recovered),
+        invariant,
+        "checkMessage",
+      );
       if (text !== undefined) return { invariant: invariant.name, text };
     }
     return undefined;

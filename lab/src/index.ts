@@ -52,3 +52,4 @@ export { replay, type Replayed, ScriptError } from "./transcript/replay.ts";
 export { causesOf } from "./trace/causes.ts";
 export { effectTexts, eventText, type TextOptions, traceText } from "./trace/text.ts";
 export { type Effect, type TraceEvent, Tracer } from "./trace/trace.ts";
+export type { TraceFile } from "./trace/trace-file.ts";

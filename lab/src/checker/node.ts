@@ -7,6 +7,7 @@
  */
 
 import {
+  AsyncCallbackError,
   type Context,
   copy,
   freeze,
@@ -15,7 +16,9 @@ import {
   type NodeId,
   type Position,
   type Process,
+  refuseAsyncProcess,
   type RequestId,
+  synchronous,
   unreachable,
   type Vocabulary,
 } from "@quorate/kernel";
@@ -95,7 +98,8 @@ export interface StepSettings {
 }
 
 /** The state of a node that was never started. */
-export function blank<V extends Vocabulary, P>(image: P): NodeState<V, P> {
+export function blank<V extends Vocabulary, P extends object>(image: P): NodeState<V, P> {
+  refuseAsyncProcess(image);
   return { process: undefined, image, timers: [], pending: [], held: [], position: 0 };
 }
 
@@ -116,7 +120,7 @@ export function runStep<V extends Vocabulary, P extends Process<V>>(
   try {
     step.run(event);
   } catch (error) {
-    if (!(error instanceof Error)) throw error;
+    if (!(error instanceof Error) || error instanceof AsyncCallbackError) throw error;
     failure =
       error instanceof InvariantViolation ? error.message : `${error.name}: ${error.message}`;
   }
@@ -180,7 +184,7 @@ class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
       }
     }
     this.drain();
-    this.live.onIdle?.(this);
+    synchronous(this.live.onIdle?.(this), this.live, "onIdle");
     this.drain();
   }
 
@@ -195,17 +199,25 @@ class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
   ): void {
     switch (event.type) {
       case "deliver":
-        return process.onMessage(this, event.from, event.message);
+        return synchronous(
+          process.onMessage(this, event.from, event.message),
+          process,
+          "onMessage",
+        );
       case "timeout":
         this.timers.delete(event.timer);
-        return process.onTimer?.(this, event.timer);
+        return synchronous(process.onTimer?.(this, event.timer), process, "onTimer");
       case "ask":
         this.visible.push({ type: "request", id: event.id, request: event.request });
-        return process.onRequest?.(this, event.id, event.request);
+        return synchronous(
+          process.onRequest?.(this, event.id, event.request),
+          process,
+          "onRequest",
+        );
       case "sync":
         return this.sync(event.count);
       case "hint":
-        return process.onUnreachable?.(this, event.peer);
+        return synchronous(process.onUnreachable?.(this, event.peer), process, "onUnreachable");
       default:
         return unreachable(event);
     }
@@ -214,7 +226,7 @@ class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
   private start(): void {
     invariant(this.process === undefined, "a node must be down before it starts");
     this.process = copy(this.image);
-    this.process.onStart(this);
+    synchronous(this.process.onStart(this), this.process, "onStart");
   }
 
   private crash(kept: number): void {
@@ -241,14 +253,19 @@ class Step<V extends Vocabulary, P extends Process<V>> implements Context<V> {
       else still.push({ behind: behind - count, effect });
     }
     this.held = still;
-    this.live.onDurable?.(this, this.position - this.pending.length);
+    synchronous(
+      this.live.onDurable?.(this, this.position - this.pending.length),
+      this.live,
+      "onDurable",
+    );
   }
 
   private write(count: number): void {
     if (count === 0) return;
     invariant(count <= this.pending.length, "only pending records become durable");
     const image = copy(this.image);
-    for (const record of this.pending.slice(0, count)) image.recover?.(record);
+    for (const record of this.pending.slice(0, count))
+      synchronous(image.recover?.(record), image, "recover");
     this.image = image;
     this.pending = this.pending.slice(count);
   }

@@ -3,7 +3,14 @@
  * objects have collected. Both are part of each searched state, so they must be comparable.
  */
 
-import { copy, type Invariant, type NodeId, type Process, type Vocabulary } from "@quorate/kernel";
+import {
+  copy,
+  type Invariant,
+  type NodeId,
+  type Process,
+  synchronous,
+  type Vocabulary,
+} from "@quorate/kernel";
 
 import type { HistoryEvent, Model, NodeView } from "./model.ts";
 import type { Envelope } from "./action.ts";
@@ -75,9 +82,13 @@ export function observe<V extends Vocabulary, P extends Process<V>, H>(
     let text: string | undefined;
     for (const message of messages) {
       // `P` determines the type of the messages, which TypeScript cannot infer here.
-      text ??= invariant.checkMessage!(node, message as never, recovered);
+      text ??= synchronous(
+        invariant.checkMessage!(node, message as never, recovered),
+        invariant,
+        "checkMessage",
+      );
     }
-    text ??= invariant.check?.(node, process, restarted);
+    text ??= synchronous(invariant.check?.(node, process, restarted), invariant, "check");
     if (text !== undefined) broken ??= `${invariant.name}: ${text}`.split(" ");
     return invariant;
   });
@@ -99,7 +110,8 @@ export function brokenByDisks<P, H>(
 ): string | undefined {
   for (const invariant of invariants) {
     const text = invariant.checkDisks?.((node) => nodes.find(({ id }) => id === node)!.recovered);
-    if (text !== undefined) return `${invariant.name}: ${text}`;
+    if (synchronous(text, invariant, "checkDisks") !== undefined)
+      return `${invariant.name}: ${text}`;
   }
   return undefined;
 }

@@ -13,6 +13,7 @@ import { Path } from "./path.ts";
 import { type Beginning, type Body, Space } from "./space.ts";
 import { Steps } from "./steps.ts";
 import { SymmetryReduction } from "./symmetry.ts";
+import { synchronousModel } from "./synchronous-model.ts";
 import { FingerprintTable } from "./table.ts";
 
 export interface CheckOptions<V extends Vocabulary> {
@@ -91,6 +92,7 @@ const REPORT_EVERY = 1 << 13;
 /**
  * Searches a model. The result is deterministic.
  *
+ * @throws TypeError if a handler, an invariant or another function of the model is `async` or returns a promise.
  * @example
  * class Idle { onStart() {} onMessage() {} }
  * check({ nodes: ["a", "b"], create: () => new Idle(), network: "merging", budgets: { crashes: 1 } }).coverage; // "exhaustive"
@@ -99,7 +101,7 @@ export function check<V extends Vocabulary, P extends Process<V>, H = undefined>
   model: Model<V, P, H>,
   options: CheckOptions<V> = {},
 ): Verdict<V> {
-  return new Search(model, options).run();
+  return new Search(synchronousModel(model), options).run();
 }
 
 class Search<V extends Vocabulary, P extends Process<V>, H> {

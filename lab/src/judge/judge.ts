@@ -7,7 +7,7 @@
  * another.
  */
 
-import { invariant } from "@quorate/kernel";
+import { invariant, withSynchronous } from "@quorate/kernel";
 
 import { type Limits, LIMITS, type Operation, readHistory } from "./history.ts";
 import type { Call, Model } from "./model.ts";
@@ -109,7 +109,9 @@ export function judgeCalls<State, Op>(
   { budget = BUDGET }: Pick<JudgeOptions, "budget"> = {},
 ): Verdict {
   const part = { calls: [...calls], indices: calls.map((_, index) => index) };
-  return judgeParts(model, new Map([["", part]]), budget);
+  // A promise from `apply` would count as a legal state, and so make every history linearizable.
+  const checked = withSynchronous(model, ["apply", "hash", "equal", "traits", "reaches", "leaves"]);
+  return judgeParts(checked, new Map([["", part]]), budget);
 }
 
 /** The calls of one key, with their indices in the history. */

@@ -7,6 +7,7 @@
  */
 
 import {
+  AsyncCallbackError,
   type Broken,
   InvariantChecker,
   InvariantViolation,
@@ -450,6 +451,7 @@ export class Play {
 
   /** Turns an error that a process threw, from a failed assertion or another bug, into a finding. */
   private stopped(error: unknown): void {
+    if (error instanceof AsyncCallbackError) throw error;
     const node = this.simulation.failed ?? "a node";
     const text = error instanceof Error ? error.message : String(error);
     if (!(error instanceof InvariantViolation) && this.simulation.failed === undefined) throw error;

@@ -8,6 +8,7 @@ import {
   type Position,
   type Process,
   type RequestId,
+  synchronous,
   type Vocabulary,
 } from "@quorate/kernel";
 
@@ -175,22 +176,22 @@ export class Host<V extends Vocabulary, P extends Process<V>> implements Context
   handle(process: P, { kind, from, payload, number }: HostEvent<V, P>): void {
     switch (kind) {
       case "message":
-        return process.onMessage(this, from, payload);
+        return synchronous(process.onMessage(this, from, payload), process, "onMessage");
       case "timer":
         this.timers.delete(payload as V["Timer"]);
-        return process.onTimer?.(this, payload as V["Timer"]);
+        return synchronous(process.onTimer?.(this, payload as V["Timer"]), process, "onTimer");
       case "sync":
         this.disk.writing = false;
         this.simulation.observer?.durable?.(this.self, number);
         this.disk.durable = number;
         for (const effect of this.held.release(number)) this.perform(effect);
-        return process.onDurable?.(this, number);
+        return synchronous(process.onDurable?.(this, number), process, "onDurable");
       case "idle":
-        return process.onIdle?.(this);
+        return synchronous(process.onIdle?.(this), process, "onIdle");
       case "request":
-        return process.onRequest?.(this, number, payload);
+        return synchronous(process.onRequest?.(this, number, payload), process, "onRequest");
       case "unreachable":
-        return process.onUnreachable?.(this, from);
+        return synchronous(process.onUnreachable?.(this, from), process, "onUnreachable");
     }
   }
 

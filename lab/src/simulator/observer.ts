@@ -1,6 +1,13 @@
 /** Observers of a simulation. Their functions are called at each event, in order. */
 
-import type { NodeId, Position, Process, RequestId, Vocabulary } from "@quorate/kernel";
+import {
+  type NodeId,
+  type Position,
+  type Process,
+  refuseAsync,
+  type RequestId,
+  type Vocabulary,
+} from "@quorate/kernel";
 
 import type { Kind } from "./sim-event.ts";
 
@@ -41,6 +48,22 @@ export interface Observer<V extends Vocabulary, P extends Process<V>> {
   stepped?(node: NodeId, process: P): void;
 }
 
+const EVENTS = [
+  "started",
+  "stopped",
+  "wiped",
+  "persisted",
+  "durable",
+  "checkpointed",
+  "sent",
+  "armed",
+  "noted",
+  "output",
+  "answered",
+  "steps",
+  "stepped",
+] satisfies (keyof Observer<Vocabulary, Process<Vocabulary>>)[];
+
 interface Listeners<V extends Vocabulary, P extends Process<V>> {
   readonly observer?: Observer<V, P>;
   readonly onNote?: (node: NodeId, note: V["Note"]) => void;
@@ -56,6 +79,7 @@ export function observerOf<V extends Vocabulary, P extends Process<V>>({
   onNote,
   onOutput,
 }: Listeners<V, P>): Observer<V, P> | undefined {
+  if (observer !== undefined) refuseAsync(observer, EVENTS);
   if (observer !== undefined || (onNote === undefined && onOutput === undefined)) return observer;
   return {
     noted: (node, note) => onNote?.(node, note),

@@ -3,7 +3,13 @@
  * state.
  */
 
-import { invariant, type Position, type Process, type Vocabulary } from "@quorate/kernel";
+import {
+  invariant,
+  type Position,
+  type Process,
+  synchronous,
+  type Vocabulary,
+} from "@quorate/kernel";
 
 import type { Disk } from "./disk.ts";
 
@@ -38,7 +44,7 @@ export class Recovery<V extends Vocabulary, P extends Process<V>> {
     const process = this.recovered;
     invariant(process !== undefined, "recovery has begun");
     for (; this.position < disk.durable; this.position++) {
-      process.recover?.(disk.records[this.position - disk.base]!);
+      synchronous(process.recover?.(disk.records[this.position - disk.base]!), process, "recover");
     }
     return process;
   }
@@ -51,7 +57,8 @@ export class Recovery<V extends Vocabulary, P extends Process<V>> {
   private begin(): void {
     const { disk } = this;
     const process = this.create();
-    for (const record of disk.checkpointed) process.recover?.(record);
+    for (const record of disk.checkpointed)
+      synchronous(process.recover?.(record), process, "recover");
     this.recovered = process;
     this.position = disk.base;
     this.replaced = disk.replaced;

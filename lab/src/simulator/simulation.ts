@@ -13,7 +13,10 @@ import {
   type NodeId,
   type Process,
   Random,
+  refuseAsync,
+  refuseAsyncProcess,
   type RequestId,
+  synchronous,
   type Vocabulary,
 } from "@quorate/kernel";
 
@@ -63,6 +66,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   private requests = 0;
 
   constructor(options: SimulationOptions<V, P>) {
+    refuseAsync(options, ["create", "onNote", "onOutput", "substitute", "workMs"]);
     this.options = options;
     this.nodes = options.nodes;
     this.random = new Random(options.seed).fork(0);
@@ -156,17 +160,19 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     const host = this.host(id);
     invariant(host.process === undefined, "a node starts once");
     if (host.disk.damaged) return;
-    const process = this.options.create(id, host.release);
+    const process = synchronous(this.options.create(id, host.release), this.options, "create");
+    refuseAsyncProcess(process);
     host.process = process;
     host.disk.start(++host.incarnation);
     host.now = host.clock.at(this.now);
     this.steps++;
     this.observer?.steps?.(id, "start", id, undefined, this.steps);
     try {
-      for (const record of host.disk.recovery()) process.recover?.(record);
+      for (const record of host.disk.recovery())
+        synchronous(process.recover?.(record), process, "recover");
       this.observer?.started?.(id, process);
-      process.onStart(host);
-      process.onIdle?.(host);
+      synchronous(process.onStart(host), process, "onStart");
+      synchronous(process.onIdle?.(host), process, "onIdle");
     } catch (error) {
       this.fail(host);
       throw error;
@@ -378,7 +384,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   private idle(host: Host<V, P>, process: P): boolean {
     const busy = this.queue.peek()?.time === this.now && this.choices.busy(host.index);
     if (busy) this.schedule(0, "idle", host, host.self, undefined, 0);
-    else process.onIdle?.(host);
+    else synchronous(process.onIdle?.(host), process, "onIdle");
     return !busy;
   }
 

@@ -64,6 +64,8 @@ export function eventText({ kind, node = "", from = "", text }: TraceEvent): str
       return STEP.start(node);
     case "stop":
       return text === "" ? STEP.crash(node) : `${STEP.crash(node)}; ${text}`;
+    case "log":
+      return `${node}: ${text}`;
     case "action":
       return `-- ${text}`;
     default:

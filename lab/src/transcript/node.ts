@@ -12,6 +12,7 @@ import {
   type NodeId,
   type Position,
   type Process,
+  refuseAsyncProcess,
   type RequestId,
   type Vocabulary,
 } from "@quorate/kernel";
@@ -64,6 +65,7 @@ export class TranscriptNode<V extends Vocabulary, P extends Process<V>> implemen
   // Start and crash.
 
   start(process: P): void {
+    refuseAsyncProcess(process);
     const { trace, format } = this.around;
     for (const record of [...this.checkpointed, ...this.records]) {
       trace.effect(`recovers ${format.record(record)}`);

@@ -72,3 +72,7 @@ test("the model checker can copy it", () => {
   });
   assert.deepEqual([violation, unreached], [undefined, []]);
 });
+
+test("an async apply is refused, because the model checker would see none of its changes", () => {
+  assert.throws(() => new JsonStateMachine({}, async () => {}), /apply is async/);
+});

@@ -9,7 +9,7 @@ import type {
   SnapshotSource,
   StateMachine,
 } from "@quorate/consensus";
-import { type Codec, crc32c, jsonCopy, text, utf8 } from "@quorate/kernel";
+import { type Codec, crc32c, jsonCopy, refuseAsync, text, utf8 } from "@quorate/kernel";
 
 import { createDraft } from "../json/draft.ts";
 import { applyEdits } from "../json/edits.ts";
@@ -50,9 +50,10 @@ export class JsonStateMachine<State extends object, Command, Result> implements 
   /**
    * @param initial - An object or an array, the same on every replica. It is copied.
    * @param apply - Changes the state and returns the result, synchronously and without clocks or random numbers.
-   * @throws TypeError if `initial` is not JSON.
+   * @throws TypeError if `initial` is not JSON, or `apply` is `async`.
    */
   constructor(initial: State, apply: (state: State, command: Command) => Result) {
+    refuseAsync({ apply }, ["apply"]);
     if (Object(initial) !== initial) {
       throw new TypeError("initial must be an object or an array");
     }

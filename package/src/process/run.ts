@@ -11,7 +11,7 @@ import {
 import type { Codec, Process, Vocabulary } from "@quorate/kernel";
 
 import { checkOptionNames } from "../option-names.ts";
-import { synchronous } from "./synchronous.ts";
+import { checkedProcess } from "./checked-process.ts";
 
 /** The codecs for a process's messages and records. The built-in protocols export their own, such as `commitCodecs`. */
 export interface Codecs<V extends Vocabulary> {
@@ -124,7 +124,7 @@ export async function run<V extends Vocabulary, P = Process<V>>(
 ): Promise<RunningProcess<V, P>> {
   checkOptionNames(options, OPTIONS);
   const { name, codecs, onOutput, onNote, onFatal = printFatal } = options;
-  const process = synchronous<V>(options.process);
+  const process = checkedProcess<V>(options.process);
   checkCodecs(codecs, process);
   let isRunning = true;
   const callbacks = new Callbacks();

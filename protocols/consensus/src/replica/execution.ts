@@ -4,7 +4,7 @@
  * the same on every replica that has applied the same entries.
  */
 
-import { type Codec, invariant, type NodeId } from "@quorate/kernel";
+import { type Codec, invariant, type NodeId, synchronous } from "@quorate/kernel";
 
 import type { Entry, Index } from "../log/entry.ts";
 import { type ValueDisk, ValueLost, type ValueRef } from "../values/value-disk.ts";
@@ -388,7 +388,7 @@ export class Execution<R> {
     const at = { index: this.applied, timeMs: state.timeMs, term };
     const begun =
       machine.applyInSlices === undefined
-        ? machine.apply(command, at)
+        ? synchronous(machine.apply(command, at), machine, "apply")
         : machine.applyInSlices(command, at);
     return begun instanceof Slices ? begun : this.record(item, begun);
   }

@@ -1,0 +1,24 @@
+/** Guards a model's functions against promises. The search waits for none, so it would prove nothing about their results. */
+
+import { type Process, refuseAsync, type Vocabulary, withSynchronous } from "@quorate/kernel";
+
+import type { Model } from "./model.ts";
+
+const CALLBACKS = ["create", "loses", "disk", "beyond", "always", "atEnd", "markOf"];
+
+/**
+ * Returns the same model, with functions that throw if they return a promise.
+ * @throws AsyncCallbackError if one of them is declared `async`.
+ */
+export function synchronousModel<V extends Vocabulary, P extends Process<V>, H>(
+  model: Model<V, P, H>,
+): Model<V, P, H> {
+  const { asks, history, sometimes, invariants = [] } = model;
+  // The search copies invariants, so they cannot be wrapped. Their results are checked where they are called.
+  for (const each of invariants) refuseAsync(each, ["check", "checkMessage", "checkDisks"]);
+  return Object.defineProperties(withSynchronous(model, CALLBACKS), {
+    asks: { value: asks?.map((ask) => withSynchronous(ask, ["when"])) },
+    history: { value: history && withSynchronous(history, ["after", "broken"]) },
+    sometimes: { value: sometimes && withSynchronous(sometimes, Object.keys(sometimes)) },
+  });
+}

@@ -1,0 +1,28 @@
+/**
+ * Checks a user's process before it runs. The check for promises wraps the process instead of being part of the driver,
+ * so that the node's own processes pay nothing for it.
+ */
+
+import {
+  HANDLERS,
+  isProcess,
+  type Process,
+  refuseAsyncProcess,
+  type Vocabulary,
+  withSynchronous,
+} from "@quorate/kernel";
+
+/**
+ * Returns a process that passes each call on, and throws if the handler returns a promise (K1).
+ *
+ * @throws TypeError if `process` is not a process, or has a method that is declared `async`.
+ */
+export function checkedProcess<V extends Vocabulary>(process: Process<V>): Process<V> {
+  if (!isProcess(process)) {
+    throw new TypeError(
+      "`process` must be an object with the methods onStart and onMessage: `new MyProcess()`, not its class",
+    );
+  }
+  refuseAsyncProcess(process);
+  return withSynchronous(process, HANDLERS);
+}
