@@ -11,6 +11,7 @@ export {
   type CloseOptions,
   connect,
   type ConnectOptions,
+  connectThrough,
   type Quorate,
   type WatchOptions,
 } from "./quorate.ts";

@@ -3,9 +3,11 @@
 import { setMaxListeners } from "node:events";
 
 import { type ClientTls, closed } from "@quorate/calls";
+import type { Dial } from "@quorate/grpc/client";
 
 import { readAddresses } from "./addresses.ts";
 import { ConnectionMonitor, type ConnectionState } from "./connection-state.ts";
+import { Etcd } from "./etcd/etcd.ts";
 import { every, type EveryOptions, type Run } from "./every.ts";
 import type { Entry, Keys } from "./keys.ts";
 import { lead } from "./lead.ts";
@@ -82,6 +84,19 @@ export function connect(
 ): Quorate {
   const { timeoutMs = TIMEOUT_MS } = options;
   return new Quorate(serviceAt(readAddresses(addresses), { ...options, timeoutMs }), timeoutMs);
+}
+
+/**
+ * Creates the same client as {@link connect} does for etcd's API, but on connections that `dial` opens. The simulator
+ * uses it to run the production client on a simulated network.
+ */
+export function connectThrough(
+  dial: Dial,
+  endpoints: readonly string[],
+  timeoutMs: number = TIMEOUT_MS,
+): Quorate {
+  const anonymous = { tls: undefined, user: undefined, password: undefined };
+  return new Quorate(new Etcd({ ...anonymous, endpoints, timeoutMs, dial }), timeoutMs);
 }
 
 /** The client that `connect` returns: keys, watches, locks and leaders. */

@@ -1,7 +1,5 @@
 /** Service discovery. Each instance has a key under a lease, with a random name and its address as the value. */
 
-import { randomUUID } from "node:crypto";
-
 import { pause, QuorateError } from "@quorate/calls";
 
 import { checkKey } from "./keys.ts";
@@ -67,7 +65,7 @@ export async function register(
   }
   const add = async (): Promise<Instance> => {
     const lease = await client.lease(ttl);
-    const key = prefix + randomUUID();
+    const key = prefix + crypto.randomUUID();
     try {
       await lease.put(key, address);
       return { lease, key };

@@ -16,7 +16,7 @@ import {
 import { notConnected } from "@quorate/calls/node";
 import { type EtcdMethod, METHODS } from "@quorate/etcd/wire";
 import { Status } from "@quorate/grpc";
-import { type CallStatus, GrpcConnection, type GrpcStream } from "@quorate/grpc/client";
+import { type CallStatus, type Dial, GrpcConnection, type GrpcStream } from "@quorate/grpc/client";
 
 import { adviceFor } from "../addresses.ts";
 
@@ -30,6 +30,8 @@ export interface EndpointsOptions {
   readonly timeoutMs: number;
   /** Whether calls fail at once if no node accepts the first connection. Default: they wait for a node. */
   readonly failsFast?: boolean;
+  /** Opens connections in place of TCP and HTTP/2. Only the simulator sets it. */
+  readonly dial?: Dial;
 }
 
 export interface CallOptions {
@@ -192,8 +194,8 @@ export class Endpoints {
   }
 
   private async open(endpoint: string): Promise<Route> {
-    const { tls, failsFast = false } = this.options;
-    const options = { tls, timeoutMs: CONNECT_MS };
+    const { tls, dial, failsFast = false } = this.options;
+    const options = { tls, dial, timeoutMs: CONNECT_MS };
     const connection = await GrpcConnection.open(endpoint, options).catch((error: unknown) => {
       throw notConnected(endpoint, error, options, failsFast && !this.wasConnected);
     });

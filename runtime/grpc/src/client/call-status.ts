@@ -1,8 +1,9 @@
 /** The final status of a gRPC call, as the client sees it. */
 
-import http2, { type ClientHttp2Stream, type IncomingHttpHeaders } from "node:http2";
+import http2, { type IncomingHttpHeaders } from "node:http2";
 
 import { Status } from "../server/status.ts";
+import type { TransportStream } from "./transport.ts";
 
 export interface CallStatus {
   /** The gRPC status code: one of {@link Status}, or any other number that the server sent. */
@@ -36,7 +37,7 @@ const AMBIGUOUS: ReadonlySet<number> = new Set([
   Status.dataLoss,
 ]);
 
-export function statusOf(stream: ClientHttp2Stream): Promise<CallStatus> {
+export function statusOf(stream: TransportStream): Promise<CallStatus> {
   return new Promise((resolve) => {
     let status: CallStatus | undefined;
     const onHeaders = (headers: IncomingHttpHeaders): void => {

@@ -6,7 +6,7 @@
  * certainly not executed.
  */
 
-import http2, { type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
+import http2 from "node:http2";
 
 import { checkServerIdentity, parseAddress, resolver } from "@quorate/net";
 
@@ -15,6 +15,7 @@ import type { MessageCodec } from "../protobuf/fields.ts";
 import { Status } from "../server/status.ts";
 import { type CallStatus, LATE, statusOf, UNSENT } from "./call-status.ts";
 import { framed, MessageReader } from "./framing.ts";
+import type { Dial, TransportSession, TransportStream } from "./transport.ts";
 
 /** A method of a service with the codecs of its messages. */
 export interface GrpcMethod<Request, Response> {
@@ -36,6 +37,8 @@ export interface OpenOptions {
   readonly tls?: GrpcTls | undefined;
   /** Timeout for the whole handshake. */
   readonly timeoutMs: number;
+  /** Opens the session in place of `node:http2`. The simulator uses this to put a client on its own network. */
+  readonly dial?: Dial | undefined;
 }
 
 export interface CallOptions {
@@ -69,7 +72,7 @@ const STREAM_WINDOW = 1 << 20;
 const CONNECTION_WINDOW = 8 << 20;
 
 export class GrpcConnection {
-  private readonly session: ClientHttp2Session;
+  private readonly session: TransportSession;
   /**
    * Aborting this controller destroys the socket at once. Closing only the HTTP/2 session would wait for the handshake
    * and for unsent bytes.
@@ -85,7 +88,7 @@ export class GrpcConnection {
   private isSilent = false;
   private isRetired = false;
 
-  private constructor(session: ClientHttp2Session, dropping: AbortController) {
+  private constructor(session: TransportSession, dropping: AbortController) {
     this.session = session;
     this.dropping = dropping;
     session.unref();
@@ -96,8 +99,11 @@ export class GrpcConnection {
    * @throws Error if connecting fails. Its code is `ABORT_ERR` after `timeoutMs`, and `EPROTONOSUPPORT` if the server
    *   uses another protocol.
    */
-  static open(endpoint: string, { tls, timeoutMs }: OpenOptions): Promise<GrpcConnection> {
+  static open(endpoint: string, { tls, timeoutMs, dial }: OpenOptions): Promise<GrpcConnection> {
     const dropping = new AbortController();
+    if (dial !== undefined) {
+      return dial(endpoint, timeoutMs).then((session) => new GrpcConnection(session, dropping));
+    }
     const attempt = resolver.attempt(parseAddress(endpoint, 0) ?? { host: endpoint, port: 0 });
     const socketOptions = {
       ...tls,
@@ -218,7 +224,7 @@ export class GrpcConnection {
   private begin(
     path: string,
     { metadata, isBackground = false }: CallOptions,
-  ): ClientHttp2Stream | undefined {
+  ): TransportStream | undefined {
     if (!this.isOpen) return undefined;
     const stream = this.session.request({
       ":method": "POST",
@@ -235,7 +241,7 @@ export class GrpcConnection {
     return stream;
   }
 
-  private await(stream: ClientHttp2Stream): void {
+  private await(stream: TransportStream): void {
     if (this.awaited++ === 0) this.session.ref();
     stream.once("close", () => {
       if (--this.awaited === 0) this.session.unref();
@@ -246,7 +252,7 @@ export class GrpcConnection {
    * Pings the server while a stream is open, and closes the connection if a PING gets no answer. The stream itself
    * cannot reveal a dead server, because it may be silent for hours.
    */
-  private watch(stream: ClientHttp2Stream): void {
+  private watch(stream: TransportStream): void {
     stream.once("close", () => {
       if (--this.streams === 0) clearInterval(this.pinging);
     });
@@ -261,13 +267,13 @@ export class GrpcConnection {
 }
 
 /** Cancels a call at once, even if its RST_STREAM frame cannot be sent. */
-function cancel(stream: ClientHttp2Stream): void {
+function cancel(stream: TransportStream): void {
   stream.close(http2.constants.NGHTTP2_CANCEL);
   stream.destroy();
 }
 
 async function* messagesOf<Response>(
-  stream: ClientHttp2Stream | undefined,
+  stream: TransportStream | undefined,
   codec: MessageCodec<Response>,
 ): AsyncGenerator<Response, void, undefined> {
   if (stream === undefined) return;

@@ -7,3 +7,5 @@ export {
   type GrpcTls,
   type OpenOptions,
 } from "./connection.ts";
+export { framed } from "./framing.ts";
+export type { Dial, TransportSession, TransportStream } from "./transport.ts";

@@ -16,7 +16,7 @@ import { EarlyCalls } from "./early-calls.ts";
 import type { Headers } from "./headers.ts";
 import { KvService } from "./kv.ts";
 import { LeaderGate, type Router } from "./leader-gate.ts";
-import { LeaseService } from "./leases.ts";
+import { freshLeaseId, LeaseService } from "./leases.ts";
 import { ElectionService } from "./locks/election-service.ts";
 import { LockService } from "./locks/lock-service.ts";
 import { Queue } from "./locks/queue.ts";
@@ -33,6 +33,8 @@ export interface CoreParts {
   readonly clock: Clock;
   /** If set, this clock measures the timeouts of calls instead of `clock`. */
   readonly requestClock?: Clock | undefined;
+  /** Chooses the ids for LeaseGrant. They are random by default, and the simulator derives them from its seed. */
+  readonly newLeaseId?: () => string;
   /** Receives errors that have ended a call or a stream. */
   readonly onError: (error: unknown) => void;
 }
@@ -93,7 +95,12 @@ export class GatewayCore {
     const queue = new Queue(store, watches.hub, calls, capacity);
     const shared = { ...limits, store, calls, headers, capacity, responder };
     new KvService(shared).register(gate);
-    new LeaseService({ ...shared, expiry: this.leases }).register(gate, new RenewalBatches(clock));
+    const leaseParts = {
+      ...shared,
+      expiry: this.leases,
+      newLeaseId: parts.newLeaseId ?? freshLeaseId,
+    };
+    new LeaseService(leaseParts).register(gate, new RenewalBatches(clock));
     new LockService(store, queue, calls, headers).register(gate);
     new ElectionService(store, watches.hub, queue, calls, callers, headers).register(gate);
     watches.register(gate);

@@ -50,6 +50,8 @@ export interface LeaseServiceOptions {
   readonly responder: Responder;
   /** The minimum TTL of a lease in seconds. */
   readonly leastTtl: number;
+  /** Chooses the id of a lease if the client leaves that to the server. */
+  readonly newLeaseId: () => string;
 }
 
 export class LeaseService {
@@ -60,6 +62,7 @@ export class LeaseService {
   private readonly capacity: Capacity;
   private readonly responder: Responder;
   private readonly leastTtl: number;
+  private readonly newLeaseId: () => string;
 
   constructor(options: LeaseServiceOptions) {
     const { store, expiry, calls, headers, capacity, responder, leastTtl } = options;
@@ -70,6 +73,7 @@ export class LeaseService {
     this.headers = headers;
     this.capacity = capacity;
     this.leastTtl = leastTtl;
+    this.newLeaseId = options.newLeaseId;
   }
 
   register(gate: LeaderGate, renewals: RenewalBatches): void {
@@ -88,7 +92,7 @@ export class LeaseService {
     if (!this.capacity.hasRoom) return fail(call, FAILURES.noSpace);
     // The minimum TTL and the random id are filled in before the command is replicated, so that all members apply the
     // same values.
-    const request = { ttl: Math.max(ttl, this.leastTtl), id: id === "" ? freshLeaseId() : id };
+    const request = { ttl: Math.max(ttl, this.leastTtl), id: id === "" ? this.newLeaseId() : id };
     const command = requestCommand("leaseGrant", leaseGrantRequest.toBytes(request));
     this.calls.execute(call, command, (result) => {
       if (result.type !== "leaseGrant") return;

@@ -19,7 +19,7 @@ import { type Address, heapPart, type Listener, type PortTls } from "@quorate/ne
 import { type Registry } from "prom-client";
 
 import { type EtcdResult } from "../state/results.ts";
-import { type MemberSettings, memoryQuotaOf } from "../settings.ts";
+import { type MemberSettings } from "../settings.ts";
 import { type EtcdStore } from "../state/store.ts";
 import { AutoCompaction, type Retention } from "./auto-compaction.ts";
 import { Callers } from "./auth/callers.ts";
@@ -27,11 +27,12 @@ import { Passwords } from "./auth/passwords.ts";
 import { type TokenOptions, tokensFor } from "./auth/token-options.ts";
 import { type Tokens } from "./auth/tokens.ts";
 import { CallCounts } from "./metrics/call-counts.ts";
-import { type CoreLimits, GatewayCore } from "./core.ts";
+import { GatewayCore } from "./core.ts";
 import { Headers } from "./headers.ts";
 import { HttpService } from "./http.ts";
 import { JsonGateway } from "./json/json-gateway.ts";
 import { ETCD_METHODS, ETCD_NAMES } from "./json/json-methods.ts";
+import { limitsOf, MESSAGE_OVERHEAD } from "./limits.ts";
 import { type MemberUrls, MemberList } from "./members.ts";
 import { GatewayMetrics } from "./metrics/metrics.ts";
 import type { Denials } from "./operations.ts";
@@ -87,8 +88,6 @@ export interface EtcdServerOptions {
   readonly registry?: Registry;
 }
 
-/** Bytes by which a gRPC message may exceed `maxRequestBytes`, as in etcd. */
-const MESSAGE_OVERHEAD = 512 << 10;
 /** Maximum number of client connections: as many as fit into an eighth of the heap at 8 KiB each. */
 const MOST_CONNECTIONS = Math.floor(heapPart(1 / 8) / 8192);
 
@@ -290,16 +289,4 @@ function urlsFrom(
 function memberListOf(options: EtcdServerOptions, token: string): MemberList {
   const { node, group, members: founders, urlsOf = urlsFrom(founders) } = options;
   return new MemberList({ self: node.name, founders, token, group, urlsOf });
-}
-
-function limitsOf(options: EtcdServerOptions): CoreLimits {
-  const electionMs = Math.max(options.electionMs ?? 0, 1000);
-  return {
-    ...options.settings,
-    quotaMemoryBytes: memoryQuotaOf(options.settings),
-    requestTimeoutMs: options.requestTimeoutMs ?? 5000 + 2 * electionMs,
-    leaderlessMs: options.leaderlessMs ?? 3 * electionMs,
-    leastTtl: Math.ceil((1.5 * electionMs) / 1000),
-    fragmentBytes: options.settings.maxRequestBytes + MESSAGE_OVERHEAD,
-  };
 }

@@ -11,7 +11,7 @@ import {
 import type { Link, LinkHandler } from "@quorate/simulation";
 
 import type { Router } from "../gateway/leader-gate.ts";
-import type { Frame } from "./frames.ts";
+import type { Frame, Metadata } from "./frames.ts";
 
 export class SimulatedPort implements Router {
   private readonly routes = new Map<string, StreamHandler>();
@@ -28,8 +28,11 @@ export class SimulatedPort implements Router {
     const calls = new Map<number, SimulatedCall>();
     return {
       onMessage: (frame) => {
+        if (frame.type === "ping") return link.send(frame);
         if (frame.type !== "begin") return calls.get(frame.call)?.onFrame(frame);
-        const call = new SimulatedCall(frame.call, link, () => calls.delete(frame.call));
+        const call = new SimulatedCall(frame.call, frame.metadata ?? {}, link, () =>
+          calls.delete(frame.call),
+        );
         calls.set(frame.call, call);
         call.handler = this.routes.get(frame.path)!(call);
       },
@@ -47,16 +50,20 @@ class SimulatedCall implements ServerCall {
   done = false;
   readonly isBackedUp = false;
   private readonly id: number;
+  private readonly headers: Metadata;
   private readonly link: Link<Frame>;
   private readonly onDone: () => void;
   private readonly unread: Buffer[] = [];
   /** The message that is being sent in parts: its parts so far, and the number of bytes still missing. */
   private message = { parts: [] as Buffer[], left: 0 };
+  /** Whether the client has sent its last message, and the handler has not been told yet. */
+  private isEndUnread = false;
   private isHeld = false;
   private isPaused = false;
 
-  constructor(id: number, link: Link<Frame>, onDone: () => void) {
+  constructor(id: number, headers: Metadata, link: Link<Frame>, onDone: () => void) {
     this.id = id;
+    this.headers = headers;
     this.link = link;
     this.onDone = onDone;
   }
@@ -64,6 +71,9 @@ class SimulatedCall implements ServerCall {
   onFrame(frame: Frame): void {
     if (frame.type === "message") {
       this.unread.push(Buffer.from(frame.bytes));
+      this.read();
+    } else if (frame.type === "sent") {
+      this.isEndUnread = true;
       this.read();
     } else if (frame.type === "cancel") {
       this.end();
@@ -78,7 +88,9 @@ class SimulatedCall implements ServerCall {
     throw new Error("only calls with users need a socket");
   }
 
-  metadata(): undefined {}
+  metadata(name: string): string | undefined {
+    return this.headers[name];
+  }
 
   writableBytes(): number {
     return this.isPaused ? Infinity : 0;
@@ -134,6 +146,9 @@ class SimulatedCall implements ServerCall {
     while (!this.isHeld && !this.done && this.unread.length > 0) {
       this.handler?.onMessage(this.unread.shift()!);
     }
+    if (this.isHeld || this.done || !this.isEndUnread) return;
+    this.isEndUnread = false;
+    this.handler?.onEnd();
   }
 
   private end(): void {
