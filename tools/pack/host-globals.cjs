@@ -8,6 +8,11 @@ const timers = process.getBuiltinModule("node:timers");
 // Jest runs modules in a context of their own, and leaves the main one as it is.
 const main = process.getBuiltinModule("node:vm").runInThisContext("globalThis");
 
+const { now } = main.Date;
+// While `simulate` runs, this property holds a function that returns the virtual time to code on a simulated host.
+// Timers and `performance` need no such help, because the simulator takes over the real ones.
+const SIMULATED_NOW = Symbol.for("quorate.simulatedNow");
+
 module.exports = {
   setTimeout: timers.setTimeout,
   setInterval: timers.setInterval,
@@ -18,7 +23,7 @@ module.exports = {
   queueMicrotask: main.queueMicrotask,
   performance: process.getBuiltinModule("node:perf_hooks").performance,
   /** Replaces `Date.now`. */
-  realDateNow: main.Date.now,
+  realDateNow: () => main[SIMULATED_NOW]?.() ?? now(),
   /** Replaces `Error` after `instanceof`: the errors of Node's modules belong to the main context. */
   AnyError: { [Symbol.hasInstance]: (it) => it instanceof Error || it instanceof main.Error },
 };

@@ -13,13 +13,12 @@ import { LOST } from "./choices.ts";
 export type Way = "both" | "in" | "out";
 
 interface Partition {
-  /** One flag per node, which is 1 if the node is in the group that the partition separates. */
-  readonly side: Uint8Array;
+  /** The group of nodes that the partition separates. */
+  readonly side: ReadonlySet<number>;
   readonly way: Way;
 }
 
 export class Network {
-  private readonly size: number;
   private readonly severed: Set<number> = new Set();
   private partitions: Partition[] = [];
   /**
@@ -32,8 +31,7 @@ export class Network {
   private readonly bandwidth: Bandwidth | undefined;
 
   /** @param bytesPerMs - The bandwidth of each directed link, or 0 for no limit. */
-  constructor(size: number, bytesPerMs: number) {
-    this.size = size;
+  constructor(bytesPerMs: number) {
     this.bandwidth = bytesPerMs > 0 ? new Bandwidth(bytesPerMs) : undefined;
   }
 
@@ -54,25 +52,23 @@ export class Network {
     latencyMs: number,
   ): number {
     if (this.bandwidth === undefined || latencyMs === LOST) return latencyMs;
-    return this.bandwidth.delay(from * this.size + to, message, isUrgent, now, latencyMs);
+    return this.bandwidth.delay(linkOf(from, to), message, isUrgent, now, latencyMs);
   }
 
   bytesOn(from: number, to: number): number {
-    return this.bandwidth?.bytesOn(from * this.size + to) ?? 0;
+    return this.bandwidth?.bytesOn(linkOf(from, to)) ?? 0;
   }
 
   sever(from: number, to: number): void {
-    this.severed.add(from * this.size + to);
+    this.severed.add(linkOf(from, to));
   }
 
   mend(from: number, to: number): void {
-    this.severed.delete(from * this.size + to);
+    this.severed.delete(linkOf(from, to));
   }
 
   partition(side: Iterable<number>, way: Way): void {
-    const marked = new Uint8Array(this.size);
-    for (const node of side) marked[node] = 1;
-    this.partitions.push({ side: marked, way });
+    this.partitions.push({ side: new Set(side), way });
   }
 
   /**
@@ -92,10 +88,10 @@ export class Network {
   }
 
   blocks(from: number, to: number): boolean {
-    if (this.severed.size > 0 && this.severed.has(from * this.size + to)) return true;
+    if (this.severed.size > 0 && this.severed.has(linkOf(from, to))) return true;
     for (const { side, way } of this.partitions) {
-      if (side[from] === side[to]) continue;
-      if (way === "both" || (way === "out") === (side[from] === 1)) return true;
+      if (side.has(from) === side.has(to)) continue;
+      if (way === "both" || (way === "out") === side.has(from)) return true;
     }
     return false;
   }
@@ -107,19 +103,24 @@ export class Network {
   }
 
   isFull(from: number, to: number, capacity: number): boolean {
-    return (this.inFlight.get(from * this.size + to) ?? 0) >= capacity;
+    return (this.inFlight.get(linkOf(from, to)) ?? 0) >= capacity;
   }
 
   departs(from: number, to: number): void {
-    const link = from * this.size + to;
+    const link = linkOf(from, to);
     this.inFlight.set(link, (this.inFlight.get(link) ?? 0) + 1);
   }
 
   arrives(from: number, to: number): void {
-    const link = from * this.size + to;
+    const link = linkOf(from, to);
     const left = (this.inFlight.get(link) ?? 0) - 1;
     // Delete counts of 0 to save memory, because a cluster of ten thousand nodes has very many links.
     if (left > 0) this.inFlight.set(link, left);
     else this.inFlight.delete(link);
   }
+}
+
+/** Numbers a directed link. The number does not depend on the cluster's size, because nodes may be added later. */
+function linkOf(from: number, to: number): number {
+  return from * 0x1_0000 + to;
 }

@@ -50,13 +50,13 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   readonly options: SimulationOptions<V, P>;
   readonly observer: Observer<V, P> | undefined;
   readonly choices: Choices;
-  readonly nodes: readonly NodeId[];
   /** Saved copies of the nodes' disks, to which a disk can be rolled back. */
   readonly copies: OldCopies<V, P>;
   readonly hostile: HostileMembers;
   /** The node whose handler threw, if any. That node has stopped (K18). */
   failed: NodeId | undefined;
 
+  private readonly ids: NodeId[] = [];
   private readonly hosts: Map<NodeId, Host<V, P>> = new Map();
   private readonly queue: EventQueue<HostEvent<V, P>> = new EventQueue();
   private readonly asked: Map<RequestId, (response: V["Response"]) => void> = new Map();
@@ -68,22 +68,36 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
   constructor(options: SimulationOptions<V, P>) {
     refuseAsync(options, ["create", "onNote", "onOutput", "substitute", "workMs"]);
     this.options = options;
-    this.nodes = options.nodes;
     this.random = new Random(options.seed).fork(0);
     this.choices = options.choices ?? new SeededChoices(options.seed, { ...NO_FAULTS, ...options });
     this.capacity = options.capacity ?? 0;
-    this.network = new Network(options.nodes.length, options.bytesPerMs ?? 0);
+    this.network = new Network(options.bytesPerMs ?? 0);
     this.hostile = new HostileMembers(new Random(options.seed).fork(1), options.messages);
     this.observer = observerOf(options);
     this.copies = new OldCopies(this.hosts, options.acceptsOldCopies !== true);
-    for (const [index, id] of options.nodes.entries()) {
-      const clock = new Clock(0, this.choices.offset(index), this.choices.rate(index));
-      this.hosts.set(id, new Host<V, P>(id, index, clock, this));
-    }
+    for (const id of options.nodes) this.add(id);
     if (options.down !== true) for (const id of options.nodes) this.start(id);
   }
 
+  /** Adds a node with an empty disk. It is down until you {@link start} it. */
+  add(id: NodeId): void {
+    const index = this.ids.push(id) - 1;
+    const clock = new Clock(0, this.choices.offset(index), this.choices.rate(index));
+    this.hosts.set(id, new Host<V, P>(id, index, clock, this));
+  }
+
   // Queries.
+
+  get nodes(): readonly NodeId[] {
+    return this.ids;
+  }
+
+  /** The earliest time at which a message that is sent now can arrive. It is `Infinity` while the link is cut. */
+  opensAt(from: NodeId, to: NodeId): number {
+    const [sender, receiver] = [this.host(from).index, this.host(to).index];
+    if (this.network.blocks(sender, receiver)) return Infinity;
+    return this.network.opensAt(sender, receiver);
+  }
 
   /** The process on a node, or `undefined` while it is down. */
   process(id: NodeId): P | undefined {

@@ -1,0 +1,98 @@
+/** A simulated host with the user's function. Each start of the host runs the function anew in a fresh process. */
+
+import { plainText } from "@quorate/kernel";
+
+import { AppProcess, outside } from "./app-process.ts";
+import type { Host, Self } from "./interfaces.ts";
+import { bodyText, type Envelope, Messaging } from "./messaging.ts";
+import type { AnyFormat } from "./recording.ts";
+import { TEST, type World, type WorldNode } from "./world.ts";
+
+/** Hosts begin up to this much later than they are started, so that each seed tries another order. */
+const START_SPREAD_MS = 5;
+
+const FORMAT: AnyFormat = {
+  // The cast is safe because hosts send nothing but envelopes.
+  message: (message) => `${(message as Envelope).type} ${bodyText(message as Envelope)}`,
+  record: plainText,
+  request: plainText,
+  response: plainText,
+  output: plainText,
+  note: plainText,
+  state: () => "",
+};
+
+export interface HostDefinition<Result> {
+  readonly name: string;
+  readonly index: number;
+  readonly isReliable: boolean;
+  readonly main: (self: Self) => Result | Promise<Result>;
+}
+
+export class AppHost<Result> implements WorldNode {
+  readonly format: AnyFormat = FORMAT;
+  readonly observer: { stopped(): void } = {
+    stopped: () => this.stop(),
+  };
+  readonly handle: Host<Result>;
+  /** Whether the function has returned since the host's last start. */
+  hasReturned = false;
+  private readonly world: World;
+  private readonly definition: HostDefinition<Result>;
+  private process: AppProcess | undefined;
+  private messaging: Messaging | undefined;
+  private resolve!: (result: Result) => void;
+
+  constructor(world: World, definition: HostDefinition<Result>) {
+    this.world = world;
+    this.definition = definition;
+    const { name } = definition;
+    const act = (type: "pause" | "resume" | "crash" | "start") => (): void => {
+      outside(() => world.act({ type, node: name }));
+    };
+    this.handle = {
+      name,
+      done: new Promise((resolve) => (this.resolve = resolve)),
+      pause: act("pause"),
+      resume: act("resume"),
+      crash: act("crash"),
+      restart: () => {
+        if (world.simulation.isUp(name)) act("crash")();
+        act("start")();
+      },
+    };
+    world.addNode(name, this);
+    world.simulation.start(name);
+  }
+
+  create(): AppProcess {
+    this.process = new AppProcess(this.definition.name, this.world, () => this.begin());
+    this.messaging = new Messaging(this.process);
+    this.hasReturned = false;
+    return this.process;
+  }
+
+  tolerates(fault: "pause" | "crash"): boolean {
+    if (this.definition.isReliable) return false;
+    // A host that has finished its work is left alone, because a restart would do all of that work again.
+    return fault === "pause" || !this.hasReturned || this.messaging!.isListening;
+  }
+
+  stop(): void {
+    this.process?.stop();
+  }
+
+  private begin(): void {
+    const { name, index, main } = this.definition;
+    const [process, messaging] = [this.process!, this.messaging!];
+    const run = async (): Promise<void> => {
+      const result = await main(messaging.self(index));
+      if (!process.isAlive) return;
+      this.hasReturned = true;
+      if (name !== TEST && !messaging.isListening) this.world.note(name, "returns");
+      this.resolve(result);
+    };
+    const delayMs = name === TEST ? 0 : 1 + this.world.random("starts").below(START_SPREAD_MS);
+    process.after(delayMs, () => void run().catch((error: unknown) => process.fail(error)));
+  }
+}

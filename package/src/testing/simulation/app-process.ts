@@ -1,0 +1,126 @@
+/**
+ * The user's code on a simulated host, from one start until its crash. To the simulator it is an ordinary process with
+ * timers and messages.
+ *
+ * All hosts share one JavaScript thread and one set of globals. `AsyncLocalStorage` tells us which host's code is
+ * running, also after an `await`, so that a call of `setTimeout` or `Math.random` goes to the right host.
+ */
+
+import { AsyncLocalStorage } from "node:async_hooks";
+
+import type { Context, NodeId, Process, Random, Vocabulary } from "@quorate/kernel";
+
+import type { World } from "./world.ts";
+
+const running = new AsyncLocalStorage<AppProcess | undefined>();
+
+/** Returns the host process whose code is running, or `undefined` outside of a simulation. */
+export function currentProcess(): AppProcess | undefined {
+  return running.getStore();
+}
+
+/** Runs a task that belongs to no host, and therefore sees the real clock and the real timers. */
+export function outside<Result>(task: () => Result): Result {
+  return running.run(undefined, task);
+}
+
+/** Switches off the tracking of hosts until the next simulation, because it slows down every promise. */
+export function stopTracking(): void {
+  running.disable();
+}
+
+interface Task {
+  readonly run: () => void;
+  readonly label: string | undefined;
+  readonly isCancelled: (() => boolean) | undefined;
+}
+
+export class AppProcess implements Process<Vocabulary> {
+  readonly name: NodeId;
+  readonly world: World;
+  /** The source of `Math.random` and of random ids. It continues across restarts, so that ids do not repeat. */
+  readonly random: Random;
+  isAlive = true;
+  /** Handles a message from another host. */
+  receive: (from: NodeId, message: unknown) => void = () => {};
+
+  /** The simulator has one context for each node, so we may keep it between steps, unlike a protocol (K1). */
+  private ctx!: Context<Vocabulary>;
+  private readonly tasks = new Map<string, Task>();
+  private readonly crashListeners: (() => void)[] = [];
+  private readonly begin: () => void;
+  private count = 0;
+
+  /** @param begin - Called once the process has started, and can schedule tasks. */
+  constructor(name: NodeId, world: World, begin: () => void) {
+    this.begin = begin;
+    this.name = name;
+    this.world = world;
+    this.random = world.random(`host ${name}`);
+  }
+
+  onStart(ctx: Context<Vocabulary>): void {
+    this.ctx = ctx;
+    this.begin();
+  }
+
+  onMessage(_ctx: Context<Vocabulary>, from: NodeId, message: unknown): void {
+    this.step(() => this.receive(from, message));
+  }
+
+  onTimer(_ctx: Context<Vocabulary>, timer: string): void {
+    const { run, label, isCancelled } = this.tasks.get(timer)!;
+    this.tasks.delete(timer);
+    if (isCancelled?.() === true) return;
+    if (label !== undefined) this.world.note(this.name, label);
+    this.step(run);
+  }
+
+  /**
+   * Runs a task on this host after `ms` milliseconds. The task waits while the host is paused, and never runs after a
+   * crash. Returns a function that cancels it.
+   * @param label - A line for the timeline.
+   * @param isCancelled - Asked when the task is due, for a caller that is not told of a cancellation.
+   */
+  after(ms: number, run: () => void, label?: string, isCancelled?: () => boolean): () => void {
+    if (!this.isAlive) return () => {};
+    const timer = `#${++this.count}`;
+    this.tasks.set(timer, { run, label, isCancelled });
+    this.ctx.setTimer(timer, Math.max(0, Math.ceil(ms)));
+    return () => {
+      if (this.tasks.delete(timer)) this.ctx.cancelTimer(timer);
+    };
+  }
+
+  send(to: NodeId, message: unknown): void {
+    if (this.isAlive) this.ctx.sendEagerly(to, message);
+  }
+
+  /** Registers a listener for the crash of this host. It is also called at the end of the run. */
+  onCrash(listener: () => void): void {
+    this.crashListeners.push(listener);
+  }
+
+  /** Fails the run with an error of this host. Errors after a crash are ignored, since a dead process has none. */
+  fail(error: unknown): void {
+    if (this.isAlive) this.world.fail(error, this.name);
+  }
+
+  stop(): void {
+    if (!this.isAlive) return;
+    this.isAlive = false;
+    this.tasks.clear();
+    for (const listener of this.crashListeners) outside(listener);
+  }
+
+  private step(task: () => void): void {
+    this.world.runAfterStep(() => {
+      try {
+        running.run(this, task);
+      } catch (error) {
+        this.fail(error);
+      }
+      this.world.onHostStep(this.name);
+    });
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Stops code that leaves the simulation. A real socket, file or child process answers in real time and differently on
+ * each run, so a seed would no longer decide the outcome.
+ */
+
+import childProcess from "node:child_process";
+import dgram from "node:dgram";
+import fs from "node:fs";
+import net from "node:net";
+
+import { type AppProcess, outside } from "./app-process.ts";
+import type { Patches } from "./patches.ts";
+
+export class EscapeError extends Error {
+  override readonly name = "EscapeError";
+}
+
+const ADVICE = {
+  "a socket":
+    "Use cluster.connect() or messages between hosts instead, or pass your code a fake of the service.",
+  "a file": "Read files and import modules before simulate(), and keep the run's data in memory.",
+  "a child process": "Run that code on a simulated host instead.",
+  "another thread": "Use the synchronous form of the call, or pass your code a fake.",
+};
+type Route = keyof typeof ADVICE;
+
+/**
+ * The types of Node's asynchronous resources that mean an escape. They reveal calls that our patches miss, because the
+ * caller saved the original function earlier.
+ */
+const RESOURCES: readonly (readonly [RegExp, Route])[] = [
+  [/^(TCP|UDP|PIPECONNECT|GETADDRINFO|GETNAMEINFO|QUERY)/, "a socket"],
+  [/^(FSREQ|FSEVENT|STATWATCHER)/, "a file"],
+  [/^PROCESSWRAP/, "a child process"],
+  [/^WORKER$/, "another thread"],
+];
+
+/** Matches the stack frames of tools that read files on the code's behalf, to load a module or a source map. */
+const TOOLING =
+  /node:internal[\\/](modules|source_map|util|assert)|node_modules[\\/](@?vitest|vite|@?jest|@cspotcode|source-map-support|tsx)/;
+
+export function patchEscapes(patches: Patches): void {
+  const forbid = (owner: object, name: string, route: Route, call: string): void =>
+    patches.divert(owner, name, (process) => {
+      throw escape(process, route, call);
+    });
+  forbid(globalThis, "fetch", "a socket", "fetch");
+  forbid(net.Socket.prototype, "connect", "a socket", "connect");
+  forbid(net.Server.prototype, "listen", "a socket", "listen");
+  for (const name of ["bind", "send"]) forbid(dgram.Socket.prototype, name, "a socket", "UDP");
+  for (const name of functionsOf(childProcess)) forbid(childProcess, name, "a child process", name);
+  for (const name of functionsOf(fs.promises)) forbid(fs.promises, name, "a file", name);
+  for (const name of functionsOf(fs)) {
+    patches.divert(fs, name, (process, _, original) => {
+      if (TOOLING.test(callerOfPatch())) return outside(original);
+      throw escape(process, "a file", name);
+    });
+  }
+  // A socket may have been opened before the simulation, for example by a connection pool. Standard output and standard
+  // error can be sockets too, but writing to them is harmless.
+  patches.divert(net.Socket.prototype, "write", (process, _, original, socket) => {
+    const { fd } = socket as { readonly fd?: number };
+    if (fd === 1 || fd === 2) return outside(original);
+    throw escape(process, "a socket", "write");
+  });
+}
+
+/** Fails the run if a host has created a resource of a type that leaves the simulation. */
+export function checkResource(process: AppProcess, type: string): void {
+  const route = RESOURCES.find(([pattern]) => pattern.test(type))?.[1];
+  if (route !== undefined) escape(process, route, type);
+}
+
+/** Fails the run and returns the error. The run fails even if the user's code catches that error and carries on. */
+function escape(process: AppProcess, route: Route, call: string): EscapeError {
+  const error = new EscapeError(
+    `Code on the host "${process.name}" escaped the simulation through ${route} (${call}). ${ADVICE[route]}`,
+  );
+  process.fail(error);
+  return error;
+}
+
+/** Returns the names of a module's public functions, without its classes. */
+function functionsOf(module: object): readonly string[] {
+  return Object.keys(module).filter((name) => /^[a-z]/.test(name));
+}
+
+/** Returns the stack frame that called a patched function. */
+function callerOfPatch(): string {
+  // Formatting a stack may itself read source maps, which must not count as an escape.
+  const stack = outside(() => {
+    const trace = { stack: "" };
+    Error.captureStackTrace(trace, callerOfPatch);
+    return trace.stack;
+  });
+  // The first three lines are the stack's title, the patch and its proxy.
+  return stack.split("\n")[3] ?? "";
+}

@@ -1,0 +1,121 @@
+/** The report of a failed simulation. */
+
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { inspect } from "node:util";
+
+import type { TraceFile } from "@quorate/lab";
+
+import type { Line } from "./recording.ts";
+import type { Outcome } from "./run.ts";
+
+/** The message shows only the end of a long timeline. */
+const PRINTED_LINES = 40;
+
+/** The error with which `simulate` rejects. Its `cause` is the error that your code threw. */
+export class SimulationFailure extends Error {
+  override readonly name = "SimulationFailure";
+  /** Pass this as the `seed` option to repeat the failure. */
+  readonly seed: number;
+  /** The injected faults that the failure needs, each as a sentence. */
+  declare readonly faults: readonly string[];
+  /** Everything that the hosts did, line by line. */
+  declare readonly timeline: readonly string[];
+  /** The file that `quorate lab` opens. There is none if the run could not be repeated. */
+  declare readonly traceFile: string | undefined;
+
+  /** @internal */
+  constructor(message: string, outcome: Outcome, traceFile?: string) {
+    super(message, outcome.failure && { cause: outcome.failure.error });
+    this.seed = outcome.seed;
+    // These properties are not enumerable, because test runners would otherwise print them a second time.
+    Object.defineProperties(this, {
+      faults: { value: outcome.injected.map(({ text }) => text) },
+      timeline: { value: timelineText(outcome.timeline) },
+      traceFile: { value: traceFile },
+    });
+  }
+}
+
+/** Describes a shrunk run, and writes its trace. `faultsBefore` is the number of faults before shrinking. */
+export function failureOf(outcome: Outcome, faultsBefore: number): SimulationFailure {
+  const { seed, injected, endMs, failure } = outcome;
+  const timeline = timelineText(outcome.timeline);
+  const omitted = timeline.length - PRINTED_LINES;
+  const traceFile = writeTrace(outcome);
+  const where = failure?.node === undefined ? "" : ` on the host "${failure.node}"`;
+  const lines = [
+    `Seed ${seed} failed${where} after ${endMs} ms of virtual time:`,
+    indented(errorText(outcome)),
+    "",
+    injected.length === 0
+      ? "It fails without any injected fault."
+      : `Faults that matter (${injected.length} of ${faultsBefore}):`,
+    ...injected.map(({ text }) => indented(text)),
+    "",
+    omitted > 0 ? `Timeline (without its first ${omitted} lines):` : "Timeline:",
+    ...timeline.slice(-PRINTED_LINES),
+    "",
+    `Repeat it with the option { seed: ${seed} }, or with QUORATE_SEED=${seed} in the environment.`,
+    ...(traceFile === undefined ? [] : [`Open it in the lab: npx quorate lab ${traceFile}`]),
+  ];
+  return new SimulationFailure(lines.join("\n"), outcome, traceFile);
+}
+
+/** Compares two runs of one seed, and throws if they differ. Timelines are compared if both runs recorded one. */
+export function checkRepeated(first: Outcome, second: Outcome): void {
+  const hasTimelines = first.timeline.length > 0 && second.timeline.length > 0;
+  const [one, other] = [first, second].map((outcome) => [
+    ...(hasTimelines ? timelineText(outcome.timeline).map((line) => line.trim()) : []),
+    `${outcome.endMs} ms  ${outcome.failure ? `fails with ${errorText(outcome)}` : "passes"}`,
+  ]) as [string[], string[]];
+  const index = one.findIndex((line, i) => line !== other[i]);
+  if (index < 0) return;
+  const lines = [
+    `Seed ${first.seed} ran differently when it was repeated, so the test is not deterministic.`,
+    `  One run:   ${one[index]}`,
+    `  The other: ${other[index]}`,
+    "Usually some state outlives a run, such as a counter or a cache in a module. Create it inside the test's function.",
+  ];
+  throw new SimulationFailure(lines.join("\n"), first.failure ? first : second);
+}
+
+function errorText({ failure }: Outcome): string {
+  const { name, message } = Object(failure?.error) as Partial<Error>;
+  return message === undefined ? inspect(failure?.error) : `${name}: ${message.trimEnd()}`;
+}
+
+function timelineText(timeline: readonly Line[]): string[] {
+  const width = timeline.reduce((most, { node }) => Math.max(most, node.length), 0);
+  return timeline.map(({ atMs, node, text }) => {
+    const who = node === "" ? "*".repeat(Math.max(3, width)) : node.padEnd(width);
+    return `${String(atMs).padStart(8)} ms  ${who}  ${text}`;
+  });
+}
+
+function indented(text: string): string {
+  return text.replaceAll(/^(?=.)/gm, "  ");
+}
+
+/** Writes the file for the lab. Returns `undefined` if that fails, since the test's own failure matters more. */
+function writeTrace(outcome: Outcome): string | undefined {
+  const { seed, nodes, trace, injected } = outcome;
+  const content: TraceFile = {
+    format: "quorate-trace-1",
+    title: `Seed ${seed}`,
+    nodes,
+    events: trace,
+    failure: errorText(outcome),
+    faults: injected.map(({ text }) => text),
+    repeat: `Run the test with QUORATE_SEED=${seed}`,
+  };
+  try {
+    const directory = mkdtempSync(path.join(tmpdir(), "quorate-simulation-"));
+    const file = path.join(directory, `seed-${seed}.trace.json`);
+    writeFileSync(file, JSON.stringify(content));
+    return file;
+  } catch {
+    return undefined;
+  }
+}

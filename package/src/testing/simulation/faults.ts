@@ -1,0 +1,199 @@
+/**
+ * The faults that the simulator injects by itself. A run either draws them from its seed, or takes them from a list,
+ * which is how a failure is shrunk. Both ways schedule a fault alike, so the complete list repeats the run exactly.
+ */
+
+import type { NodeId, Random } from "@quorate/kernel";
+
+import { type FaultAction, TEST, type World } from "./world.ts";
+
+/** The kinds of faults that `simulate` can inject. */
+export type FaultKind = "delay" | "cut" | "pause" | "crash" | "kill-leader";
+
+export interface Fault {
+  /** The faults of a run are numbered in the order in which they were drawn. */
+  readonly number: number;
+  readonly kind: FaultKind;
+  readonly atMs: number;
+  /** How long the fault lasts. After a crash, this is the time until the restart. */
+  readonly forMs: number;
+  /** The host or cluster node that the fault hits. `kill-leader` ignores it, and hits whichever node leads by then. */
+  readonly node: NodeId;
+  /** Whether a delay or cut affects the messages from the node, those to it, or both. */
+  readonly way: "from" | "to" | "both";
+}
+
+/** A fault that had an effect, with its description. */
+export interface Injected {
+  readonly fault: Fault;
+  readonly text: string;
+}
+
+/**
+ * Each fault lasts between half of one of these times and all of it. They span from a hiccup to longer than common
+ * timeouts and leases, because we do not know which timeouts the user's code has.
+ */
+const DURATIONS_MS = [20, 100, 500, 2000, 8000, 16_000, 40_000];
+const WAYS = ["from", "to", "both"] as const;
+
+export class Faults {
+  readonly injected: Injected[] = [];
+  private readonly world: World;
+  /** The functions that end the faults in progress. */
+  private readonly active = new Map<Fault, () => void>();
+  /** The nodes that one of our faults has crashed or paused, and that the test has not touched since. */
+  private readonly held = new Map<NodeId, Fault>();
+  private readonly cuts = new Map<Fault, FaultAction & { type: "partition" }>();
+  private isCalm = false;
+
+  constructor(world: World) {
+    this.world = world;
+    world.onTestAction = (node) => this.held.delete(node);
+  }
+
+  /**
+   * Injects random faults just after steps of the user's code, because that is when they interrupt something.
+   *
+   * We cannot know whether the test will take ten steps or a million. So the chance of a fault falls with the number of
+   * steps so far, and each doubling of the run's length adds about the same number of faults. Each seed also uses only
+   * some of the kinds, because faults mask each other (swarm testing, Groce et al. 2012).
+   */
+  injectRandomly(allowed: readonly FaultKind[]): void {
+    const { world } = this;
+    const random = world.random("faults");
+    const preferred = allowed.filter(() => random.chance(1, 2));
+    const intensity = pick(random, [1, 2, 4]);
+    let steps = intensity * pick(random, [2, 4, 16]);
+    world.onHostStep = (host) => {
+      if (this.isCalm || !random.chance(intensity, steps++)) return;
+      const isPossible = (kind: FaultKind): boolean =>
+        kind !== "kill-leader" || world.leader() !== undefined;
+      const kinds = (preferred.some(isPossible) ? preferred : allowed).filter(isPossible);
+      const others = world.simulation.nodes.filter((node) => node !== TEST);
+      if (kinds.length === 0 || others.length === 0) return;
+      const longestMs = pick(random, DURATIONS_MS);
+      this.schedule({
+        number: steps,
+        kind: pick(random, kinds),
+        atMs: world.now + 1 + (random.chance(1, 2) ? 0 : random.below(20)),
+        forMs: longestMs - random.below(longestMs / 2),
+        node: host !== TEST && random.chance(1, 2) ? host : pick(random, others),
+        way: pick(random, WAYS),
+      });
+    };
+  }
+
+  schedule(fault: Fault): void {
+    const { world } = this;
+    const cancel = world.inject(fault.atMs, () => {
+      this.active.delete(fault);
+      if (fault.kind === "delay") this.delay(fault);
+      else this.disrupt(fault);
+    });
+    this.active.set(fault, cancel);
+  }
+
+  /** Ends all of the simulator's faults, and injects no more. */
+  calm(): void {
+    this.isCalm = true;
+    this.world.latencies.stragglers.length = 0;
+    for (const end of this.active.values()) end();
+    this.active.clear();
+  }
+
+  /** Delays one message, so that later ones overtake it. */
+  private delay(fault: Fault): void {
+    const { world } = this;
+    const { nodes } = world.simulation;
+    world.latencies.stragglers.push({
+      node: nodes.indexOf(fault.node),
+      way: fault.way === "to" ? "to" : "from",
+      ms: fault.forMs,
+      onDelayed: (from, to) => {
+        const text = `a message from ${nodes[from]} to ${nodes[to]} is delayed by ${fault.forMs} ms`;
+        this.record(fault, text);
+        world.note(nodes[from]!, text);
+      },
+    });
+  }
+
+  private disrupt(fault: Fault): void {
+    const { world } = this;
+    const { kind, forMs, way } = fault;
+    const node = kind === "kill-leader" ? world.leader() : fault.node;
+    if (node === undefined || !this.canHit(node, kind)) return;
+    let undo: () => void;
+    if (kind === "cut") {
+      const what = { both: "is cut off", from: "cannot send", to: "cannot receive" }[way];
+      this.record(fault, `${node} ${what} for ${forMs} ms`);
+      undo = this.cut(fault);
+    } else if (kind === "pause") {
+      this.record(fault, `${node} is paused for ${forMs} ms`);
+      undo = this.hold(fault, node, "pause", "resume");
+    } else {
+      const who = kind === "crash" ? node : `the leader ${node}`;
+      this.record(fault, `${who} crashes, and restarts ${forMs} ms later`);
+      undo = this.hold(fault, node, "crash", "start");
+    }
+    const cancel = world.after(forMs, () => {
+      this.active.delete(fault);
+      undo();
+    });
+    this.active.set(fault, () => {
+      cancel();
+      undo();
+    });
+  }
+
+  private canHit(name: NodeId, kind: FaultKind): boolean {
+    const { nodes, simulation } = this.world;
+    const node = nodes.get(name);
+    if (node === undefined || !simulation.isUp(name) || simulation.isPaused(name)) return false;
+    if (node.tolerates !== undefined)
+      return kind === "cut" || node.tolerates(kind === "pause" ? "pause" : "crash");
+    // Faults hit only a minority of the cluster at a time, so that the application can make progress.
+    const members = simulation.nodes.filter((each) => nodes.get(each)!.tolerates === undefined);
+    const isolated = [...this.cuts.values()].flatMap(({ side }) => side);
+    const hit = members.filter(
+      (each) => !simulation.isUp(each) || simulation.isPaused(each) || isolated.includes(each),
+    );
+    return hit.length < Math.max(1, (members.length - 1) >> 1);
+  }
+
+  private cut(fault: Fault): () => void {
+    const { world, cuts } = this;
+    const way = ({ both: "both", from: "out", to: "in" } as const)[fault.way];
+    const action = { type: "partition", side: [fault.node], way } as const;
+    cuts.set(fault, action);
+    world.announce(action);
+    world.setRandomCuts([...cuts.values()]);
+    return () => {
+      cuts.delete(fault);
+      world.note(fault.node, "is connected again");
+      world.setRandomCuts([...cuts.values()]);
+    };
+  }
+
+  private hold(
+    fault: Fault,
+    node: NodeId,
+    begin: "pause" | "crash",
+    end: "resume" | "start",
+  ): () => void {
+    this.held.set(node, fault);
+    this.world.perform({ type: begin, node });
+    return () => {
+      if (this.held.get(node) !== fault) return;
+      this.held.delete(node);
+      this.world.perform({ type: end, node });
+    };
+  }
+
+  private record(fault: Fault, text: string): void {
+    this.injected.push({ fault, text: `at ${this.world.now} ms, ${text}` });
+  }
+}
+
+function pick<Item>(random: Random, items: readonly Item[]): Item {
+  return items[random.below(items.length)]!;
+}

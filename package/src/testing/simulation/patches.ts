@@ -1,0 +1,56 @@
+/** Replaces functions of the runtime while a simulation runs, and puts the originals back afterwards. */
+
+import vm from "node:vm";
+
+import { type AppProcess, currentProcess } from "./app-process.ts";
+
+/** The globals of Node itself. Under Jest, `globalThis` and `process` are only the sandbox's copies. */
+export const mainGlobal = vm.runInThisContext("globalThis") as typeof globalThis;
+
+type Callable = (...args: unknown[]) => unknown;
+
+/** What a function does on a simulated host. `original` calls the real one with the same receiver and arguments. */
+type Simulated = (
+  process: AppProcess,
+  args: unknown[],
+  original: () => unknown,
+  receiver: unknown,
+) => unknown;
+
+export class Patches {
+  private readonly undos: (() => void)[] = [];
+
+  /** Changes a function for code on simulated hosts. All other code, such as the test runner, still gets the original. */
+  divert(owner: object, name: string, simulated: Simulated): void {
+    const original: unknown = Reflect.get(owner, name);
+    if (typeof original !== "function") return;
+    // A proxy keeps the function's own properties, such as `hrtime.bigint` and the hook for `util.promisify`.
+    const diverted = new Proxy(original as Callable, {
+      apply(target, receiver, args: unknown[]) {
+        const process = currentProcess();
+        if (process === undefined) return Reflect.apply(target, receiver, args);
+        return simulated(process, args, () => Reflect.apply(target, receiver, args), receiver);
+      },
+    });
+    this.set(owner, name, diverted);
+  }
+
+  set(owner: object, name: string | symbol, value: unknown): void {
+    const before = Object.getOwnPropertyDescriptor(owner, name);
+    const enumerable = before?.enumerable ?? false;
+    const patch = { value, enumerable, writable: true, configurable: true };
+    if (!Reflect.defineProperty(owner, name, patch)) return;
+    this.onRestore(() => {
+      if (before === undefined) Reflect.deleteProperty(owner, name);
+      else Object.defineProperty(owner, name, before);
+    });
+  }
+
+  onRestore(undo: () => void): void {
+    this.undos.push(undo);
+  }
+
+  restore(): void {
+    for (const undo of this.undos.splice(0).toReversed()) undo();
+  }
+}

@@ -1,0 +1,72 @@
+/** Runs a simulated test once. */
+
+import type { TraceEvent } from "@quorate/lab";
+
+import { AppHost } from "./app-host.ts";
+import { type Fault, type FaultKind, Faults, type Injected } from "./faults.ts";
+import type { Self } from "./interfaces.ts";
+import type { Line } from "./recording.ts";
+import { type Detail, TEST, World } from "./world.ts";
+
+/** A test with its options. */
+export interface Scenario {
+  readonly kinds: readonly FaultKind[];
+  readonly timeLimitMs: number;
+  readonly main: (world: World, faults: Faults, self: Self) => unknown;
+}
+
+export interface Outcome {
+  readonly seed: number;
+  readonly failure: World["failure"];
+  readonly endMs: number;
+  /** The faults that had an effect, in the order of their effects. */
+  readonly injected: readonly Injected[];
+  readonly nodes: readonly string[];
+  readonly timeline: readonly Line[];
+  readonly trace: readonly TraceEvent[];
+}
+
+/** @param listed - The faults to inject. Without this list, they are drawn from the seed. */
+export async function runOnce(
+  scenario: Scenario,
+  seed: number,
+  detail: Detail,
+  listed?: readonly Fault[],
+): Promise<Outcome> {
+  const world = new World(seed, detail);
+  const faults = new Faults(world);
+  if (listed === undefined) faults.injectRandomly(scenario.kinds);
+  else for (const fault of listed.toSorted((a, b) => a.number - b.number)) faults.schedule(fault);
+  const main = (self: Self): unknown => scenario.main(world, faults, self);
+  const test = new AppHost(world, { name: TEST, index: 0, isReliable: true, main });
+  const { timeLimitMs } = scenario;
+  await world.run(
+    () => test.hasReturned,
+    timeLimitMs,
+    (isIdle) => stuck(world, isIdle, timeLimitMs),
+  );
+  for (const node of world.nodes.values()) if (node instanceof AppHost) node.stop();
+  return {
+    seed,
+    failure: world.failure,
+    endMs: world.now,
+    injected: faults.injected,
+    nodes: world.simulation.nodes,
+    timeline: world.timeline,
+    trace: world.trace?.finish() ?? [],
+  };
+}
+
+function stuck({ nodes, simulation }: World, isIdle: boolean, timeLimitMs: number): Error {
+  const waiting = [...nodes].flatMap(([name, node]) => {
+    if (!(node instanceof AppHost) || node.hasReturned) return [];
+    if (!simulation.isUp(name)) return `${name} (crashed)`;
+    return simulation.isPaused(name) ? `${name} (paused)` : name;
+  });
+  const who = `These hosts have not returned: ${waiting.join(", ")}.`;
+  return new Error(
+    isIdle
+      ? `The test waits forever, because no timer or message is left that could wake it. ${who} Either this is a deadlock, or the code awaits something outside the simulation, such as import() or asynchronous crypto.`
+      : `The test did not end within ${timeLimitMs} ms of virtual time. ${who} If it needs longer, raise timeLimitMs.`,
+  );
+}

@@ -1,0 +1,77 @@
+/**
+ * Prepares the runtime for simulated hosts, and restores it afterwards. Every change applies only to code on a host,
+ * so the test runner and other tests keep their real timers, even while a simulation runs.
+ */
+
+import { createHook } from "node:async_hooks";
+import { syncBuiltinESMExports } from "node:module";
+import { format } from "node:util";
+
+import { currentProcess, outside, stopTracking } from "./app-process.ts";
+import { checkResource, patchEscapes } from "./escapes.ts";
+import { mainGlobal, Patches } from "./patches.ts";
+import { patchClocks, patchRandomness } from "./virtual-clock.ts";
+import { adoptImmediate, adoptTimeout, patchTimers } from "./virtual-timers.ts";
+
+const patches = new Patches();
+/** The number of simulations in progress. Concurrent tests share the patches, and the last one removes them. */
+let users = 0;
+
+export async function inSandbox<Result>(task: () => Promise<Result>): Promise<Result> {
+  try {
+    if (users++ === 0) install();
+    return await task();
+  } finally {
+    if (--users === 0) {
+      patches.restore();
+      syncBuiltinESMExports();
+      stopTracking();
+    }
+  }
+}
+
+function install(): void {
+  patchTimers(patches);
+  patchClocks(patches);
+  patchRandomness(patches);
+  patchEscapes(patches);
+  patchConsole();
+  catchStrayErrors();
+  // This lets named imports, as in `import { readFile } from "node:fs"`, see the patches.
+  syncBuiltinESMExports();
+  const hook = createHook({
+    init(_id, type, _trigger, resource) {
+      const process = type === "PROMISE" ? undefined : currentProcess();
+      if (process === undefined) return;
+      if (type === "Timeout") adoptTimeout(process, resource);
+      else if (type === "Immediate") adoptImmediate(process, resource);
+      else checkResource(process, type);
+    },
+  }).enable();
+  patches.onRestore(() => hook.disable());
+}
+
+/** Sends a host's console output to the timeline. Printing it would repeat every line for hundreds of seeds. */
+function patchConsole(): void {
+  for (const name of ["log", "info", "debug", "warn", "error"]) {
+    patches.divert(console, name, ({ world, name: host, isAlive }, args) => {
+      if (world.isTraced && isAlive)
+        world.note(
+          host,
+          outside(() => format(...args)),
+        );
+    });
+  }
+}
+
+/**
+ * Turns a host's unhandled rejection or uncaught exception into a failure of its run, which then has a seed and a
+ * timeline. The test runner must not see the error, because it would fail the test at once without them.
+ */
+function catchStrayErrors(): void {
+  patches.divert(mainGlobal.process, "emit", (process, [event, error], original) => {
+    if (event !== "unhandledRejection" && event !== "uncaughtException") return outside(original);
+    process.fail(error);
+    return true;
+  });
+}

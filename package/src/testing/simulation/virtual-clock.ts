@@ -1,0 +1,92 @@
+/** Makes the clocks and the random numbers of simulated hosts follow the seed. */
+
+import crypto from "node:crypto";
+import { performance as nodePerformance } from "node:perf_hooks";
+
+import { type AppProcess, currentProcess } from "./app-process.ts";
+import { mainGlobal, type Patches } from "./patches.ts";
+
+/** The date at which every run begins. The simulated cluster's clocks use the same one. */
+const ORIGIN_MS = Date.UTC(2030, 0);
+
+export function patchClocks(patches: Patches): void {
+  const wallMs = ({ world }: AppProcess): number => ORIGIN_MS + world.now;
+  const simulatedNow = (): number | undefined => {
+    const process = currentProcess();
+    return process && wallMs(process);
+  };
+  patches.divert(Date, "now", wallMs);
+  const dates: ProxyHandler<DateConstructor> = {
+    construct(target, args, newTarget) {
+      const nowMs = args.length === 0 ? simulatedNow() : undefined;
+      return Reflect.construct(target, nowMs === undefined ? args : [nowMs], newTarget) as Date;
+    },
+    apply: (Target) => new Target(simulatedNow() ?? Target.now()).toString(),
+  };
+  patches.set(globalThis, "Date", new Proxy(Date, dates));
+  // The packed client ignores fake clocks, so it asks for the virtual time here (see tools/pack/host-globals.cjs).
+  patches.set(mainGlobal, Symbol.for("quorate.simulatedNow"), simulatedNow);
+
+  for (const each of new Set([globalThis.performance, nodePerformance]))
+    patches.divert(each, "now", ({ world }) => world.now);
+  patches.divert(process, "uptime", ({ world }) => world.now / 1000);
+  patches.divert(process.hrtime, "bigint", ({ world }) => BigInt(world.now) * 1_000_000n);
+  patches.divert(process, "hrtime", ({ world }, [since]) => {
+    const [seconds, nanoseconds] = (since ?? [0, 0]) as [number, number];
+    const ms = world.now - seconds * 1000 - nanoseconds / 1e6;
+    return [Math.floor(ms / 1000), (ms % 1000) * 1e6];
+  });
+}
+
+export function patchRandomness(patches: Patches): void {
+  patches.divert(Math, "random", fraction);
+  for (const owner of new Set<object>([crypto, crypto.webcrypto, globalThis.crypto]))
+    patches.divert(owner, "randomUUID", uuid);
+  for (const owner of new Set<object>([crypto.webcrypto, globalThis.crypto]))
+    patches.divert(owner, "getRandomValues", (process, _, original) => refill(process, original()));
+  patches.divert(crypto, "randomBytes", (process, [size, callback]) =>
+    answer(process, refill(process, Buffer.alloc(size as number)), callback),
+  );
+  patches.divert(crypto, "randomFillSync", (process, [buffer, offset, size], original) => {
+    // The original validates the arguments. Like it, we count the offset and the size in elements of the array.
+    original();
+    const whole = ArrayBuffer.isView(buffer) ? buffer : new Uint8Array(buffer as ArrayBuffer);
+    const [start = 0, length] = [offset, size] as (number | undefined)[];
+    const end = length === undefined ? undefined : start + length;
+    refill(process, "subarray" in whole ? (whole as Uint8Array).subarray(start, end) : whole);
+    return buffer;
+  });
+  patches.divert(crypto, "randomInt", (process, args) => {
+    const bounds = args.filter((each) => typeof each === "number");
+    const [min, max] = (bounds.length === 1 ? [0, ...bounds] : bounds) as [number, number];
+    if (!(max > min)) throw new RangeError("randomInt needs a maximum above its minimum");
+    return answer(process, min + Math.floor(fraction(process) * (max - min)), args.at(-1));
+  });
+}
+
+/** Returns a number in [0, 1) with 53 random bits. */
+function fraction({ random }: AppProcess): number {
+  return ((random.next() >>> 11) * 2 ** 32 + random.next()) / 2 ** 53;
+}
+
+/** Returns a UUID of version 4. */
+function uuid({ random }: AppProcess): string {
+  return "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replaceAll(/[xy]/g, (digit) =>
+    (digit === "x" ? random.below(16) : 8 + random.below(4)).toString(16),
+  );
+}
+
+/** Overwrites a typed array with bytes from the seed, and returns it. */
+function refill({ random }: AppProcess, array: unknown): unknown {
+  const { buffer, byteOffset, byteLength } = array as ArrayBufferView;
+  const bytes = new Uint8Array(buffer, byteOffset, byteLength);
+  for (let i = 0; i < bytes.length; i++) bytes[i] = random.next();
+  return array;
+}
+
+/** Returns a result, or passes it to the callback if the caller has given one. */
+function answer(process: AppProcess, result: unknown, callback: unknown): unknown {
+  if (typeof callback !== "function") return result;
+  process.after(0, () => void Reflect.apply(callback, undefined, [null, result]));
+  return undefined;
+}

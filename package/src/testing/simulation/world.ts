@@ -1,0 +1,305 @@
+/**
+ * One run of a simulated test: the lab's simulator, and the loop that lets `async` code run inside it.
+ *
+ * The simulator's steps are synchronous, but the user's code continues in promise callbacks after its step has
+ * returned. So after each step of a host, the loop yields to Node until all those callbacks have run. Virtual time
+ * stands still meanwhile. The steps of cluster nodes use no promises, and run back to back.
+ */
+
+import timers from "node:timers";
+
+import { type NodeId, type Process, Random, type Vocabulary } from "@quorate/kernel";
+import { type Action, actionText, Agenda, perform, Simulation, type Spectator } from "@quorate/lab";
+
+import { Latencies } from "./latencies.ts";
+import { type AnyFormat, type Line, Trace } from "./recording.ts";
+
+type AnyProcess = Process<Vocabulary>;
+export type FaultAction = Parameters<typeof perform>[1];
+
+/** A participant of the simulation: a cluster node, or a host with the user's code. */
+export interface WorldNode {
+  create(): AnyProcess;
+  readonly format: AnyFormat;
+  /** Receives the events of this node only. */
+  readonly observer?: Pick<Spectator, "started" | "stopped" | "stepped" | "output" | "noted">;
+  checkpoint?(process: AnyProcess): Iterable<unknown> | undefined;
+  /** Whether the node's steps leave promise callbacks behind, which must run before the next step. */
+  readonly isAsync?: boolean;
+  /** Set for hosts only. It says whether the simulator may inject this fault by itself now. */
+  tolerates?(fault: "pause" | "crash"): boolean;
+}
+
+/** How much of a run is recorded. Each level includes the one before it, and is slower. */
+export type Detail = "nothing" | "timeline" | "trace";
+
+/** The name of the host on which the test's own function runs. */
+export const TEST = "test";
+
+/** We keep the real function, because a test runner may replace the module's property with a fake later. */
+const { setImmediate: realSetImmediate } = timers;
+/**
+ * Node runs all promise callbacks between two immediates, even within one turn of its event loop. Queueing many at
+ * once therefore saves the system calls of a whole turn for each step.
+ */
+const IMMEDIATES_PER_TURN = 32;
+/** A run that takes this many steps within one virtual millisecond is in an endless loop. */
+const MOST_STEPS_PER_MS = 100_000;
+
+export class World {
+  readonly seed: number;
+  readonly simulation: Simulation<Vocabulary, AnyProcess>;
+  readonly nodes: Map<NodeId, WorldNode> = new Map();
+  readonly latencies: Latencies;
+  /** Whether {@link note} records anything. */
+  readonly isTraced: boolean;
+  readonly timeline: Line[] = [];
+  readonly trace: Trace | undefined;
+  /** The first thing that went wrong. It is wrapped, because JavaScript can also throw `undefined`. */
+  failure: { readonly error: unknown; readonly node: NodeId | undefined } | undefined;
+  isOver = false;
+
+  /** Returns the cluster's leader, if the test has a cluster and the cluster has a leader. */
+  leader: () => NodeId | undefined = () => undefined;
+  /** Called after each step in which a host has run the user's code. */
+  onHostStep: (host: NodeId) => void = () => {};
+  /** Called when the test itself crashes, starts, pauses or resumes a node. */
+  onTestAction: (node: NodeId) => void = () => {};
+
+  private readonly agenda = new Agenda();
+  /**
+   * Faults have their own agenda, and come first in their millisecond. Their place in the order of events then does not
+   * depend on whether they were drawn during the run or listed before it.
+   */
+  private readonly faults = new Agenda();
+  private readonly streams = new Map<string, Random>();
+  /** The cuts that the test has made. They are kept apart from random ones, so that each kind ends on its own. */
+  private testCuts: FaultAction[] = [];
+  private randomCuts: readonly FaultAction[] = [];
+  /** The user's code that the current step has made due. */
+  private due: (() => void) | undefined;
+  private mustYield = false;
+  private stepping: NodeId | undefined;
+  private stepsThisMs = 0;
+
+  constructor(seed: number, detail: Detail) {
+    this.seed = seed;
+    this.isTraced = detail !== "nothing";
+    this.latencies = new Latencies(seed);
+    this.trace = detail === "trace" ? new Trace((node) => this.node(node).format) : undefined;
+    this.simulation = new Simulation<Vocabulary, AnyProcess>({
+      seed,
+      nodes: [],
+      choices: this.latencies,
+      create: (node) => this.node(node).create(),
+      checkpoint: (node, process) => this.node(node).checkpoint?.(process),
+      observer: this.observer(),
+    });
+    this.trace?.of(TEST).opened(this.simulation);
+  }
+
+  get now(): number {
+    return this.simulation.now;
+  }
+
+  /** Adds a node, which is down until it is started. */
+  addNode(name: NodeId, node: WorldNode): void {
+    if (this.nodes.has(name)) throw new TypeError(`the name ${name} is already taken by a host`);
+    this.nodes.set(name, node);
+    this.simulation.add(name);
+  }
+
+  /** @throws TypeError that lists the known names, if `name` is not among them. */
+  node(name: NodeId): WorldNode {
+    const node = this.nodes.get(name);
+    if (node !== undefined) return node;
+    const known = [...this.nodes.keys()].join(", ");
+    throw new TypeError(`there is no host named ${name}; the hosts are: ${known}`);
+  }
+
+  /** Returns the random numbers for one purpose. Drawing from them does not change those of any other purpose. */
+  random(concern: string): Random {
+    let random = this.streams.get(concern);
+    if (random === undefined) {
+      let hash = 0;
+      for (let i = 0; i < concern.length; i++)
+        hash = (Math.imul(hash, 31) + concern.charCodeAt(i)) | 0;
+      random = new Random(new Random(this.seed).next() * 2 ** 21 + (hash >>> 0));
+      this.streams.set(concern, random);
+    }
+    return random;
+  }
+
+  /** Runs a task outside of all nodes, before their events of the same millisecond. Returns a function that cancels it. */
+  after(ms: number, task: () => void): () => void {
+    return this.agenda.add(this.now + Math.max(0, Math.ceil(ms)), task);
+  }
+
+  /** Schedules a fault for the time `atMs`. Returns a function that cancels it. */
+  inject(atMs: number, fault: () => void): () => void {
+    return this.faults.add(atMs, fault);
+  }
+
+  /** Returns how long a packet that is sent now takes, or `undefined` if the link is cut. */
+  transitMs(from: NodeId, to: NodeId): number | undefined {
+    const opensAt = this.simulation.opensAt(from, to);
+    if (opensAt === Infinity) return undefined;
+    const { nodes } = this.simulation;
+    const latencyMs = this.latencies.message(nodes.indexOf(from), nodes.indexOf(to));
+    return Math.max(latencyMs, opensAt - this.now);
+  }
+
+  /** Performs a fault or a repair that the test has asked for. */
+  act(action: FaultAction): void {
+    if ("node" in action) this.onTestAction(action.node);
+    if (action.type === "heal") this.testCuts = [];
+    if (action.type === "sever" || action.type === "mend" || action.type === "partition")
+      this.testCuts.push(action);
+    this.perform(action);
+    if (action.type === "heal") this.setRandomCuts(this.randomCuts);
+  }
+
+  /** Performs an action and records it. */
+  perform(action: FaultAction): void {
+    this.announce(action);
+    perform(this.simulation, action);
+  }
+
+  /** Records an action without performing it. */
+  announce(action: Action): void {
+    if (!this.isTraced) return;
+    this.timeline.push({ atMs: this.now, node: "", text: actionText(action) });
+    this.trace?.of(TEST).acted(action);
+    this.stepping = undefined;
+  }
+
+  /** Replaces the cuts that the simulator has injected, and leaves those of the test in place. */
+  setRandomCuts(cuts: readonly FaultAction[]): void {
+    this.randomCuts = cuts;
+    this.simulation.heal();
+    for (const cut of [...this.testCuts, ...cuts]) perform(this.simulation, cut);
+  }
+
+  /** Adds a line to the timeline. */
+  note(node: NodeId, text: string): void {
+    if (!this.isTraced || this.isOver) return;
+    this.timeline.push({ atMs: this.now, node, text });
+    this.traceOn(node)?.noted(node, text);
+  }
+
+  /** Ends the run as a failure, unless it has already ended. */
+  fail(error: unknown, node?: NodeId): void {
+    if (!this.isOver) this.failure ??= { error, node };
+  }
+
+  /**
+   * Lets a host run the user's code once the current step has returned. The code must not run within the step, because
+   * it may crash or start nodes, which the simulator allows only between steps.
+   */
+  runAfterStep(task: () => void): void {
+    this.due = task;
+  }
+
+  /**
+   * Runs the simulation until it fails or `isDone` returns true.
+   * @param stuck - Creates the error for a run that has no more events, or none within `limitMs`.
+   */
+  run(isDone: () => boolean, limitMs: number, stuck: (isIdle: boolean) => Error): Promise<void> {
+    return new Promise((resolve) => {
+      let queued = 0;
+      const turn = (): void => {
+        if (this.isOver) return;
+        if (this.failure !== undefined || isDone()) {
+          this.isOver = true;
+          return resolve();
+        }
+        try {
+          this.advance(limitMs, stuck);
+        } catch (error) {
+          this.fail(error, this.simulation.failed);
+        }
+        if (--queued > 0) return;
+        for (queued = 0; queued < IMMEDIATES_PER_TURN; queued++) realSetImmediate(turn);
+      };
+      realSetImmediate(turn);
+    });
+  }
+
+  /** Takes steps until one of them may have left promise callbacks behind. */
+  private advance(limitMs: number, stuck: (isIdle: boolean) => Error): void {
+    const { simulation, faults } = this;
+    for (this.mustYield = false; this.canContinue();) {
+      const agenda = faults.nextTime <= this.agenda.nextTime ? faults : this.agenda;
+      const time = Math.min(simulation.nextTime, agenda.nextTime);
+      if (time > limitMs) throw stuck(time === Infinity);
+      if (time > simulation.now) this.stepsThisMs = 0;
+      if (++this.stepsThisMs > MOST_STEPS_PER_MS) {
+        throw new Error(
+          "Virtual time cannot advance, because a loop keeps calling setImmediate. Let it wait with setTimeout instead.",
+        );
+      }
+      if (agenda.nextTime === time) {
+        simulation.passTo(time);
+        agenda.runNext();
+      } else simulation.step();
+    }
+    const { due } = this;
+    this.due = undefined;
+    due?.();
+  }
+
+  private canContinue(): boolean {
+    return this.due === undefined && !this.mustYield && this.failure === undefined;
+  }
+
+  /**
+   * Returns the tracer for an effect of `node`. A promise can wake one host during another's step. The trace then gets
+   * an extra event, so that the effect is shown on the right host.
+   */
+  private traceOn(node: NodeId): ReturnType<Trace["of"]> | undefined {
+    const tracer = this.trace?.of(node);
+    if (tracer === undefined || this.stepping === node) return tracer;
+    this.stepping = node;
+    tracer.steps(node, "idle", node, undefined, this.simulation.steps++);
+    return tracer;
+  }
+
+  private observer(): Spectator {
+    const { trace } = this;
+    const untraced: Spectator = {
+      started: (node, process) => this.node(node).observer?.started?.(node, process),
+      stopped: (node, kept, lost) => {
+        trace?.of(node).stopped(node, kept, lost);
+        this.stepping = undefined;
+        this.node(node).observer?.stopped?.(node, kept, lost);
+      },
+      output: (node, output) => {
+        this.traceOn(node)?.output(node, output);
+        this.node(node).observer?.output?.(node, output);
+      },
+      noted: (node, note) => {
+        this.traceOn(node)?.noted(node, note);
+        this.node(node).observer?.noted?.(node, note);
+      },
+      stepped: (name, process) => {
+        const node = this.node(name);
+        if (node.isAsync === true) this.mustYield = true;
+        node.observer?.stepped?.(name, process);
+        // A host's event stays open in the trace, because the user's code has yet to run and cause its effects.
+        if (trace === undefined || node.tolerates !== undefined) return;
+        trace.of(name).stepped(name, process);
+        this.stepping = undefined;
+      },
+    };
+    if (trace === undefined) return untraced;
+    return {
+      ...untraced,
+      steps: (node, kind, from, payload, cause) => {
+        this.stepping = node;
+        trace.of(node).steps(node, kind, from, payload, cause);
+      },
+      sent: (from, ...rest) => this.traceOn(from)?.sent(from, ...rest),
+      persisted: (node, record, position) => trace.of(node).persisted(node, record, position),
+    };
+  }
+}
