@@ -54,3 +54,6 @@ export { causesOf } from "./trace/causes.ts";
 export { effectTexts, eventText, type TextOptions, traceText } from "./trace/text.ts";
 export { type Effect, type TraceEvent, Tracer } from "./trace/trace.ts";
 export type { TraceFile } from "./trace/trace-file.ts";
+export { type Answered, defineProtocol, type ProtocolDefinition } from "./own/definition.ts";
+export { ownLimits, ownModel } from "./own/model.ts";
+export { checkDeterminism, ownSubject } from "./own/subject.ts";

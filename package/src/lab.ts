@@ -29,7 +29,14 @@ export {
   type Vocabulary,
   type VocabularyOf,
 } from "@quorate/kernel";
-export { type Conditions, Simulation, type SimulationOptions } from "@quorate/lab";
+export {
+  type Answered,
+  type Conditions,
+  defineProtocol,
+  type ProtocolDefinition,
+  Simulation,
+  type SimulationOptions,
+} from "@quorate/lab";
 export {
   check,
   type CheckOptions,

@@ -65,6 +65,11 @@ function conclude(error: unknown, terminal: Terminal): ExitStatus {
     terminal.warn(`quorate: ${reasonOf(error)}`);
     return isWrongSetting(error) ? EXIT.usage : EXIT.failed;
   }
+  // The lab throws these for a mistake in a user's protocol. They may come from a worker thread, so only the name is left.
+  if (error instanceof Error && ["RunError", "AsyncCallbackError"].includes(error.name)) {
+    terminal.warn(`quorate: ${reasonOf(error)}`);
+    return EXIT.usage;
+  }
   if (isFileError(error)) {
     terminal.warn(`quorate: cannot use ${error.path}: ${error.message}`);
     return EXIT.failed;

@@ -1,6 +1,6 @@
 /**
  * A maximum replicated by gossip: clients can raise a number at any node, and the highest one
- * reaches all nodes (Demers et al. 1987). The example of `docs/guides/writing-a-protocol.md`.
+ * reaches all nodes (Demers et al. 1987). It is a fuller version of the example in `docs/guides/writing-a-protocol.md`.
  */
 
 import {

@@ -7,12 +7,13 @@
  * another.
  */
 
-import { invariant, withSynchronous } from "@quorate/kernel";
+import { invariant, plainText, withSynchronous } from "@quorate/kernel";
 
+import { explain, operationText } from "./explanation.ts";
 import { type Limits, LIMITS, type Operation, readHistory } from "./history.ts";
 import type { Call, Model } from "./model.ts";
 import { contentOf, keyValue, type KeyValueOp } from "./models/key-value.ts";
-import { pinpoint } from "./pinpoint.ts";
+import { type Culprit, pinpoint } from "./pinpoint.ts";
 import { LinearizationSearch } from "./linearizability.ts";
 
 /** The result of a linearizability check. It identifies operations by their index in the history, from 0. */
@@ -45,6 +46,8 @@ export interface Finding {
    * too.
    */
   readonly exact: boolean;
+  /** The finding in words, on several lines: the operation, those before it, and those that overlap with it. */
+  readonly explanation: string;
 }
 
 export interface JudgeOptions {
@@ -54,6 +57,11 @@ export interface JudgeOptions {
    */
   readonly budget?: number;
   readonly limits?: Limits;
+}
+
+interface CallOptions<Op> extends Pick<JudgeOptions, "budget"> {
+  /** Formats a call for the verdict's `explanation`. By default, it shows the operation's fields and times. */
+  readonly describe?: (call: Call<Op>) => string;
 }
 
 const BUDGET = 30_000_000;
@@ -77,7 +85,8 @@ export function judge(
   { budget = BUDGET, limits = LIMITS }: JudgeOptions = {},
 ): Verdict {
   const keys = new Map<string, Part<KeyValueOp>>();
-  for (const [index, operation] of readHistory(history, limits).entries()) {
+  const operations = readHistory(history, limits);
+  for (const [index, operation] of operations.entries()) {
     if (operation.status === "fail") continue;
     const call = callOf(operation);
     if (call === undefined) continue;
@@ -86,7 +95,7 @@ export function judge(
     part.calls.push(call);
     part.indices.push(index);
   }
-  return judgeParts(keyValue, keys, budget);
+  return judgeParts(keyValue, keys, budget, (index) => operationText(operations[index]!));
 }
 
 /**
@@ -106,12 +115,16 @@ export function judge(
 export function judgeCalls<State, Op>(
   model: Model<State, Op>,
   calls: readonly Call<Op>[],
-  { budget = BUDGET }: Pick<JudgeOptions, "budget"> = {},
+  { budget = BUDGET, describe = callText }: CallOptions<Op> = {},
 ): Verdict {
   const part = { calls: [...calls], indices: calls.map((_, index) => index) };
   // A promise from `apply` would count as a legal state, and so make every history linearizable.
   const checked = withSynchronous(model, ["apply", "hash", "equal", "traits", "reaches", "leaves"]);
-  return judgeParts(checked, new Map([["", part]]), budget);
+  return judgeParts(checked, new Map([["", part]]), budget, (index) => describe(calls[index]!));
+}
+
+function callText({ op, call, ret }: Call<unknown>): string {
+  return `${plainText(op)} (from ${call}${ret === undefined ? ", outcome unknown" : ` to ${ret}`})`;
 }
 
 /** The calls of one key, with their indices in the history. */
@@ -124,6 +137,7 @@ function judgeParts<State, Op>(
   model: Model<State, Op>,
   parts: ReadonlyMap<string, Part<Op>>,
   budget: number,
+  describe: (index: number) => string,
 ): Verdict {
   const orders = new Map<string, readonly number[]>();
   let open = [...parts].map(([key, part]) => ({
@@ -142,10 +156,7 @@ function judgeParts<State, Op>(
       const outcome = search.run(Math.min(turn, left));
       left -= search.work - before;
       if (outcome === "illegal") {
-        return {
-          verdict: "illegal",
-          ...findingOf(key, part, pinpoint(model, part.calls, search, budget)),
-        };
+        return failure("illegal", key, part, pinpoint(model, part.calls, search, budget), describe);
       }
       if (outcome === "spent") still.push(entry);
       else orders.set(key, named(part, search.order));
@@ -157,14 +168,28 @@ function judgeParts<State, Op>(
   const search = (first.search ??= new LinearizationSearch(model, first.part.calls));
   const op = search.stuckAt;
   invariant(op !== undefined, "an unfinished search has reached a return");
-  return {
-    verdict: "unknown",
-    ...findingOf(first.key, first.part, { op, order: search.order, exact: false }),
-  };
+  return failure(
+    "unknown",
+    first.key,
+    first.part,
+    { op, order: search.order, exact: false },
+    describe,
+  );
 }
 
-function findingOf<Op>(key: string, part: Part<Op>, found: Omit<Finding, "key">): Finding {
-  return { key, op: part.indices[found.op]!, order: named(part, found.order), exact: found.exact };
+/** Builds the verdict for a key whose calls could not be ordered. `describe` formats an operation by its index in the history. */
+function failure<Op>(
+  verdict: "illegal" | "unknown",
+  key: string,
+  part: Part<Op>,
+  found: Culprit,
+  describe: (index: number) => string,
+): Verdict {
+  const explanation = explain(verdict, part.calls, found, (index) =>
+    describe(part.indices[index]!),
+  );
+  const { op, order, exact } = found;
+  return { verdict, key, op: part.indices[op]!, order: named(part, order), exact, explanation };
 }
 
 function named<Op>(part: Part<Op>, order: readonly number[]): readonly number[] {

@@ -7,6 +7,7 @@
  * no other operation.
  */
 
+import { listed, operationText } from "./explanation.ts";
 import { type Limits, LIMITS, type Operation, readHistory } from "./history.ts";
 import type { Value } from "./models/key-value.ts";
 
@@ -22,6 +23,8 @@ export type SequentialVerdict =
        * `order`.
        */
       readonly stuck: readonly number[];
+      /** The verdict in words, on several lines: the operations in `stuck`, and the last ones in `order`. */
+      readonly explanation: string;
     };
 
 export interface SequentialOptions {
@@ -65,7 +68,8 @@ export function judgeSequential(
   history: string | readonly Operation[],
   { budget = BUDGET, limits = LIMITS }: SequentialOptions = {},
 ): SequentialVerdict {
-  const clients = clientsOf(readHistory(history, limits));
+  const operations = readHistory(history, limits);
+  const clients = clientsOf(operations);
   const visited = new Set<string>();
   const stack: SearchState[] = [{ at: clients.map(() => 0), store: new Map(), order: undefined }];
   let best: SearchState = stack[0]!;
@@ -76,10 +80,10 @@ export function judgeSequential(
     const key = keyOf(settled);
     if (visited.has(key)) continue;
     visited.add(key);
-    if (visited.size > budget) return stuckAt("unknown", clients, best);
+    if (visited.size > budget) return stuckAt("unknown", operations, clients, best);
     stack.push(...moves(clients, settled));
   }
-  return stuckAt("illegal", clients, best);
+  return stuckAt("illegal", operations, clients, best);
 }
 
 function clientsOf(operations: readonly Operation[]): readonly (readonly Step[])[] {
@@ -184,9 +188,19 @@ function orderOf({ order }: SearchState): readonly number[] {
 
 function stuckAt(
   verdict: "illegal" | "unknown",
+  operations: readonly Operation[],
   clients: readonly (readonly Step[])[],
   place: SearchState,
 ): SequentialVerdict {
   const stuck = clients.flatMap((steps, client) => steps[place.at[client]!]?.index ?? []);
-  return { verdict, order: orderOf(place), stuck };
+  const order = orderOf(place);
+  const describe = (index: number): string => operationText(operations[index]!);
+  const explanation = [
+    verdict === "illegal"
+      ? "no client's next operation fits the longest valid order:"
+      : "the search gave up before these operations:",
+    ...stuck.map((index) => `    ${describe(index)}`),
+    ...listed("the longest valid order", order, describe),
+  ].join("\n");
+  return { verdict, order, stuck, explanation };
 }

@@ -6,6 +6,7 @@
  * the guarantees along the cycle was violated.
  */
 
+import { operationText } from "./explanation.ts";
 import { type Limits, LIMITS, type Operation, readHistory } from "./history.ts";
 import { contentOf, type Value } from "./models/key-value.ts";
 
@@ -28,7 +29,12 @@ export interface SessionFinding {
 
 export type SessionVerdict =
   | { readonly verdict: "guaranteed" }
-  | { readonly verdict: "illegal"; readonly findings: readonly SessionFinding[] }
+  | {
+      readonly verdict: "illegal";
+      readonly findings: readonly SessionFinding[];
+      /** The findings in words, on several lines, with the operations that contradict each other. */
+      readonly explanation: string;
+    }
   /** A value was written twice, or a key was appended to, so versions cannot be distinguished. */
   | { readonly verdict: "unknown"; readonly key: string };
 
@@ -82,7 +88,14 @@ export function judgeSessions(
     sessions.set(client, [...(sessions.get(client) ?? []), ...touches]);
   }
   const findings = [...keys].flatMap(([key, sessions]) => findingOf(key, sessions) ?? []);
-  return findings.length === 0 ? { verdict: "guaranteed" } : { verdict: "illegal", findings };
+  if (findings.length === 0) return { verdict: "guaranteed" };
+  const lines = findings.flatMap((finding) => [
+    `these operations violate ${finding.guarantees.join(" or ")}:`,
+    ...[...new Set(finding.operations.flat())]
+      .flatMap((index) => operations[index] ?? [])
+      .map((operation) => `    ${operationText(operation)}`),
+  ]);
+  return { verdict: "illegal", findings, explanation: lines.join("\n") };
 }
 
 function touchesOf(operation: Operation, index: number): readonly Touch[] {

@@ -82,11 +82,12 @@ export function encodeRun(run: Run, subject: Subject): string {
 }
 
 /**
- * Returns the protocol's name from an encoded run, such as `raft` from `raft@1,seed=17`.
+ * Returns the protocol's name from an encoded run, such as `raft` from `raft@1,seed=17`. The name of a user's
+ * protocol is the path of its module.
  * @throws RunError if the text does not begin with a name and a version.
  */
 export function subjectOf(text: string): string {
-  const name = /^([A-Za-z0-9-]+)@\d+(,|$)/.exec(text)?.[1];
+  const name = /^([^\s,]+)@\d+(,|$)/.exec(text)?.[1];
   if (name === undefined)
     throw new RunError("a run must begin with a protocol and its version, such as raft@1");
   return name;
@@ -98,7 +99,7 @@ export function subjectOf(text: string): string {
  */
 export function decodeRun(text: string, subject: Subject): Run {
   const [head = "", ...fields] = text.trim().split(",");
-  const version = Number(head.slice(head.indexOf("@") + 1));
+  const version = Number(head.slice(head.lastIndexOf("@") + 1));
   const settings: { [name: string]: number } = {};
   let bug: string | undefined;
   let seed = 1;

@@ -86,13 +86,34 @@ test("each class and function of the libraries has an @example that runs", async
   await installed.succeeds(`node ${flag} all.mjs`);
 });
 
-test("the tutorial compiles and passes, and types follow from the classes", async () => {
-  installed.write("maximum.test.mts", blocksOf("docs/guides/writing-a-protocol.md").join("\n"));
+test("the tutorial's commands print what it shows", async () => {
+  const guide = "docs/guides/writing-a-protocol.md";
+  // Each block begins with a comment that names its file.
+  for (const code of blocksOf(guide)) installed.write(/^\/\/ (\S+)/.exec(code)![1]!, code);
+  const page = fs.readFileSync(path.join(ROOT, guide), "utf8");
+  const sessions = [...page.matchAll(/^\$ (?:npx )?(.*)\n([^$`]*)/gm)];
+  assert.ok(sessions.length > 5);
+  for (const [, command, shown] of sessions) {
+    // Unset NODE_TEST_CONTEXT, which would suppress the nested test runner's exit status.
+    const { status, stdout, stderr } = await installed.shell(
+      `PATH="node_modules/.bin:$PATH" env -u NODE_TEST_CONTEXT ${command}`,
+    );
+    assert.equal(
+      status,
+      /(protocol|strict)\.mjs/.test(command!) ? 1 : 0,
+      `${command}\n${stdout}${stderr}`,
+    );
+    for (const part of shown!.split("…\n"))
+      assert.ok(stdout.includes(part), `${command}\n${stdout}`);
+  }
+});
+
+test("types follow from the classes", async () => {
   installed.write(
     "typed.cts",
     `import { execute, JsonStateMachine, Raft, raftDefaults, Replica } from "quorate/consensus";
     import { counter, mapOf, Replica as Copy } from "quorate/crdt";
-    import { Simulation } from "quorate/lab";
+    import { type Context, defineProtocol, type Process, Simulation, type VocabularyOf } from "quorate/lab";
     ${ENTRY_POINTS.map((name, i) => `export * as all${i} from "${name}";`).join("")}
     const sum = new JsonStateMachine({ total: 0 }, (state, amount: number) => (state.total += amount));
     const create = () => new Replica(new Raft(raftDefaults({ voters: ["a"] })), sum);
@@ -101,17 +122,27 @@ test("the tutorial compiles and passes, and types follow from the classes", asyn
     export const total: number | undefined = cluster.process("a")?.machine.state.total;
     // @ts-expect-error A replica has no such request.
     cluster.request("a", { type: "launch" });
+    type V = VocabularyOf<{ Request: number; Response: number }>;
+    class Echo implements Process<V> {
+      count = 0;
+      onStart() {}
+      onMessage() {}
+      onRequest(ctx: Context<V>, id: number, request: number) { ctx.reply(id, request); }
+    }
+    defineProtocol<V, Echo>({
+      create: () => new Echo(),
+      request: (_random, number) => number,
+      invariants: { counts: (nodes) => nodes.every((node) => node.count >= 0) },
+      responses: { echoes: ({ request, response }) => response - request === 0 },
+    });
     // @ts-expect-error A counter has no elements.
     new Copy(mapOf(counter), "a").mutate((cart) => cart.at("milk").add("x"));`,
   );
   const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
   const types = `--types node --typeRoots ${path.join(ROOT, "node_modules/@types")}`;
   await installed.succeeds(
-    `node ${compiler} --strict --target es2022 --module nodenext ${types} maximum.test.mts typed.cts`,
+    `node ${compiler} --strict --target es2022 --module nodenext --noEmit ${types} typed.cts`,
   );
-  // Unset NODE_TEST_CONTEXT, which would suppress the nested test runner's report and exit status.
-  const report = await installed.succeeds("env -u NODE_TEST_CONTEXT node --test maximum.test.mjs");
-  assert.match(report, /pass 5\n/);
 });
 
 test("a browser project compiles without the types of Node, and the package has the contract", async () => {

@@ -150,6 +150,24 @@ test("judge prints one verdict per file, and fails unless all histories are vali
       ["linearizable", "illegal", "illegal", "unreadable", "unreadable"],
     );
     assert.deepEqual([verdicts[1]!["key"], verdicts[1]!["op"]], ["x", 1]);
+    assert.match(
+      (await ask("judge", stale)).out,
+      /this result: client "b": get "x" returned null \(from 2 to 3\)\n.*\n +client "a": put "x" 1 \(from 0 to 1\)/,
+    );
+    assert.match((await ask("judge", txn)).out, /transaction 0: read x as \[7\]/);
+    const forgotten = await file("forgotten", put, {
+      ...put,
+      type: "get",
+      value: null,
+      call: 2,
+      ret: 3,
+    });
+    for (const promise of ["sequential", "sessions"]) {
+      assert.match(
+        (await ask("judge", "--promise", promise, forgotten)).out,
+        /get "x" returned null/,
+      );
+    }
     const sequential = await ask("judge", "--promise", "sequential", stale);
     assert.deepEqual([sequential.status, sequential.out], [0, `${stale}: sequential\n`]);
     assert.equal((await ask("judge", "--promise", "sessions", stale)).status, 0);

@@ -1,7 +1,14 @@
 /** `quorate check`: runs the model checker on protocols, and counts the states of published models. */
 
-import type { Vocabulary } from "@quorate/kernel";
-import { type Action, type Progress, type Verdict, type Violation } from "@quorate/lab/checker";
+import { plainText, type Vocabulary } from "@quorate/kernel";
+import { ownLimits, ownModel } from "@quorate/lab";
+import {
+  type Action,
+  check as search,
+  type Progress,
+  type Verdict,
+  type Violation,
+} from "@quorate/lab/checker";
 import { type Publication, PUBLICATIONS } from "@quorate/lab/published";
 import {
   type CheckableModel,
@@ -16,6 +23,8 @@ import { didYouMean } from "@quorate/server/settings";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
+import { isModule, loadModule } from "./modules.ts";
+import { checkBug, protocolOf } from "./protocols.ts";
 
 export interface CheckFlags {
   readonly published?: boolean;
@@ -27,18 +36,22 @@ export interface CheckFlags {
   readonly json?: boolean;
 }
 
+/** The default limit on the states of a user's protocol. Its model may be infinite, and must not exhaust the memory. */
+const OWN_STATES = 2_000_000;
+
 /**
  * Checks the models of one protocol. The exit status is 1 if an invariant is violated, or if a state count differs from
  * the published one.
  */
-export function check(
+export async function check(
   protocol: string | undefined,
   flags: CheckFlags,
   terminal: Terminal,
-): ExitStatus {
+): Promise<ExitStatus> {
   if (flags.published === true) return countPublished(protocol, flags, terminal);
-  if (flags.bug !== undefined) return findBug(protocol, flags.bug, flags, terminal);
-  const models = chosen(protocol, flags.model);
+  const isOwn = protocol !== undefined && isModule(protocol);
+  if (flags.bug !== undefined && !isOwn) return findBug(protocol, flags.bug, flags, terminal);
+  const models = isOwn ? [await modelOfModule(protocol, flags)] : chosen(protocol, flags.model);
   let status: ExitStatus = EXIT.fine;
   for (const model of models) {
     const settings = withSettings(model, flags.set ?? []);
@@ -59,6 +72,36 @@ export function check(
     if (verdict.violation !== undefined && !isKnown(model, verdict)) status = EXIT.failed;
   }
   return status;
+}
+
+/** Returns the model of a user's protocol. */
+async function modelOfModule(
+  file: string,
+  { bug, model, set = [] }: CheckFlags,
+): Promise<CheckableModel> {
+  if (model !== undefined)
+    throw new CliError({
+      code: "usage",
+      reason: "a module has only one model, so leave out --model",
+    });
+  checkBug(await protocolOf(file), bug);
+  const { definition } = await loadModule(file);
+  const settings = ownLimits(definition);
+  // Name the requests, because the verdict says nothing about any others.
+  const { asks = [] } = ownModel(
+    definition,
+    withSettings({ protocol: file, model: "model", settings }, set),
+    bug,
+  );
+  const requests = asks.map(({ node, request }) => `${node}: ${plainText(request)}`).join(", ");
+  return {
+    protocol: file,
+    model: bug ?? "model",
+    summary: requests === "" ? "without requests" : `with the requests ${requests}`,
+    settings,
+    run: (limits, options) =>
+      search(ownModel(definition, limits, bug), { maxStates: OWN_STATES, ...options }),
+  };
 }
 
 /** Whether the search found the violation that this model is expected to have. */
@@ -93,7 +136,10 @@ function chosen(
 }
 
 /** Returns a model's settings with overrides such as `crashes=2` applied. */
-function withSettings(model: CheckableModel, wanted: readonly string[]): Settings {
+function withSettings(
+  model: Pick<CheckableModel, "protocol" | "model" | "settings">,
+  wanted: readonly string[],
+): Settings {
   const settings: Record<string, number> = { ...model.settings };
   for (const text of wanted) {
     const match = /^(\w+)=(\d{1,9})$/.exec(text);

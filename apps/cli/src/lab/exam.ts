@@ -5,11 +5,11 @@ import { Worker } from "node:worker_threads";
 
 import { EXAM_BUDGET, type Subject } from "@quorate/lab";
 
-import { EXIT, type ExitStatus } from "../errors.ts";
+import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { type Cell, table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import type { Grade, Paper } from "./exam-worker.ts";
-import { checkBug, labHint, protocolOf } from "./protocols.ts";
+import { checkBug, LAB_HINT, protocolOf } from "./protocols.ts";
 
 export interface ExamFlags {
   readonly bug?: string;
@@ -27,6 +27,12 @@ export async function exam(
 ): Promise<ExitStatus> {
   const subject = await protocolOf(protocol);
   checkBug(subject, flags.bug);
+  if (subject.bugs.length === 0) {
+    throw new CliError({
+      code: "usage",
+      reason: `${protocol} has no planted bugs to find; list some under "bugs"`,
+    });
+  }
   const bugs = subject.bugs.map(({ name }) => name).filter((name) => name === (flags.bug ?? name));
   const grades = new Map<string, Grade>();
   const live = terminal.interactive && flags.json !== true;
@@ -112,6 +118,6 @@ function report(protocol: string, grades: readonly Grade[], { paint }: Terminal)
     found === grades.length ? "green" : "red",
     `${found} of ${grades.length} bugs found.`,
   );
-  const hint = runs.some((each) => each.includes("quorate replay")) ? labHint(protocol) : "";
+  const hint = runs.some((each) => each.includes("quorate replay")) ? LAB_HINT : "";
   return `${table(columns, rows, paint)}${runs.join("")}${hint}\n${verdict}\n`;
 }

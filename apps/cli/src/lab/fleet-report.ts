@@ -7,7 +7,7 @@ import { type Cell, table } from "../terminal/table.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { duration } from "../terminal/units.ts";
 import type { Fleet } from "./fleet.ts";
-import { labHint } from "./protocols.ts";
+import { LAB_HINT } from "./protocols.ts";
 
 const CLEAR_LINE = "\r\u001B[K";
 const BAR = 30;
@@ -97,6 +97,7 @@ function reportText(subject: Subject, fleet: Fleet, wallMs: number, { paint }: T
     return `\n${paint("red", invariant)} at ${atMs} ms: ${text}\n  quorate replay ${run}\n`;
   });
   const more = failed > shown.length ? `\n… and ${failed - shown.length} more\n` : "";
-  const hint = failed === 0 ? "" : labHint(subject.name);
-  return `${table(columns, marks, paint)}${shown.join("")}${more}${hint}\n${verdict}\n${size}; ${operations}\n${speed}\n`;
+  const hint =
+    failed === 0 ? "" : `\nTo shrink a run to the faults that matter, add --shrink.${LAB_HINT}`;
+  return `${marks.length === 0 ? "" : table(columns, marks, paint)}${shown.join("")}${more}${hint}\n${verdict}\n${size}; ${operations}\n${speed}\n`;
 }

@@ -93,24 +93,12 @@ function rule(history: string, promised: Promised, options: { readonly budget?: 
     case "linearizable": {
       const verdict = judgeLinearizable(history, options);
       if (verdict.verdict === "linearizable") return good("linearizable");
-      const { key, op, order, exact } = verdict;
-      const where = verdict.verdict === "illegal" ? "no order explains" : "the search ended at";
-      return {
-        good: false,
-        json: { verdict: verdict.verdict, key, op, order, exact },
-        details: [
-          `key ${JSON.stringify(key)}`,
-          `${where} operation ${op}`,
-          `${order.length} operations of the key can be ordered before it`,
-        ],
-      };
+      return { good: false, json: { ...verdict }, details: [verdict.explanation] };
     }
     case "sequential": {
       const verdict = judgeSequential(history, options);
       if (verdict.verdict === "sequential") return good("sequential");
-      const { order, stuck } = verdict;
-      const details = [`after ${order.length} operations, none of ${stuck.join(", ")} can be next`];
-      return { good: false, json: { verdict: verdict.verdict, order, stuck }, details };
+      return { good: false, json: verdict, details: [verdict.explanation] };
     }
     case "sessions": {
       const verdict = judgeSessions(history);
@@ -121,19 +109,15 @@ function rule(history: string, promised: Promised, options: { readonly budget?: 
         ];
         return { good: false, json: verdict, details };
       }
-      const details = verdict.findings.map(
-        ({ key, guarantees }) => `key ${JSON.stringify(key)}: ${guarantees.join(" or ")}`,
-      );
-      return { good: false, json: verdict, details };
+      return { good: false, json: verdict, details: [verdict.explanation] };
     }
     case "isolation": {
       const verdict = judgeIsolation(history);
       if (verdict.verdict === "strict-serializable") return good(verdict.verdict);
-      const details = verdict.anomalies.map(({ type, steps }) => `${type}: ${steps.join(", ")}`);
       return {
         good: false,
         json: { ...verdict },
-        details: [`excludes ${verdict.rulesOut}`, ...details],
+        details: [`excludes ${verdict.rulesOut}`, verdict.explanation],
       };
     }
   }

@@ -8,7 +8,7 @@ import { judge } from "@quorate/lab/judge";
 
 import { main } from "../main.ts";
 import { painter, type Terminal } from "../terminal/terminal.ts";
-import { addressOf } from "./page.ts";
+import { viewOf } from "./page.ts";
 
 /** Runs a command within this process. */
 async function ask(...argv: string[]): Promise<{ status: number; out: string; err: string }> {
@@ -68,7 +68,7 @@ test("a failing seed gives status 1, and its run can be replayed and shrunk", as
   const run = /^Replay: {2}quorate replay (\S+)$/m.exec(failed.out)?.[1];
   assert.ok(run !== undefined);
   assert.ok(failed.out.includes(`See:     quorate lab ${run}\n`));
-  assert.equal(await addressOf(run), `run/${run}`);
+  assert.equal((await viewOf(run)).address, `run/${run}`);
   const again = await ask("replay", `http://127.0.0.1:7000/#run/${run}`, "--quiet");
   assert.equal(again.status, 1);
   assert.match(again.out, /raft-R16 broke/);
@@ -145,12 +145,11 @@ test("the page is written as files, and the address of a moment can be replayed"
   assert.match(out, /crash n2/);
 });
 
-test("the page opens protocols by name, and refuses those without a picture", async () => {
-  assert.equal(await addressOf("paxos"), "paxos");
+test("the page opens protocols by name, and draws the trace of those without a picture", async () => {
+  assert.deepEqual(await viewOf("paxos"), { address: "paxos" });
   for (const given of ["mesh", "mesh@1,seed=1,scenario=swarm"]) {
-    const { status, err } = await ask("lab", given);
-    assert.equal(status, 2);
-    assert.match(err, /no picture of mesh/);
+    const { address, trace } = await viewOf(given);
+    assert.deepEqual([address, trace?.title], ["trace", "mesh, seed 1"]);
   }
 });
 

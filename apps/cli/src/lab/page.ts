@@ -6,18 +6,31 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
 import { HttpPort, router } from "@quorate/http";
-import { encodeRun } from "@quorate/lab";
+import {
+  encodeRun,
+  play,
+  type Run,
+  runOfSeed,
+  shrink,
+  type Subject,
+  type TraceFile,
+} from "@quorate/lab";
 import { PICTURED, labRoutes, PAGE_HEADERS, pageFiles, readPageFile } from "@quorate/server/lab";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
+import { isModule } from "./modules.ts";
 import { protocolOf, runFrom } from "./protocols.ts";
+import { isTraceFile, readTrace, traceOf } from "./traces.ts";
 
 export interface LabFlags {
   readonly out?: string;
   readonly port?: number;
   readonly open: boolean;
 }
+
+/** How many seeds of a user's protocol are searched for a failure to show. `quorate simulate` runs as many. */
+const SEEDS = 100;
 
 /** For each platform, the program that opens a URL in the user's browser. */
 const OPENERS: Readonly<Partial<Record<NodeJS.Platform, readonly [string, ...string[]]>>> = {
@@ -32,7 +45,9 @@ export async function lab(
   { out, port = 0, open }: LabFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const hash = run === undefined ? "" : `#${await addressOf(run)}`;
+  const view = run === undefined ? undefined : await viewOf(run);
+  const hash = view === undefined ? "" : `#${view.address}`;
+  const trace = view?.trace && JSON.stringify(view.trace);
   const routes = new Map(labRoutes("/"));
   if (routes.size === 0) {
     throw new CliError({ code: "usage", reason: "the page is not built; run npm start once" });
@@ -40,8 +55,17 @@ export async function lab(
   if (out !== undefined) {
     mkdirSync(out, { recursive: true });
     for (const name of pageFiles()) writeFileSync(path.join(out, name), readPageFile(name));
-    terminal.write(`Wrote ${out}: serve it with any web server.\n`);
+    if (trace !== undefined) writeFileSync(path.join(out, "trace.json"), trace);
+    terminal.write(
+      `Wrote ${out}: serve it with any web server${hash && `, and open index.html${hash}`}.\n`,
+    );
     return EXIT.fine;
+  }
+  if (trace !== undefined) {
+    routes.set("/trace.json", {
+      method: "GET",
+      answer: () => ({ status: 200, type: "application/json", body: trace }),
+    });
   }
   const stopped = Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]);
   const server = new HttpPort({ handler: router({ routes: () => routes, headers: PAGE_HEADERS }) });
@@ -55,21 +79,34 @@ export async function lab(
 }
 
 /**
- * Returns the URL fragment that opens a protocol or a recorded simulation (a run) in the lab's web page. A run that a
- * user played by hand in the browser needs no prefix. Other runs get the prefix `run/`, which opens a view that
- * explains them.
- * @throws CliError if the page cannot visualize the protocol.
+ * Decides what the page shows for a protocol, a recorded simulation (a run), a module or a trace file.
+ *
+ * The page simulates the protocols that it has a picture of, so a URL fragment is enough for them. A run that a user
+ * played by hand needs no prefix. Other runs get the prefix `run/`, which opens a view that explains them. Everything else is
+ * simulated here, and the page draws its trace.
+ * @throws CliError if `given` is invalid.
  */
-export async function addressOf(given: string): Promise<string> {
-  if (PICTURED.includes(given)) return given;
-  const { subject, run } = given.includes("@")
-    ? await runFrom(given)
-    : { subject: await protocolOf(given), run: undefined };
-  if (run === undefined || !PICTURED.includes(subject.name)) {
-    const reason = `the page has no picture of ${subject.name}; quorate replay --svg draws the steps of any run`;
-    throw new CliError({ code: "usage", reason });
+export async function viewOf(
+  given: string,
+): Promise<{ readonly address: string; readonly trace?: TraceFile }> {
+  if (PICTURED.includes(given)) return { address: given };
+  if (isTraceFile(given)) return { address: "trace", trace: readTrace(given) };
+  if (isModule(given) || !given.includes("@")) {
+    const subject = await protocolOf(given);
+    return { address: "trace", trace: traceOf(subject, runToShow(subject)) };
   }
-  return `${run.scenario === "manual" ? "" : "run/"}${encodeRun(run, subject)}`;
+  const { subject, run } = await runFrom(given);
+  if (!PICTURED.includes(subject.name)) return { address: "trace", trace: traceOf(subject, run) };
+  return { address: `${run.scenario === "manual" ? "" : "run/"}${encodeRun(run, subject)}` };
+}
+
+/** Returns the first failing run of a user's protocol, shrunk. If there is none, or the protocol is built in, returns seed 1. */
+function runToShow(subject: Subject): Run {
+  for (let seed = 1; seed <= SEEDS && isModule(subject.name); seed++) {
+    const run = runOfSeed(subject, seed, { given: {} });
+    if (play(subject, run).finding !== undefined) return shrink(subject, run).run;
+  }
+  return runOfSeed(subject, 1, { given: {} });
 }
 
 /** Tries to open the URL in a browser. A failure is ignored, because the URL has also been printed. */

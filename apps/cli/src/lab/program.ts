@@ -34,6 +34,8 @@ function addPage(root: Command, terminal: Terminal, ended: Ended): void {
         "quorate lab paxos",
         "quorate lab raft@1,nodes=5,seed=7,scenario=manual,until=2000",
         "quorate lab raft@1,bug=acknowledges-before-durable,seed=1,scenario=crash-unsynced",
+        "quorate lab ./my-protocol.mjs",
+        "quorate lab seed-17.trace.json",
         "quorate lab --out public/lab",
       ),
     )
@@ -81,10 +83,10 @@ function addCheck(root: Command, terminal: Terminal, ended: Ended): void {
     .option("--json", "print one JSON line per model")
     .addHelpText(
       "after",
-      `${examples("quorate check raft", "quorate check raft --model elections --set elections=3 terms=3", "quorate check raft --bug campaigns-before-durable", "quorate check --published --json")}\n\nStatus 0: all invariants hold. 1: one is violated, or a count is wrong. 2: invalid usage.`,
+      `${examples("quorate check raft", "quorate check ./my-protocol.mjs --set crashes=2", "quorate check raft --model elections --set elections=3 terms=3", "quorate check raft --bug campaigns-before-durable", "quorate check --published --json")}\n\nStatus 0: all invariants hold. 1: one is violated, or a count is wrong. 2: invalid usage.`,
     )
     .action(async (protocol, flags) =>
-      ended((await import("./check.ts")).check(protocol, flags, terminal)),
+      ended(await (await import("./check.ts")).check(protocol, flags, terminal)),
     );
 }
 
@@ -116,7 +118,7 @@ function addJudge(root: Command, terminal: Terminal, ended: Ended): void {
 function addSimulate(root: Command, terminal: Terminal, ended: Ended): void {
   root
     .command("simulate <protocol>")
-    .description("simulate a protocol in virtual time under faults, and check its invariants")
+    .description("simulate a protocol, or your own module, in virtual time under faults")
     .option("--seed <seed>", "run this seed; with --seeds, the first one", natural)
     .option(
       "--seeds <count>",
@@ -155,6 +157,7 @@ function addSimulate(root: Command, terminal: Terminal, ended: Ended): void {
       "after",
       examples(
         "quorate simulate raft --seeds 1000",
+        "quorate simulate ./my-protocol.mjs",
         "quorate simulate raft --seeds 100000 --shard 2/8 --json",
         "quorate simulate raft --seed 5001 --seeds 1000",
         "quorate simulate raft --seed 7 --nodes 5 --scenario partitions --trace -",
@@ -189,6 +192,8 @@ function addReplay(root: Command, terminal: Terminal, ended: Ended): void {
       examples(
         "quorate replay raft@1,nodes=5,seed=7,scenario=swarm",
         "quorate replay 'http://127.0.0.1:7000/lab/#raft@1,seed=7,scenario=manual,until=900'",
+        "quorate replay --shrink ./my-protocol.mjs@1,seed=3,scenario=swarm",
+        "quorate replay seed-17.trace.json",
         "quorate replay --shrink raft@1,bug=acknowledges-before-durable,seed=1,scenario=crash-unsynced",
         "",
         "Status 0: all invariants hold. 1: one was violated. 2: invalid usage.",

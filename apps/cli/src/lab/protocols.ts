@@ -1,6 +1,7 @@
 /** Parses names and settings of the lab on the command line. */
 
 import {
+  checkDeterminism,
   decodeRun,
   encodeRun,
   type Finding,
@@ -12,10 +13,10 @@ import {
   type Subject,
   subjectOf,
 } from "@quorate/lab";
-import { PICTURED } from "@quorate/server/lab";
 import { didYouMean } from "@quorate/server/settings";
 
 import { CliError } from "../errors.ts";
+import { isModule } from "./modules.ts";
 import { loadSubject, SUBJECT_NAMES } from "./subjects.ts";
 
 function usage(reason: string): CliError {
@@ -25,9 +26,12 @@ function usage(reason: string): CliError {
 /** @throws CliError for an unknown protocol. */
 export async function protocolOf(name: string): Promise<Subject> {
   const subject = await loadSubject(name);
+  if (subject !== undefined && isModule(name)) checkDeterminism(subject);
   if (subject !== undefined) return subject;
   const names = SUBJECT_NAMES;
-  throw usage(`there is no protocol ${name}${didYouMean(name, names)}, only ${names.join(", ")}`);
+  throw usage(
+    `there is no protocol ${name}${didYouMean(name, names)}, only ${names.join(", ")}, or the path of your own module`,
+  );
 }
 
 /** Parameters from `--nodes` and `--set name=value`. @throws CliError */
@@ -105,17 +109,17 @@ function sentenceOf(subject: Subject, invariant: string): string {
 /** Formats a violation as `raft-I3 broke at 1218 ms (event 799): …`, followed by what the invariant states. */
 export function findingText(subject: Subject, finding: Finding): string {
   const { invariant, text, atMs, step } = finding;
-  return `${invariant} broke at ${atMs} ms (event ${step}): ${text}\n  ${invariant}: ${sentenceOf(subject, invariant)}\n`;
+  const sentence = sentenceOf(subject, invariant);
+  // A user's invariant has no sentence besides its name, which is usually a phrase and so needs quotes.
+  if (sentence === invariant)
+    return `"${invariant}" broke at ${atMs} ms (event ${step}): ${text}\n`;
+  return `${invariant} broke at ${atMs} ms (event ${step}): ${text}\n  ${invariant}: ${sentence}\n`;
 }
 
 export function replayCommand(subject: Subject, run: Run): string {
   return `quorate replay ${encodeRun(run, subject)}`;
 }
 
-/**
- * Returns a hint on how to view the listed runs in a browser, or "" if the lab's page cannot visualize this protocol.
- */
-export function labHint(subject: string): string {
-  if (!PICTURED.includes(subject)) return "";
-  return "\nTo see a run in a browser, write quorate lab instead of quorate replay.\n";
-}
+/** Follows a list of `quorate replay` commands. */
+export const LAB_HINT =
+  "\nTo see a run in a browser, write quorate lab instead of quorate replay.\n";

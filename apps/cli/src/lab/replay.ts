@@ -8,14 +8,16 @@ import {
   type Run,
   shrink,
   type Subject,
+  type TraceFile,
   Tracer,
   traceText,
 } from "@quorate/lab";
 
-import { EXIT, type ExitStatus } from "../errors.ts";
+import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import type { Terminal } from "../terminal/terminal.ts";
 import { writeDiagram } from "./diagram.ts";
 import { findingText, replayCommand, runFrom, understood } from "./protocols.ts";
+import { isTraceFile, readTrace } from "./traces.ts";
 
 export interface ReplayFlags {
   readonly shrink?: boolean;
@@ -32,6 +34,7 @@ export async function replay(
   flags: ReplayFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
+  if (isTraceFile(text)) return print(text, flags, terminal);
   const { subject, run: given } = await runFrom(text);
   const run = flags.shrink === true ? smallest(subject, given, flags, terminal) : given;
   // Skip tracing with --quiet. The trace is not needed, and a long run's trace would not fit into memory.
@@ -40,20 +43,41 @@ export async function replay(
   const options = tracer === undefined ? {} : { spectator: tracer };
   const outcome = understood(() => play(subject, run, options));
   const { nodes } = subject.open(run.settings, run.bug);
-  const all = tracer?.finish() ?? [];
-  const printed = flags.quiet === true ? [] : all;
-  const events = flags.causes === true ? causesOf(printed) : printed;
-  if (flags.svg !== undefined) writeDiagram(flags.svg, all, nodes);
-  if (flags.json === true) {
-    for (const event of events) terminal.write(`${JSON.stringify(event)}\n`);
-    terminal.write(endJson(subject, run, outcome));
-  } else {
-    if (flags.quiet !== true) {
-      terminal.write(traceText(events, nodes, { brief: flags.brief === true }));
-    }
-    terminal.write(endText(subject, outcome, terminal));
-  }
+  writeEvents({ events: tracer?.finish() ?? [], nodes }, flags, terminal);
+  terminal.write(
+    flags.json === true ? endJson(subject, run, outcome) : endText(subject, outcome, terminal),
+  );
   return outcome.finding === undefined ? EXIT.fine : EXIT.failed;
+}
+
+/** Prints a trace file. It has the events of a run but not its code, so nothing is simulated. */
+function print(file: string, flags: ReplayFlags, terminal: Terminal): ExitStatus {
+  if (flags.shrink === true) {
+    throw new CliError({
+      code: "usage",
+      reason: "--shrink needs a run, because a trace file cannot be simulated again",
+    });
+  }
+  const trace = readTrace(file);
+  writeEvents(trace, flags, terminal);
+  const { failure } = trace;
+  if (flags.json === true)
+    terminal.write(`${JSON.stringify({ kind: "end", failure: failure ?? null })}\n`);
+  else if (failure !== undefined) terminal.write(`\n${terminal.paint("red", failure)}\n`);
+  return failure === undefined ? EXIT.fine : EXIT.failed;
+}
+
+function writeEvents(
+  { events: all, nodes }: Pick<TraceFile, "events" | "nodes">,
+  flags: ReplayFlags,
+  terminal: Terminal,
+): void {
+  if (flags.svg !== undefined) writeDiagram(flags.svg, all, nodes);
+  if (flags.quiet === true) return;
+  const events = flags.causes === true ? causesOf(all) : all;
+  if (flags.json !== true)
+    terminal.write(traceText(events, nodes, { brief: flags.brief === true }));
+  else for (const event of events) terminal.write(`${JSON.stringify(event)}\n`);
 }
 
 function smallest(subject: Subject, run: Run, flags: ReplayFlags, terminal: Terminal): Run {

@@ -15,7 +15,6 @@ import {
   Tracer,
   traceText,
 } from "@quorate/lab";
-import { PICTURED } from "@quorate/server/lab";
 
 import { CliError, EXIT, type ExitStatus } from "../errors.ts";
 import { table } from "../terminal/table.ts";
@@ -24,6 +23,7 @@ import { duration } from "../terminal/units.ts";
 import { writeDiagram } from "./diagram.ts";
 import { Fleet, type Shard } from "./fleet.ts";
 import { reportFleet } from "./fleet-report.ts";
+import { isModule } from "./modules.ts";
 import { experiment, isExperiment } from "./experiments.ts";
 import {
   checkBug,
@@ -97,6 +97,13 @@ function one(subject: Subject, run: Run, flags: SimulateFlags, terminal: Termina
     ...(tracer === undefined ? {} : { spectator: tracer }),
   };
   const outcome = understood(() => play(subject, run, options));
+  if (flags.history !== undefined && isModule(subject.name)) {
+    throw new CliError({
+      code: "usage",
+      reason:
+        '--history writes key-value histories; to judge your own, add "linearizable" to the module',
+    });
+  }
   if (flags.history !== undefined) writeFileSync(flags.history, outcome.history ?? "");
   if (tracer !== undefined) {
     const { nodes } = subject.open(run.settings, run.bug);
@@ -139,9 +146,7 @@ function oneText(subject: Subject, run: Run, outcome: Outcome): string {
   const size = `${steps} events in ${duration(atMs)} of virtual time; ${asked} operations requested, ${served} completed`;
   if (finding === undefined) return `${encodeRun(run, subject)}\nEvery invariant held: ${size}.\n`;
   const replay = replayCommand(subject, run);
-  const see = PICTURED.includes(subject.name)
-    ? `See:     quorate lab ${encodeRun(run, subject)}\n`
-    : "";
+  const see = `See:     quorate lab ${encodeRun(run, subject)}\n`;
   return `${findingText(subject, finding)}after ${size}\nReplay:  ${replay}\nShrink:  ${replay} --shrink\n${see}`;
 }
 

@@ -1,7 +1,9 @@
-/** Everything that the lab's commands simulate: the protocols, and the services, which are loaded on demand. */
+/** Everything that the lab's commands simulate: the protocols, the services, and users' modules. */
 
-import type { Subject } from "@quorate/lab";
+import { ownSubject, type Subject } from "@quorate/lab";
 import { catalogue, subjectNamed } from "@quorate/specs";
+
+import { isModule, loadModule } from "./modules.ts";
 
 const SERVICES = new Map<string, () => Promise<{ readonly subject: Subject }>>([
   ["transactions", () => import("@quorate/transactions/simulation")],
@@ -16,7 +18,11 @@ export const SUBJECT_NAMES: readonly string[] = [
   ...SERVICES.keys(),
 ];
 
-/** Loads the protocol or service to simulate. Resolves to `undefined` if the name is unknown. */
+/** Loads the protocol, service or module to simulate. Resolves to `undefined` if the name is unknown. */
 export async function loadSubject(name: string): Promise<Subject | undefined> {
+  if (isModule(name)) {
+    const loaded = await loadModule(name);
+    return ownSubject(loaded.name, loaded.definition);
+  }
   return subjectNamed(name) ?? (await SERVICES.get(name)?.())?.subject;
 }

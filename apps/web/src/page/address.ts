@@ -22,7 +22,9 @@ export async function routeAt(hash: string): Promise<LabRoute> {
   const name = subjectOf(line);
   const display = await loadDisplay(name);
   if (display === undefined) {
-    throw new RunError(`there is no picture of ${name}; quorate replay --causes prints its steps`);
+    throw new RunError(
+      `there is no picture of ${name}; give the run to quorate lab in a terminal, which draws its trace`,
+    );
   }
   const run = decodeRun(line, display.subject);
   const { version } = display.subject;

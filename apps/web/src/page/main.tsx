@@ -19,6 +19,7 @@ const PARTS: ReadonlyMap<string, () => Promise<Part>> = new Map<string, () => Pr
   ["#side-by-side", async () => new (await import("./beside-page.tsx")).Beside(root)],
   ["#explore", async () => new (await import("./explore-page.tsx")).Explorer(root)],
   ["#run", async () => new (await import("./run-page.tsx")).RunViewer(root)],
+  ["#trace", async () => new (await import("./trace-page.tsx")).TraceViewer(root)],
 ]);
 let shown: Part | undefined;
 /** URLs are opened one after the other on this promise chain, so that the most recent one ends up on screen. */

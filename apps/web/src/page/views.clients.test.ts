@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, test } from "node:test";
 
-import { encodeRun, play, runOfSeed, type Subject } from "@quorate/lab";
+import { encodeRun, play, runOfSeed, type Subject, type TraceFile } from "@quorate/lab";
 
 import { GROUPS } from "../beside/contest.ts";
 import { newRun, Session } from "../play/session.ts";
@@ -95,3 +95,35 @@ for (const [address, selector] of OTHER_VIEWS) {
     await assertOnBothScreens();
   });
 }
+
+test("a trace file is drawn, and shows the nodes' states at the selected step", async () => {
+  const send = { type: "send", to: "b", text: "ping", eager: false, delays: [4] } as const;
+  const trace: TraceFile = {
+    format: "quorate-trace-1",
+    title: "seed 7",
+    nodes: ["a", "b"],
+    events: [
+      { step: 1, atMs: 1, node: "a", kind: "timer", text: "tick", effects: [send], state: "sent" },
+      {
+        step: 2,
+        atMs: 5,
+        node: "b",
+        kind: "message",
+        from: "a",
+        cause: 1,
+        text: "ping",
+        effects: [],
+      },
+      { step: 2, atMs: 6, node: "a", kind: "stop", text: "", effects: [] },
+    ],
+    failure: "a has forgotten",
+  };
+  await page.route("**/trace.json", (route) => route.fulfill({ json: trace }));
+  await visit(page, "trace", ".trace-rows");
+  assert.equal(await page.innerText("h1"), "a has forgotten");
+  assert.equal(await page.locator(".trace-lanes .message").count(), 1);
+  assert.match(await page.innerText(".trace-details"), /a down/);
+  await page.dispatchEvent("body", "keydown", { key: "ArrowUp" });
+  assert.match(await page.innerText(".trace-details"), /b receives from a: ping[^]*a up sent/);
+  await assertOnBothScreens();
+});

@@ -150,7 +150,7 @@ export async function loadLessons(protocol: Protocol): Promise<readonly Lesson[]
 /**
  * Adds a folder's style sheet to the page. It is never removed, so its rules must match only that folder's pictures.
  */
-async function loadStyle(folder: string): Promise<void> {
+export async function loadStyle(folder: string): Promise<void> {
   const href = `${folder}.css`;
   // Tests load displays in Node.js, where there is no `document`.
   if (typeof document === "undefined" || document.querySelector(`link[href="${href}"]`)) return;

@@ -35,6 +35,8 @@ export interface IsolationVerdict {
   readonly anomalies: readonly Anomaly[];
   /** The weakest isolation level that the anomalies violate. All stronger levels are violated, too. */
   readonly rulesOut: Level | undefined;
+  /** The anomalies in words, each with the transactions that it involves. It is empty if there are none. */
+  readonly explanation: string;
 }
 
 /** The isolation levels, from the weakest to the strongest. */
@@ -90,7 +92,24 @@ export function judgeIsolation(
   }
   const rulesOut = LEVELS.find((level) => anomalies.some(({ type }) => level === ruledOut(type)));
   const verdict = anomalies.length === 0 ? "strict-serializable" : "illegal";
-  return { verdict, anomalies, rulesOut };
+  const explanation = anomalies.flatMap((each) => anomalyLines(each, transactions)).join("\n");
+  return { verdict, anomalies, rulesOut, explanation };
+}
+
+/** Describes an anomaly, and then the transactions to which its steps refer by number. */
+function anomalyLines(
+  { type, steps, transactions: involved }: Anomaly,
+  transactions: readonly Transaction[],
+): readonly string[] {
+  const described = involved.map((index) => {
+    const parts = transactions[index]!.value.map(([action, key, value]) =>
+      action === "append"
+        ? `append ${JSON.stringify(value)} to ${key}`
+        : `read ${key} as ${JSON.stringify(value)}`,
+    );
+    return `    transaction ${index}: ${parts.join(", ")}`;
+  });
+  return [`${type}: ${steps.join(", ")}`, ...described];
 }
 
 /** Finds the most severe kind of dependency cycle in one strongly connected component of the graph. */

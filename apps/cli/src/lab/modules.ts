@@ -1,0 +1,49 @@
+/** Loads a protocol that a user has described in a module of their own. */
+
+import { existsSync } from "node:fs";
+import path from "node:path";
+import { pathToFileURL } from "node:url";
+
+import { defineProtocol, type ProtocolDefinition, RunError } from "@quorate/lab";
+import { reasonOf } from "@quorate/server/settings";
+
+/** Whether a protocol's name on the command line is the path of a module. */
+export function isModule(name: string): boolean {
+  return /\.[cm]?[jt]s$/.test(name);
+}
+
+/**
+ * Imports a module, and returns its protocol with the name that runs use for it. That name is the path, with escapes for
+ * the characters that a shell or a run's line would misread. This function accepts it too.
+ * @throws RunError if the module cannot be loaded or describes no protocol.
+ */
+export async function loadModule(
+  given: string,
+): Promise<{ readonly name: string; readonly definition: ProtocolDefinition }> {
+  const unescaped = given.replaceAll(/%([2-7][\dA-F])/g, (_, hex: string) =>
+    String.fromCodePoint(Number.parseInt(hex, 16)),
+  );
+  const file = [given, unescaped].find((each) => existsSync(each));
+  if (file === undefined) throw new RunError(`there is no file ${path.resolve(given)}`);
+  let exported: { readonly default?: ProtocolDefinition };
+  try {
+    exported = await import(pathToFileURL(file).href);
+  } catch (error) {
+    const needsLoader =
+      error instanceof Error && "code" in error && error.code === "ERR_UNKNOWN_FILE_EXTENSION";
+    const hint = needsLoader
+      ? "; TypeScript needs Node 22.18 or newer, or compile the module first"
+      : "";
+    throw new RunError(`cannot load ${file}: ${reasonOf(error)}${hint}`);
+  }
+  if (exported.default === undefined) {
+    throw new RunError(`${file} has no default export; add "export default defineProtocol({ … })"`);
+  }
+  const name = file
+    .replaceAll(path.sep, "/")
+    .replaceAll(
+      /[ -,;-?[-^`{-~]/g,
+      (character) => `%${character.codePointAt(0)!.toString(16).toUpperCase()}`,
+    );
+  return { name, definition: defineProtocol(exported.default) };
+}
