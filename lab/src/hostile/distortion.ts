@@ -34,15 +34,18 @@ export class Distortion {
     }
   }
 
-  /** Returns a stored message with some values replaced; `undefined` if there is none. */
-  next(): unknown {
-    const messages = this.seen.get("");
-    if (messages === undefined) return undefined;
-    return this.distorted(
-      messages[this.random.below(messages.length)],
-      "",
-      1 + this.random.below(4),
-    );
+  /**
+   * Returns a stored message with some values replaced, or `undefined` if there is none.
+   * @param honest - The message that the member was about to send, which is used instead half of the time. Its receiver
+   *   is waiting for it, so it gets past the checks of term and role that discard most stored messages.
+   */
+  next(honest?: unknown): unknown {
+    const { random } = this;
+    const stored = this.seen.get("");
+    if (stored === undefined) return undefined;
+    const message =
+      honest !== undefined && random.chance(1, 2) ? honest : stored[random.below(stored.length)];
+    return this.distorted(message, "", 1 + random.below(4));
   }
 
   /**

@@ -40,7 +40,7 @@ export class HostileMembers {
   replace(from: NodeId, message: unknown): unknown {
     this.distortion.observe(message);
     const isHonest = !this.members.has(from) || this.random.chance(1, 3);
-    return isHonest ? message : (this.received(this.distortion.next()) ?? message);
+    return isHonest ? message : (this.received(this.distortion.next(message)) ?? message);
   }
 
   /** Encodes and decodes a message, as the network would. Returns `undefined` if the codec rejects it. */

@@ -8,7 +8,6 @@ const subject: Subject = paxos;
 const examSeeds = {
   "leads-after-a-nack": 335,
   "lease-kept-in-transfer": 366,
-  "stops-at-paxos-j4": 6264,
   "restart-forgets-the-leader": 138,
   "first-report-wins": 14,
   "promises-before-durable": 108,

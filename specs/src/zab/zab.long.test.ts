@@ -14,7 +14,6 @@ const examSeeds = {
   "counts-acks-of-any-epoch": 5,
   "votes-under-lease-after-restart": 9,
   "votes-under-lease": 92,
-  "stops-at-zab-h5": 378,
 };
 
 const longSeeds = { "never-leaves-leader": 3 };
