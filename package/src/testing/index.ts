@@ -10,3 +10,4 @@ export type { Host, HostOptions, Network, Self } from "./simulation/interfaces.t
 export type { FaultKind } from "./simulation/faults.ts";
 export { simulate, type SimulateOptions } from "./simulation/simulate.ts";
 export type { TestContext } from "./simulation/test-context.ts";
+export type { SimulatedCluster, SimulatedConnectOptions } from "./simulation/cluster.ts";

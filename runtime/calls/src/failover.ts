@@ -113,7 +113,11 @@ export class Failover {
         failures.areFinal(this.endpoints) ||
         performance.now() >= deadline;
       if (!isOver) await failures.backoff.wait(options);
-      if (isOver || signal?.aborted === true) throw this.errorAfter(failures, options);
+      // The deadline may have passed during the pause. Another attempt would time out at once, and would turn a write
+      // that every node has refused into one with an unknown outcome.
+      if (isOver || signal?.aborted === true || performance.now() >= deadline) {
+        throw this.errorAfter(failures, options);
+      }
     }
     throw closed(failures?.outcome);
   }

@@ -19,6 +19,8 @@ export interface SimulateOptions {
   readonly faults?: readonly FaultKind[];
   /** A run fails if it has not ended after this much virtual time. Default: 600,000, which is ten minutes. */
   readonly timeLimitMs?: number;
+  /** Number of members in the test's `cluster`. Default: 3. */
+  readonly nodes?: number;
 }
 
 const OPTIONS: Record<keyof SimulateOptions, true> = {
@@ -26,6 +28,7 @@ const OPTIONS: Record<keyof SimulateOptions, true> = {
   seed: true,
   faults: true,
   timeLimitMs: true,
+  nodes: true,
 };
 const FAULT_KINDS: readonly FaultKind[] = ["delay", "cut", "pause", "crash", "kill-leader"];
 /** The first seed and every hundredth one run twice, to notice a test that is not deterministic. */
@@ -53,10 +56,11 @@ export async function simulate(
   if (typeof test !== "function") throw new TypeError("simulate needs options and a function");
   if (currentProcess() !== undefined) throw new Error("simulate cannot run inside a simulation");
   const { first, count } = seedsOf(options);
+  const nodes = wholeNumber("nodes", options.nodes ?? 3, 1);
   const scenario: Scenario = {
     kinds: kindsOf(options),
     timeLimitMs: wholeNumber("timeLimitMs", options.timeLimitMs ?? 600_000, 1),
-    main: (world, faults, self) => test(createContext(world, faults, self)),
+    main: (world, faults, self) => test(createContext(world, faults, self, nodes)),
   };
   await inSandbox(async () => {
     for (let i = 0; i < count; i++) {

@@ -3,6 +3,7 @@
 import { checkOptionNames } from "../../option-names.ts";
 import { AppHost } from "./app-host.ts";
 import { outside } from "./app-process.ts";
+import { SimulatedCluster } from "./cluster.ts";
 import type { Faults } from "./faults.ts";
 import type { Host, HostOptions, Network, Self } from "./interfaces.ts";
 import type { FaultAction, World } from "./world.ts";
@@ -22,6 +23,8 @@ export interface TestContext extends Omit<Self, "name" | "index"> {
   /** The seed of this run. */
   readonly seed: number;
   readonly network: Network;
+  /** A Quorate cluster for the hosts to connect to. It starts when the test first uses this property. */
+  readonly cluster: SimulatedCluster;
   /** Starts a host that runs `main`. If the simulator crashes the host, it runs `main` again a little later. */
   host<Result>(
     name: string,
@@ -41,7 +44,13 @@ export interface TestContext extends Omit<Self, "name" | "index"> {
   calm(): void;
 }
 
-export function createContext(world: World, faults: Faults, self: Self): TestContext {
+export function createContext(
+  world: World,
+  faults: Faults,
+  self: Self,
+  nodes: number,
+): TestContext {
+  let cluster: SimulatedCluster | undefined;
   let numbered = 0;
   function start<Result>(
     name: string,
@@ -60,6 +69,9 @@ export function createContext(world: World, faults: Faults, self: Self): TestCon
     ...messaging,
     seed: world.seed,
     network: createNetwork(world),
+    get cluster() {
+      return (cluster ??= new SimulatedCluster(world, nodes));
+    },
     host: (name, main, options) => start(name, 0, main, options),
     hosts(count, main, options) {
       if (!Number.isSafeInteger(count) || count < 0)

@@ -28,6 +28,7 @@ import { EtcdStore } from "../state/store.ts";
 import type { Frame } from "./frames.ts";
 import { SimulatedPort } from "./port.ts";
 
+export { CallLog } from "./call-log.ts";
 export type { Frame } from "./frames.ts";
 export { dialThrough } from "./session.ts";
 
