@@ -10,8 +10,9 @@ import type { TraceFile } from "@quorate/lab";
 import type { Line } from "./recording.ts";
 import type { Outcome } from "./run.ts";
 
-/** The message shows only the end of a long timeline. */
-const PRINTED_LINES = 40;
+/** Of a long timeline, the message shows this many lines at the end, and this many before and after each fault. */
+const LAST_LINES = 30;
+const NEAR_FAULT = 6;
 
 /** The error with which `simulate` rejects. Its `cause` is the error that your code threw. */
 export class SimulationFailure extends Error {
@@ -41,8 +42,6 @@ export class SimulationFailure extends Error {
 /** Describes a shrunk run, and writes its trace. `faultsBefore` is the number of faults before shrinking. */
 export function failureOf(outcome: Outcome, faultsBefore: number): SimulationFailure {
   const { seed, injected, endMs, failure } = outcome;
-  const timeline = timelineText(outcome.timeline);
-  const omitted = timeline.length - PRINTED_LINES;
   const traceFile = writeTrace(outcome);
   const where = failure?.node === undefined ? "" : ` on the host "${failure.node}"`;
   const lines = [
@@ -54,9 +53,7 @@ export function failureOf(outcome: Outcome, faultsBefore: number): SimulationFai
       : `Faults that matter (${injected.length} of ${faultsBefore}):`,
     ...injected.map(({ text }) => indented(text)),
     "",
-    omitted > 0 ? `Timeline (without its first ${omitted} lines):` : "Timeline:",
-    ...timeline.slice(-PRINTED_LINES),
-    "",
+    ...(outcome.timeline.length > 0 ? ["Timeline:", ...excerptOf(outcome.timeline), ""] : []),
     `Repeat it with the option { seed: ${seed} }, or with QUORATE_SEED=${seed} in the environment.`,
     ...(traceFile === undefined ? [] : [`Open it in the lab: npx quorate lab ${traceFile}`]),
   ];
@@ -91,6 +88,17 @@ function timelineText(timeline: readonly Line[]): string[] {
   return timeline.map(({ atMs, node, text }) => {
     const who = node === "" ? "*".repeat(Math.max(3, width)) : node.padEnd(width);
     return `${String(atMs).padStart(8)} ms  ${who}  ${text}`;
+  });
+}
+
+function excerptOf(timeline: readonly Line[]): string[] {
+  // A test that causes many faults itself would fill the terminal, so only the last ones count.
+  const faults = timeline.flatMap(({ isFault }, i) => (isFault ? [i] : [])).slice(-10);
+  const isShown = (i: number): boolean =>
+    i >= timeline.length - LAST_LINES || faults.some((at) => Math.abs(at - i) <= NEAR_FAULT);
+  return timelineText(timeline).flatMap((line, i) => {
+    if (isShown(i)) return line;
+    return isShown(i + 1) ? "         …" : [];
   });
 }
 

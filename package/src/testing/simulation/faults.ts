@@ -10,9 +10,7 @@ import { type FaultAction, TEST, type World } from "./world.ts";
 /** The kinds of faults that `simulate` can inject. */
 export type FaultKind = "delay" | "cut" | "pause" | "crash" | "kill-leader";
 
-export interface Fault {
-  /** The faults of a run are numbered in the order in which they were drawn. */
-  readonly number: number;
+interface Fault {
   readonly kind: FaultKind;
   readonly atMs: number;
   /** How long the fault lasts. After a crash, this is the time until the restart. */
@@ -23,9 +21,30 @@ export interface Fault {
   readonly way: "from" | "to" | "both";
 }
 
-/** A fault that had an effect, with its description. */
-export interface Injected {
+/** A moment in a host's own progress: `afterMs` after its step number `step`. */
+interface Anchor {
+  readonly host: NodeId;
+  readonly step: number;
+  readonly afterMs: number;
+}
+
+/** A fault that has begun, with what is needed to inject it again. */
+export interface Listed {
   readonly fault: Fault;
+  /** The faults of a run are numbered in the order in which they began. */
+  readonly number: number;
+  /**
+   * Where the fault hit the code. If shrinking removes an earlier fault, the code gets to this place at another time,
+   * so `atMs` would miss it.
+   */
+  readonly anchor: Anchor;
+}
+
+/** Whether listed faults are injected at their recorded times, or at their anchors. */
+export type Timing = "time" | "anchor";
+
+/** A fault that had an effect, with its description. */
+export interface Injected extends Listed {
   readonly text: string;
 }
 
@@ -44,11 +63,22 @@ export class Faults {
   /** The nodes that one of our faults has crashed or paused, and that the test has not touched since. */
   private readonly held = new Map<NodeId, Fault>();
   private readonly cuts = new Map<Fault, FaultAction & { type: "partition" }>();
+  /** For each host, how many steps it has taken, and when it took the last one. */
+  private readonly progress = new Map<NodeId, { step: number; atMs: number }>();
+  private lastHost: NodeId = TEST;
+  private begun = 0;
+  private afterStep: (host: NodeId, step: number) => void = () => {};
   private isCalm = false;
 
   constructor(world: World) {
     this.world = world;
     world.onTestAction = (node) => this.held.delete(node);
+    world.onHostStep = (host) => {
+      const step = (this.progress.get(host)?.step ?? 0) + 1;
+      this.progress.set(host, { step, atMs: world.now });
+      this.lastHost = host;
+      if (!this.isCalm) this.afterStep(host, step);
+    };
   }
 
   /**
@@ -64,8 +94,8 @@ export class Faults {
     const preferred = allowed.filter(() => random.chance(1, 2));
     const intensity = pick(random, [1, 2, 4]);
     let steps = intensity * pick(random, [2, 4, 16]);
-    world.onHostStep = (host) => {
-      if (this.isCalm || !random.chance(intensity, steps++)) return;
+    this.afterStep = (host) => {
+      if (!random.chance(intensity, steps++)) return;
       const isPossible = (kind: FaultKind): boolean =>
         kind !== "kill-leader" || world.leader() !== undefined;
       const kinds = (preferred.some(isPossible) ? preferred : allowed).filter(isPossible);
@@ -73,7 +103,6 @@ export class Faults {
       if (kinds.length === 0 || others.length === 0) return;
       const longestMs = pick(random, DURATIONS_MS);
       this.schedule({
-        number: steps,
         kind: pick(random, kinds),
         atMs: world.now + 1 + (random.chance(1, 2) ? 0 : random.below(20)),
         forMs: longestMs - random.below(longestMs / 2),
@@ -83,14 +112,18 @@ export class Faults {
     };
   }
 
-  schedule(fault: Fault): void {
-    const { world } = this;
-    const cancel = world.inject(fault.atMs, () => {
-      this.active.delete(fault);
-      if (fault.kind === "delay") this.delay(fault);
-      else this.disrupt(fault);
-    });
-    this.active.set(fault, cancel);
+  /** Injects the faults of an earlier run. */
+  injectListed(listed: readonly Listed[], timing: Timing): void {
+    const ordered = listed.toSorted((a, b) => a.number - b.number);
+    if (timing === "time") for (const { fault } of ordered) this.schedule(fault);
+    else {
+      this.afterStep = (host, step) => {
+        for (const { fault, anchor } of ordered) {
+          if (anchor.host === host && anchor.step === step)
+            this.schedule({ ...fault, atMs: this.world.now + anchor.afterMs });
+        }
+      };
+    }
   }
 
   /** Ends all of the simulator's faults, and injects no more. */
@@ -101,8 +134,23 @@ export class Faults {
     this.active.clear();
   }
 
+  private schedule(fault: Fault): void {
+    const cancel = this.world.inject(fault.atMs, () => {
+      this.active.delete(fault);
+      // Cluster nodes have no steps of the user's code, so their faults are anchored to the host that ran last.
+      const host = this.progress.has(fault.node) ? fault.node : this.lastHost;
+      const { step, atMs } = this.progress.get(host)!;
+      const anchor = { host, step, afterMs: fault.atMs - atMs };
+      const listed = { fault, number: ++this.begun, anchor };
+      if (fault.kind === "delay") this.delay(listed);
+      else this.disrupt(listed);
+    });
+    this.active.set(fault, cancel);
+  }
+
   /** Delays one message, so that later ones overtake it. */
-  private delay(fault: Fault): void {
+  private delay(listed: Listed): void {
+    const { fault } = listed;
     const { world } = this;
     const { nodes } = world.simulation;
     world.latencies.stragglers.push({
@@ -111,13 +159,18 @@ export class Faults {
       ms: fault.forMs,
       onDelayed: (from, to) => {
         const text = `a message from ${nodes[from]} to ${nodes[to]} is delayed by ${fault.forMs} ms`;
-        this.record(fault, text);
-        world.note(nodes[from]!, text);
+        this.record(listed, text);
+        world.note(
+          nodes[from]!,
+          `its message to ${nodes[to]} is delayed by ${fault.forMs} ms`,
+          true,
+        );
       },
     });
   }
 
-  private disrupt(fault: Fault): void {
+  private disrupt(listed: Listed): void {
+    const { fault } = listed;
     const { world } = this;
     const { kind, forMs, way } = fault;
     const node = kind === "kill-leader" ? world.leader() : fault.node;
@@ -125,14 +178,14 @@ export class Faults {
     let undo: () => void;
     if (kind === "cut") {
       const what = { both: "is cut off", from: "cannot send", to: "cannot receive" }[way];
-      this.record(fault, `${node} ${what} for ${forMs} ms`);
+      this.record(listed, `${node} ${what} for ${forMs} ms`);
       undo = this.cut(fault);
     } else if (kind === "pause") {
-      this.record(fault, `${node} is paused for ${forMs} ms`);
+      this.record(listed, `${node} is paused for ${forMs} ms`);
       undo = this.hold(fault, node, "pause", "resume");
     } else {
       const who = kind === "crash" ? node : `the leader ${node}`;
-      this.record(fault, `${who} crashes, and restarts ${forMs} ms later`);
+      this.record(listed, `${who} crashes, and restarts ${forMs} ms later`);
       undo = this.hold(fault, node, "crash", "start");
     }
     const cancel = world.after(forMs, () => {
@@ -189,8 +242,8 @@ export class Faults {
     };
   }
 
-  private record(fault: Fault, text: string): void {
-    this.injected.push({ fault, text: `at ${this.world.now} ms, ${text}` });
+  private record(listed: Listed, text: string): void {
+    this.injected.push({ ...listed, text: `at ${this.world.now} ms, ${text}` });
   }
 }
 

@@ -5,11 +5,13 @@ import { type Spectator, type TraceEvent, Tracer } from "@quorate/lab";
 
 export type AnyFormat = Format<Vocabulary, Process<Vocabulary>>;
 
-/** A line of the timeline. `node` is empty for a fault. */
+/** A line of the timeline. `node` is empty for an action such as a crash. */
 export interface Line {
   readonly atMs: number;
   readonly node: string;
   readonly text: string;
+  /** Whether the line is about a fault or its end. A shortened timeline keeps what happened around such lines. */
+  readonly isFault: boolean;
 }
 
 /** Feeds the lab's tracer. Hosts and cluster nodes have different formats, so it selects one before each event. */

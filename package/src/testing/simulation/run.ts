@@ -3,7 +3,7 @@
 import type { TraceEvent } from "@quorate/lab";
 
 import { AppHost } from "./app-host.ts";
-import { type Fault, type FaultKind, Faults, type Injected } from "./faults.ts";
+import { type FaultKind, Faults, type Injected, type Listed, type Timing } from "./faults.ts";
 import type { Self } from "./interfaces.ts";
 import type { Line } from "./recording.ts";
 import { type Detail, TEST, World } from "./world.ts";
@@ -31,12 +31,13 @@ export async function runOnce(
   scenario: Scenario,
   seed: number,
   detail: Detail,
-  listed?: readonly Fault[],
+  listed?: readonly Listed[],
+  timing: Timing = "time",
 ): Promise<Outcome> {
   const world = new World(seed, detail);
   const faults = new Faults(world);
   if (listed === undefined) faults.injectRandomly(scenario.kinds);
-  else for (const fault of listed.toSorted((a, b) => a.number - b.number)) faults.schedule(fault);
+  else faults.injectListed(listed, timing);
   const main = (self: Self): unknown => scenario.main(world, faults, self);
   const test = new AppHost(world, { name: TEST, index: 0, isReliable: true, main });
   const { timeLimitMs } = scenario;

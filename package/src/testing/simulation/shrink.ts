@@ -5,23 +5,36 @@
  * The lab's own shrinker cannot do this job, because it replays runs synchronously.
  */
 
-import type { Fault } from "./faults.ts";
+import type { Listed } from "./faults.ts";
 import { type Outcome, runOnce, type Scenario } from "./run.ts";
 
 /** Shrinking stops after this many runs, so that a slow test still reports its failure soon. */
-const MOST_RUNS = 150;
+const MOST_RUNS = 300;
+/** A fault that is shorter than this is not shortened further. */
+const BRIEF_MS = 100;
 
-/** Returns a short list of faults with which the seed of `failed` still fails in the same way. */
-export async function shrink(scenario: Scenario, failed: Outcome): Promise<readonly Fault[]> {
+/** Returns a short list of brief faults with which the seed of `failed` still fails in the same way. */
+export async function shrink(scenario: Scenario, failed: Outcome): Promise<readonly Listed[]> {
   const signature = signatureOf(failed);
-  let best = failed.injected.map(({ fault }) => fault);
+  let best: readonly Listed[] = failed.injected;
   let runs = 0;
-  const attempt = async (faults: Fault[]): Promise<boolean> => {
-    if (runs++ >= MOST_RUNS) return false;
-    const outcome = await runOnce(scenario, failed.seed, "nothing", faults);
-    if (signatureOf(outcome) !== signature) return false;
-    best = outcome.injected.map(({ fault }) => fault);
-    return true;
+  const attempt = async (faults: readonly Listed[]): Promise<boolean> => {
+    // Without the removed faults, latencies differ, and a fault may miss a short window such as a call in flight. So we
+    // also try each fault directly after the step that it followed.
+    const prompt = faults.map((each) => ({ ...each, anchor: { ...each.anchor, afterMs: 1 } }));
+    const variants = [
+      [faults, "anchor"],
+      [faults, "time"],
+      [prompt, "anchor"],
+    ] as const;
+    for (const [listed, timing] of variants) {
+      if (runs++ >= MOST_RUNS) return false;
+      const outcome = await runOnce(scenario, failed.seed, "nothing", listed, timing);
+      if (signatureOf(outcome) !== signature) continue;
+      best = outcome.injected;
+      return true;
+    }
+    return false;
   };
   for (let size = best.length; size >= 1;) {
     const before = best.length;
@@ -29,6 +42,12 @@ export async function shrink(scenario: Scenario, failed: Outcome): Promise<reado
       if (!(await attempt(best.toSpliced(start, size)))) start += size;
     // Removing one fault can make another unnecessary, so single faults are tried until none can go.
     if (size > 1 || best.length === before) size >>= 1;
+  }
+  // Shorter faults leave fewer retries in the timeline, and show roughly how long a fault has to last.
+  for (let i = 0; i < best.length;) {
+    const { fault, ...rest } = best[i]!;
+    const halved = { ...rest, fault: { ...fault, forMs: fault.forMs >> 1 } };
+    if (fault.forMs < BRIEF_MS || !(await attempt(best.with(i, halved)))) i++;
   }
   return best;
 }

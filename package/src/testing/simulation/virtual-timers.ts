@@ -12,16 +12,17 @@
  * The package's tests run this on each supported version of Node.
  */
 
+import { AsyncResource } from "node:async_hooks";
 import timers from "node:timers";
 
 import type { AppProcess } from "./app-process.ts";
-import type { Patches } from "./patches.ts";
+import { mainGlobal, type Patches } from "./patches.ts";
 
 type Callback = (...args: unknown[]) => void;
 
 interface NodeTimeout extends NodeJS.Timeout {
   _idleTimeout: number;
-  /** The callback. `clearTimeout` sets it to `null`. */
+  /** The callback. `clearTimeout` removes it. */
   _onTimeout: Callback;
   readonly _timerArgs: unknown[] | undefined;
   readonly _repeat: number | null;
@@ -35,6 +36,8 @@ interface NodeImmediate {
 
 /** Node's own functions, saved before a test can install fake ones. */
 const real = { ...timers };
+/** A callback runs in the async context that started its timer, so that the application's `AsyncLocalStorage` works. */
+const SCOPE = "QuorateTimer";
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
 /** The real timers of each process, which we clear when it ends so that they do not keep Node running. */
 const postponed = new WeakMap<AppProcess, NodeTimeout[]>();
@@ -54,6 +57,11 @@ export function patchTimers(patches: Patches): void {
   patches.divert(globalThis, "clearImmediate", (_, [immediate]) => {
     if (typeof immediate === "object" && immediate !== null) clearedImmediates.add(immediate);
   });
+  // Jest's fake timers also replace `nextTick`, on their own copy of `process`.
+  if (process !== mainGlobal.process)
+    patches.divert(process, "nextTick", (_, [task, ...args]) =>
+      mainGlobal.process.nextTick(task as Callback, ...args),
+    );
   patches.divert(globalThis, "queueMicrotask", (_, [task]) => {
     void Promise.resolve().then(task as () => void);
   });
@@ -64,12 +72,13 @@ export function adoptTimeout(process: AppProcess, resource: object): void {
   const timeout = resource as NodeTimeout;
   const delayMs = Math.trunc(timeout._idleTimeout);
   timeout._idleTimeout = LONGEST_DELAY_MS;
+  const scope = new AsyncResource(SCOPE, { requireManualDestroy: true });
   let cancel: (() => void) | undefined;
-  const isCleared = (): boolean => (timeout._onTimeout as Callback | null) === null;
+  const isCleared = (): boolean => typeof timeout._onTimeout !== "function";
   // A timer that has fired stays among the postponed ones, because `refresh` may still start it again.
   const fire = (): void => {
     if (timeout._repeat !== null) arm();
-    Reflect.apply(timeout._onTimeout, timeout, timeout._timerArgs ?? []);
+    scope.runInAsyncScope(timeout._onTimeout, timeout, ...(timeout._timerArgs ?? []));
   };
   const arm = (): NodeTimeout => {
     cancel?.();
@@ -86,12 +95,13 @@ export function adoptTimeout(process: AppProcess, resource: object): void {
 /** Takes over an `Immediate` that Node is constructing. Node will call a placeholder instead of the callback. */
 export function adoptImmediate(process: AppProcess, resource: object): void {
   const immediate = resource as NodeImmediate;
-  const callback = immediate._onImmediate!;
+  const [callback, args = []] = [immediate._onImmediate!, immediate._argv];
   let hasPlaceholderRun = false;
   immediate._onImmediate = () => (hasPlaceholderRun = true);
   const isCleared = (): boolean =>
     clearedImmediates.has(immediate) || (immediate._destroyed && !hasPlaceholderRun);
-  const fire = (): void => Reflect.apply(callback, immediate, immediate._argv ?? []);
+  const scope = new AsyncResource(SCOPE, { requireManualDestroy: true });
+  const fire = (): void => scope.runInAsyncScope(callback, immediate, ...args);
   process.after(0, fire, undefined, isCleared);
 }
 

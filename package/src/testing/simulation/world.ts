@@ -168,7 +168,7 @@ export class World {
   /** Records an action without performing it. */
   announce(action: Action): void {
     if (!this.isTraced) return;
-    this.timeline.push({ atMs: this.now, node: "", text: actionText(action) });
+    this.timeline.push({ atMs: this.now, node: "", text: actionText(action), isFault: true });
     this.trace?.of(TEST).acted(action);
     this.stepping = undefined;
   }
@@ -181,9 +181,9 @@ export class World {
   }
 
   /** Adds a line to the timeline. */
-  note(node: NodeId, text: string): void {
+  note(node: NodeId, text: string, isFault: boolean = false): void {
     if (!this.isTraced || this.isOver) return;
-    this.timeline.push({ atMs: this.now, node, text });
+    this.timeline.push({ atMs: this.now, node, text, isFault });
     this.traceOn(node)?.noted(node, text);
   }
 

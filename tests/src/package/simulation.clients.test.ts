@@ -1,0 +1,124 @@
+/** Tests `simulate` from the packed package: the guide in an empty folder, and each test runner and version of Node. */
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, test } from "node:test";
+
+import { peerFile } from "@quorate/testkit/peers/installed";
+
+import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
+
+const NEWEST_NODE = peerFile("node", "env/bin/node");
+const TOOLS = peerFile("tools", "node_modules");
+
+const installed = new InstalledPackage();
+/** Trace files go into the test's folder. Without NODE_TEST_CONTEXT, an inner `node --test` reports to us as text. */
+const ENV = `env -u NODE_TEST_CONTEXT TMPDIR=${installed.directory}`;
+before(async () => {
+  await installed.install();
+  fs.symlinkSync(path.join(TOOLS, "vitest"), path.join(installed.directory, "node_modules/vitest"));
+});
+after(() => installed.remove());
+
+test("each test in the guide passes, or fails with the text that the guide shows after it", async () => {
+  const guide = fs.readFileSync(path.join(ROOT, "docs/guides/simulation.md"), "utf8");
+  const blocks = Array.from(guide.matchAll(/^```(\w+)\n(.*?)^```/gms));
+  assert.ok(blocks.some(([, language]) => language === "text"));
+  for (const [i, [, language, code = ""]] of blocks.entries()) {
+    if (language !== "js") continue;
+    const file = /^\/\/ (\S+\.mjs)\n/.exec(code)?.[1] ?? assert.fail(`no file name in:\n${code}`);
+    installed.write(file, code);
+    if (!file.endsWith(".test.mjs")) continue;
+    const { status, stdout } = await installed.shell(
+      `${ENV} node --test --test-reporter=spec ${file}`,
+    );
+    const [, nextLanguage, shown = ""] = blocks[i + 1] ?? [];
+    assert.equal(status, nextLanguage === "text" ? 1 : 0, stdout);
+    if (nextLanguage !== "text") continue;
+    const comparable = (text: string) =>
+      text.replaceAll(/\S+\.trace\.json/g, "").replaceAll(/\s+/g, " ");
+    assert.ok(comparable(stdout).includes(comparable(shown).trim()), stdout);
+    const traceFile = /quorate lab (\S+)/.exec(stdout)![1]!;
+    const replayed = await installed.shell(`npx quorate replay ${traceFile}`);
+    assert.match(replayed.stdout, /Seed \d+/, replayed.stderr);
+  }
+});
+
+/** Tests for any runner. The header of each runner provides the modules and `test`. */
+const TESTS = `
+const globals = () => [setTimeout, setImmediate, queueMicrotask, Date, Date.now, performance.now, Math.random, fs.readFileSync, console.log];
+const failure = (body) => simulate({ seeds: 200 }, body).then(() => assert.fail("it passed"), (error) => error);
+
+test("time is virtual, and the runner's timers stay as they were", async () => {
+  const before = globals();
+  await simulate({ seeds: 20, faults: [] }, ({ hosts }) =>
+    hosts(2, async () => {
+      const [date, now] = [Date.now(), performance.now()];
+      await sleep(60000);
+      await new Promise((resolve) => setTimeout(resolve, 60000));
+      await new Promise((resolve) => setImmediate(resolve, 1));
+      await new Promise((resolve) => queueMicrotask(resolve));
+      await new Promise((resolve) => process.nextTick(resolve));
+      await new Promise((resolve) => (AbortSignal.timeout(60000).onabort = resolve));
+      console.log(Math.random(), crypto.randomUUID(), new Date());
+      assert.deepEqual([new Date() - date, performance.now() - now], [180000, 180000]);
+    }),
+  );
+  assert.deepEqual(globals(), before);
+});
+
+test("a failure is found and shrunk", async () => {
+  const error = await failure(async ({ host }) => {
+    const worker = host("worker", async () => {
+      const start = Date.now();
+      await sleep(100);
+      check(Date.now() - start < 1000);
+    });
+    await worker.done;
+  });
+  assert.match(error.message, /^Seed \\d+ failed on the host "worker"[^]*matter \\(1 of \\d+\\):\\n.*worker is paused/);
+});
+
+test("stray errors and escapes fail the run, not the runner", async () => {
+  for (const [text, body] of [
+    [/failed on the host[^]*boom/, () => void Promise.reject(new Error("boom"))],
+    [/failed on the host[^]*boom/, () => process.nextTick(() => assert.fail("boom"))],
+    [/through a file/, () => fs.readFileSync("package.json")],
+    [/through a socket/, () => fetch("http://127.0.0.1:1")],
+  ]) {
+    const error = await failure(async () => { await body(); await sleep(10); });
+    assert.match(error.message, text);
+  }
+});
+`;
+const IMPORTS = `import assert from "node:assert/strict";
+import fs from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { simulate } from "quorate/testing";`;
+const NODE = `${IMPORTS} import { test } from "node:test"; const check = (it) => assert.ok(it);`;
+const EXPECT = "const check = (it) => expect(it).toBe(true);";
+const VITEST = `${IMPORTS} import { expect, test, vi } from "vitest"; ${EXPECT}`;
+const JEST = `const assert = require("node:assert/strict");
+const fs = require("node:fs");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { simulate } = require("quorate/testing"); ${EXPECT}`;
+
+const RUN_VITEST = `${NEWEST_NODE} ${TOOLS}/vitest/vitest.mjs run --testTimeout=${COMMAND_MS}`;
+const RUN_JEST = `node ${TOOLS}/jest/bin/jest.js --testTimeout=${COMMAND_MS}`;
+
+for (const [runner, command, file, header] of [
+  ["this Node", "node --test", "node.test.mjs", NODE],
+  ["Node 22", `${peerFile("node-22", "env/bin/node")} --test`, "node.test.mjs", NODE],
+  ["Node 24", `${peerFile("node-24", "env/bin/node")} --test`, "node.test.mjs", NODE],
+  ["Node 26", `${NEWEST_NODE} --test`, "node.test.mjs", NODE],
+  ["Vitest", RUN_VITEST, "vitest.test.mjs", VITEST],
+  ["Vitest with fake timers", RUN_VITEST, "vitest.test.mjs", `${VITEST} vi.useFakeTimers();`],
+  ["Jest", RUN_JEST, "jest.test.js", JEST],
+  ["Jest with fake timers", RUN_JEST, "jest.test.js", `${JEST} jest.useFakeTimers();`],
+] as const) {
+  test(`simulate works under ${runner}`, async () => {
+    installed.write(file, header + TESTS);
+    await installed.succeeds(`${ENV} ${command} ${file}`);
+  });
+}
