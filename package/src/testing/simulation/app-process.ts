@@ -50,6 +50,7 @@ export class AppProcess implements Process<Vocabulary> {
   private readonly crashListeners: (() => void)[] = [];
   private readonly begin: () => void;
   private count = 0;
+  private steps = 0;
 
   /** @param begin - Called once the process has started, and can schedule tasks. */
   constructor(name: NodeId, world: World, begin: () => void) {
@@ -120,7 +121,7 @@ export class AppProcess implements Process<Vocabulary> {
       } catch (error) {
         this.fail(error);
       }
-      this.world.onHostStep(this.name);
+      this.world.onHostStep(this.name, ++this.steps);
     });
   }
 }

@@ -21,7 +21,7 @@ interface Fault {
   readonly way: "from" | "to" | "both";
 }
 
-/** A moment in a host's own progress: `afterMs` after its step number `step`. */
+/** A moment in a host's own progress: `afterMs` after its step number `step`, counted from its last start. */
 interface Anchor {
   readonly host: NodeId;
   readonly step: number;
@@ -63,7 +63,7 @@ export class Faults {
   /** The nodes that one of our faults has crashed or paused, and that the test has not touched since. */
   private readonly held = new Map<NodeId, Fault>();
   private readonly cuts = new Map<Fault, FaultAction & { type: "partition" }>();
-  /** For each host, how many steps it has taken, and when it took the last one. */
+  /** For each host, how many steps it has taken since its start, and when it took the last one. */
   private readonly progress = new Map<NodeId, { step: number; atMs: number }>();
   private lastHost: NodeId = TEST;
   private begun = 0;
@@ -73,8 +73,7 @@ export class Faults {
   constructor(world: World) {
     this.world = world;
     world.onTestAction = (node) => this.held.delete(node);
-    world.onHostStep = (host) => {
-      const step = (this.progress.get(host)?.step ?? 0) + 1;
+    world.onHostStep = (host, step) => {
       this.progress.set(host, { step, atMs: world.now });
       this.lastHost = host;
       if (!this.isCalm) this.afterStep(host, step);
@@ -117,10 +116,13 @@ export class Faults {
     const ordered = listed.toSorted((a, b) => a.number - b.number);
     if (timing === "time") for (const { fault } of ordered) this.schedule(fault);
     else {
+      const waiting = new Set(ordered);
       this.afterStep = (host, step) => {
-        for (const { fault, anchor } of ordered) {
-          if (anchor.host === host && anchor.step === step)
-            this.schedule({ ...fault, atMs: this.world.now + anchor.afterMs });
+        for (const each of waiting) {
+          const { fault, anchor } = each;
+          if (anchor.host !== host || anchor.step !== step) continue;
+          waiting.delete(each);
+          this.schedule({ ...fault, atMs: this.world.now + anchor.afterMs });
         }
       };
     }
@@ -243,7 +245,8 @@ export class Faults {
   }
 
   private record(listed: Listed, text: string): void {
-    this.injected.push({ ...listed, text: `at ${this.world.now} ms, ${text}` });
+    // The capital letter matters: test runners take a line that begins with "at" for a stack frame, and hide it.
+    this.injected.push({ ...listed, text: `At ${this.world.now} ms, ${text}` });
   }
 }
 

@@ -61,8 +61,8 @@ export class World {
 
   /** Returns the cluster's leader, if the test has a cluster and the cluster has a leader. */
   leader: () => NodeId | undefined = () => undefined;
-  /** Called after each step in which a host has run the user's code. */
-  onHostStep: (host: NodeId) => void = () => {};
+  /** Called after each step in which a host has run the user's code. Steps are counted from the host's last start. */
+  onHostStep: (host: NodeId, step: number) => void = () => {};
   /** Called when the test itself crashes, starts, pauses or resumes a node. */
   onTestAction: (node: NodeId) => void = () => {};
 
