@@ -7,7 +7,7 @@ import { after, before, test } from "node:test";
 
 import { peerFile } from "@quorate/testkit/peers/installed";
 
-import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
+import { COMMAND_MS, exampleOf, InstalledPackage, ROOT } from "./installed-package.ts";
 
 const NEWEST_NODE = peerFile("node", "env/bin/node");
 const TOOLS = peerFile("tools", "node_modules");
@@ -41,8 +41,15 @@ test("each test in the guide passes, or fails with the text that the guide shows
     assert.ok(comparable(stdout).includes(comparable(shown).trim()), stdout);
     const traceFile = /quorate lab (\S+)/.exec(stdout)![1]!;
     const replayed = await installed.shell(`npx quorate replay ${traceFile}`);
-    assert.match(replayed.stdout, /Seed \d+/, replayed.stderr);
+    assert.match(replayed.stdout, /bank receives from shop/, replayed.stderr);
   }
+});
+
+test("the guide's invoices get a number twice without fencing, as it says", async () => {
+  const code = exampleOf("Test code that uses locks and keys", "docs/guides/simulation.md");
+  installed.write("unfenced.test.mjs", code.replace("lock.put", "q.put"));
+  const { stdout } = await installed.shell(`${ENV} node --test unfenced.test.mjs`);
+  assert.match(stdout, /Seed \d+ failed on the host "test"[^]*Faults that matter/);
 });
 
 /** Tests for any runner. The header of each runner provides the modules and `test`. */
@@ -79,6 +86,17 @@ test("a failure is found and shrunk", async () => {
   });
   assert.match(error.message, /^Seed \\d+ failed on the host "worker"[^]*matter \\(1 of \\d+\\):\\n.*worker is paused/);
 });
+
+test("the packed client runs in virtual time", () =>
+  simulate({ seeds: 3, faults: [] }, async ({ cluster }) => {
+    const q = cluster.connect();
+    await q.lock("job", async (lock) => {
+      await sleep(60000);
+      await lock.put("key", "value");
+    });
+    const due = await new Promise((resolve) => q.every("tick", 1000, (run) => resolve(run.due)));
+    check(Math.abs(Date.now() - due) < 2000);
+  }));
 
 test("stray errors and escapes fail the run, not the runner", async () => {
   for (const [text, body] of [

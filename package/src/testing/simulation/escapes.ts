@@ -4,9 +4,11 @@
  */
 
 import childProcess from "node:child_process";
+import crypto from "node:crypto";
 import dgram from "node:dgram";
 import fs from "node:fs";
 import net from "node:net";
+import zlib from "node:zlib";
 
 import { type AppProcess, outside } from "./app-process.ts";
 import type { Patches } from "./patches.ts";
@@ -56,6 +58,13 @@ export function patchEscapes(patches: Patches): void {
       throw escape(process, "a file", name);
     });
   }
+  // These calls finish on Node's thread pool, at a moment that the seed does not decide.
+  for (const owner of [crypto, zlib]) {
+    for (const name of functionsOf(owner))
+      if (`${name}Sync` in owner) forbid(owner, name, "another thread", name);
+  }
+  const subtle = Object.getPrototypeOf(crypto.subtle) as object;
+  for (const name of functionsOf(subtle)) forbid(subtle, name, "another thread", `subtle.${name}`);
   // A socket may have been opened before the simulation, for example by a connection pool. Standard output and standard
   // error can be sockets too, but writing to them is harmless.
   patches.divert(net.Socket.prototype, "write", (process, _, original, socket) => {

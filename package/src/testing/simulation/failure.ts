@@ -63,10 +63,11 @@ export function failureOf(outcome: Outcome, faultsBefore: number): SimulationFai
 /** Compares two runs of one seed, and throws if they differ. Timelines are compared if both runs recorded one. */
 export function checkRepeated(first: Outcome, second: Outcome): void {
   const hasTimelines = first.timeline.length > 0 && second.timeline.length > 0;
-  const [one, other] = [first, second].map((outcome) => [
+  const linesOf = (outcome: Outcome): readonly string[] => [
     ...(hasTimelines ? timelineText(outcome.timeline).map((line) => line.trim()) : []),
     `${outcome.endMs} ms  ${outcome.failure ? `fails with ${errorText(outcome)}` : "passes"}`,
-  ]) as [string[], string[]];
+  ];
+  const [one, other] = [linesOf(first), linesOf(second)];
   const index = one.findIndex((line, i) => line !== other[i]);
   if (index < 0) return;
   const lines = [

@@ -165,7 +165,7 @@ export class Faults {
         world.note(
           nodes[from]!,
           `its message to ${nodes[to]} is delayed by ${fault.forMs} ms`,
-          true,
+          "fault",
         );
       },
     });
@@ -208,9 +208,9 @@ export class Faults {
       return kind === "cut" || node.tolerates(kind === "pause" ? "pause" : "crash");
     // Faults hit only a minority of the cluster at a time, so that the application can make progress.
     const members = simulation.nodes.filter((each) => nodes.get(each)!.tolerates === undefined);
-    const isolated = [...this.cuts.values()].flatMap(({ side }) => side);
+    const isolated = new Set([...this.cuts.keys()].map((fault) => fault.node));
     const hit = members.filter(
-      (each) => !simulation.isUp(each) || simulation.isPaused(each) || isolated.includes(each),
+      (each) => !simulation.isUp(each) || simulation.isPaused(each) || isolated.has(each),
     );
     return hit.length < Math.max(1, (members.length - 1) >> 1);
   }
@@ -224,7 +224,7 @@ export class Faults {
     world.setRandomCuts([...cuts.values()]);
     return () => {
       cuts.delete(fault);
-      world.note(fault.node, "is connected again");
+      world.note(fault.node, "is connected again", "fault");
       world.setRandomCuts([...cuts.values()]);
     };
   }

@@ -1,5 +1,8 @@
 /** The objects through which a simulated test controls its hosts and its network. */
 
+/** Handles a message. For a call, the returned value (or that of the returned promise) is the reply. */
+export type Handler<Message = unknown> = (message: Message, from: string) => unknown;
+
 /**
  * What a host's function receives: the host's identity, and the means to exchange messages with other hosts. Messages
  * are copied, take a few milliseconds, and may overtake each other. They are lost if the link is cut or the receiver
@@ -16,24 +19,24 @@ export interface Self {
   /** The host's position among those of one `hosts` call, counted from 0. */
   readonly index: number;
   /** Sends a message, without waiting to learn whether it arrives. */
-  send(to: string, message: unknown): void;
+  readonly send: (to: string, message: unknown) => void;
   /**
    * Sends a message and resolves to what the receiver's handler returns.
    * @param options - `timeoutMs` is how long to wait for the reply. Default: 5000.
    * @throws An error named `TimeoutError` if no reply arrives in time. The receiver may still have handled the message.
    */
-  call<Reply = unknown>(
+  readonly call: <Reply = unknown>(
     to: string,
     message: unknown,
     options?: { readonly timeoutMs?: number },
-  ): Promise<Reply>;
+  ) => Promise<Reply>;
   /**
    * Sets the function that handles this host's messages. Messages that arrived earlier have waited for it. If the
    * handler throws, the test fails, so return an expected error as a value.
    */
-  onMessage<Message>(handler: (message: Message, from: string) => unknown): void;
+  readonly onMessage: <Message>(handler: Handler<Message>) => void;
   /** Adds a line to the timeline that a failure prints. */
-  log(text: string): void;
+  readonly log: (text: string) => void;
 }
 
 export interface HostOptions {
@@ -56,12 +59,12 @@ export interface Host<Result = unknown> {
   /** Resolves when the host's function has returned for the first time. It stays pending while the host is down. */
   readonly done: Promise<Result>;
   /** Freezes the host like a long garbage collection. Its timers and messages wait, while the clock keeps running. */
-  pause(): void;
-  resume(): void;
+  readonly pause: () => void;
+  readonly resume: () => void;
   /** Kills the host until you restart it. Its timers never fire, and its calls never return. */
-  crash(): void;
+  readonly crash: () => void;
   /** Runs the host's function again from the beginning. A host that is still running crashes first. */
-  restart(): void;
+  readonly restart: () => void;
 }
 
 /**
@@ -74,11 +77,11 @@ export interface Host<Result = unknown> {
  */
 export interface Network {
   /** Drops all messages between two hosts, in both directions, until you call `heal`. */
-  cut(one: string, other: string): void;
+  readonly cut: (one: string, other: string) => void;
   /** Drops all messages between the named hosts and everybody else, until you call `heal`. */
-  isolate(...names: string[]): void;
+  readonly isolate: (...names: string[]) => void;
   /** Holds back the messages that a host sends or is sent in the next `ms` milliseconds, until that time is over. */
-  delay(name: string, ms: number): void;
+  readonly delay: (name: string, ms: number) => void;
   /** Repairs all links that the test has cut. */
-  heal(): void;
+  readonly heal: () => void;
 }

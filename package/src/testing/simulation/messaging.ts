@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 
 import { checkOptionNames } from "../../option-names.ts";
 import type { AppProcess } from "./app-process.ts";
-import type { Self } from "./interfaces.ts";
+import type { Handler, Self } from "./interfaces.ts";
 
 export interface Envelope {
   readonly type: "message" | "call" | "reply";
@@ -17,8 +17,6 @@ interface PendingCall {
   readonly caller: AppProcess;
   readonly settle: (reply: unknown) => void;
 }
-
-type Handler = (message: unknown, from: string) => unknown;
 
 const CALL_TIMEOUT_MS = 5000;
 
@@ -86,7 +84,7 @@ export class Messaging {
     if (world.isTraced) {
       const isCut = world.simulation.opensAt(name, to) === Infinity;
       const verb = { message: "sends to", call: "calls", reply: "replies to" }[envelope.type];
-      world.note(name, `${verb} ${to}: ${bodyText(envelope)}${isCut ? " (lost)" : ""}`);
+      world.note(name, `${verb} ${to}: ${bodyText(envelope)}${isCut ? " (lost)" : ""}`, "message");
     }
     this.process.send(to, envelope);
   }
@@ -98,7 +96,7 @@ export class Messaging {
     if (type !== "reply" && handler === undefined) return void this.early.push([from, envelope]);
     if (process.world.isTraced) {
       const what = type === "reply" ? "gets the reply of" : "receives from";
-      process.world.note(process.name, `${what} ${from}: ${bodyText(envelope)}`);
+      process.world.note(process.name, `${what} ${from}: ${bodyText(envelope)}`, "message");
     }
     if (type === "reply") return call!.settle(body);
     Promise.resolve(handler!(body, from))

@@ -67,7 +67,7 @@ function stuck({ nodes, simulation }: World, isIdle: boolean, timeLimitMs: numbe
   const who = `These hosts have not returned: ${waiting.join(", ")}.`;
   return new Error(
     isIdle
-      ? `The test waits forever, because no timer or message is left that could wake it. ${who} Either this is a deadlock, or the code awaits something outside the simulation, such as import() or asynchronous crypto.`
+      ? `The test waits forever, because no timer or message is left that could wake it. ${who} Either this is a deadlock, or the code awaits something outside the simulation, such as a promise that was created before it.`
       : `The test did not end within ${timeLimitMs} ms of virtual time. ${who} If it needs longer, raise timeLimitMs.`,
   );
 }

@@ -272,6 +272,7 @@ for (const [route, escape] of [
   ["a file", () => readFileSync(import.meta.filename)],
   ["a file", () => readFile(import.meta.filename)],
   ["a file", () => saved.stat(import.meta.filename, () => {})],
+  ["another thread", () => crypto.subtle.digest("SHA-256", new Uint8Array(1))],
   ["a child process", () => spawn("true")],
   ["a child process", () => execSync("true")],
 ] as const) {

@@ -26,22 +26,22 @@ export interface TestContext extends Omit<Self, "name" | "index"> {
   /** A Quorate cluster for the hosts to connect to. It starts when the test first uses this property. */
   readonly cluster: SimulatedCluster;
   /** Starts a host that runs `main`. If the simulator crashes the host, it runs `main` again a little later. */
-  host<Result>(
+  readonly host: <Result>(
     name: string,
     main: (self: Self) => Result | Promise<Result>,
     options?: HostOptions,
-  ): Host<Result>;
+  ) => Host<Result>;
   /**
    * Starts `count` hosts named `host1`, `host2` and so on, and resolves to their results once all have returned. It
    * never rejects, because an error on any host ends the run.
    */
-  hosts<Result>(
+  readonly hosts: <Result>(
     count: number,
     main: (self: Self) => Result | Promise<Result>,
     options?: HostOptions,
-  ): Promise<Result[]>;
+  ) => Promise<Result[]>;
   /** Ends the simulator's random faults for the rest of the run. Call it before you check that the system recovers. */
-  calm(): void;
+  readonly calm: () => void;
 }
 
 export function createContext(

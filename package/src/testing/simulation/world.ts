@@ -180,11 +180,11 @@ export class World {
     for (const cut of [...this.testCuts, ...cuts]) perform(this.simulation, cut);
   }
 
-  /** Adds a line to the timeline. */
-  note(node: NodeId, text: string, isFault: boolean = false): void {
+  /** Adds a line to the timeline. It also goes into the trace, unless it is about a message, which the trace has anyway. */
+  note(node: NodeId, text: string, about?: "fault" | "message"): void {
     if (!this.isTraced || this.isOver) return;
-    this.timeline.push({ atMs: this.now, node, text, isFault });
-    this.traceOn(node)?.noted(node, text);
+    this.timeline.push({ atMs: this.now, node, text, isFault: about === "fault" });
+    if (about !== "message") this.traceOn(node)?.noted(node, text);
   }
 
   /** Ends the run as a failure, unless it has already ended. */
@@ -239,6 +239,7 @@ export class World {
         );
       }
       if (agenda.nextTime === time) {
+        this.stepping = undefined;
         simulation.passTo(time);
         agenda.runNext();
       } else simulation.step();
