@@ -256,6 +256,8 @@ const PLANTED: readonly (Omit<Bug, "scenarios"> & { readonly code: Partial<Code>
     name: "aborts-forgotten",
     sentence: "a missing marker row proves an abort only for a day",
     breaks: ["true-outcome"],
+    // Without a cluster a database decides every transaction, so far more inquiries depend on a marker row.
+    settings: { cluster: 0 },
     code: { outcomeAt: ignoresAge },
   },
   {

@@ -9,5 +9,4 @@ testService(subject, 200, {
   "clock-step-drops-keys": 15,
   "stops-at-first-error": 2,
   "waits-for-lost-reply": 4,
-  "aborts-forgotten": 840,
 });
