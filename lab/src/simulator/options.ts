@@ -35,6 +35,11 @@ export interface SimulationOptions<
    * the node handles nothing else for that long. By default, steps take no time.
    */
   readonly workMs?: (process: P) => number;
+  /**
+   * Whether a node that resumes after a pause handles its waiting events in the order in which they became due, as
+   * Node's timers do. By default it uses the order in which they were scheduled, which the contract allows too (K6).
+   */
+  readonly resumesInDueOrder?: boolean;
   /** Whether the nodes are initially stopped. */
   readonly down?: boolean;
   /** The codec of the protocol's messages. The messages of Byzantine members must pass through it. */

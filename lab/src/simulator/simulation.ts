@@ -216,6 +216,7 @@ export class Simulation<V extends Vocabulary, P extends Process<V>> {
     host.backlog = [];
     for (const event of backlog) {
       event.time = this.now;
+      if (this.options.resumesInDueOrder === true) event.order = this.order++;
       this.queue.push(event);
     }
   }

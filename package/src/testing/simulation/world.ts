@@ -88,6 +88,7 @@ export class World {
     this.latencies = new Latencies(seed);
     this.trace = detail === "trace" ? new Trace((node) => this.node(node).format) : undefined;
     this.simulation = new Simulation<Vocabulary, AnyProcess>({
+      resumesInDueOrder: true,
       seed,
       nodes: [],
       choices: this.latencies,
