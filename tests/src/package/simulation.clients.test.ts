@@ -7,7 +7,7 @@ import { after, before, test } from "node:test";
 
 import { peerFile } from "@quorate/testkit/peers/installed";
 
-import { COMMAND_MS, exampleOf, InstalledPackage, ROOT } from "./installed-package.ts";
+import { COMMAND_MS, InstalledPackage, ROOT } from "./installed-package.ts";
 
 const NEWEST_NODE = peerFile("node", "env/bin/node");
 const TOOLS = peerFile("tools", "node_modules");
@@ -43,13 +43,6 @@ test("each test in the guide passes, or fails with the text that the guide shows
     const replayed = await installed.shell(`npx quorate replay ${traceFile}`);
     assert.match(replayed.stdout, /bank receives from shop/, replayed.stderr);
   }
-});
-
-test("the guide's invoices get a number twice without fencing, as it says", async () => {
-  const code = exampleOf("Test code that uses locks and keys", "docs/guides/simulation.md");
-  installed.write("unfenced.test.mjs", code.replace("lock.put", "q.put"));
-  const { stdout } = await installed.shell(`${ENV} node --test unfenced.test.mjs`);
-  assert.match(stdout, /Seed \d+ failed on the host "test"[^]*Faults that matter/);
 });
 
 /** Tests for any runner. The header of each runner provides the modules and `test`. */

@@ -36,7 +36,7 @@ function payments(isIdempotent: boolean): Body {
     const charge = (id: string): void => {
       if (!isIdempotent || !charges.includes(id)) charges.push(id);
     };
-    host("bank", (self) => self.onMessage(charge), { reliable: true });
+    host("bank", (self) => self.onMessage(charge));
     await hosts(2, async (self) => {
       for (let i = 0; i < 5; i++) await sleep(100 * Math.random());
       const pay = () => self.call("bank", self.name, { timeoutMs: 1000 }).then(() => true);
