@@ -43,6 +43,7 @@ const SUITES = {
     sample: {
       env: FEW_SEEDS,
       except: [
+        "client/dist/simulation/bugs.",
         "consensus/followers.",
         "engine-costs.",
         "etcd/floods.",

@@ -7,8 +7,9 @@
 import { hasCode, pause, QuorateError } from "@quorate/calls";
 
 import { lead } from "./lead.ts";
-import type { Lock, Locking, LockOptions } from "./lock.ts";
+import { isStillHeld, type Lock, type Locking, type LockOptions } from "./lock.ts";
 import { settled } from "./settled.ts";
+import { lostLock } from "./validity.ts";
 
 export interface EveryOptions extends Omit<LockOptions, "shared" | "signal"> {
   /** Aborting this signal takes this client out of the schedule, and aborts the signal of its current run. */
@@ -69,6 +70,9 @@ export async function every(
         await save(leader, key, next);
         last = next;
       }
+      // The process may have been paused since the server accepted the record. Another leader may then be running a
+      // later period already, so this run counts as interrupted.
+      if (!isStillHeld(leader)) throw lostLock(name);
       const { due, missed } = last;
       const outcome = await settled(() => work({ ...leader, due, missed }));
       if (!signal.aborted) {

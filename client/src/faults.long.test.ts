@@ -1,9 +1,8 @@
 import { testFaults } from "./suites/faults.fixture.ts";
 import { testPrefixes } from "./suites/prefixes.fixture.ts";
-import { testRecipeFaults } from "./suites/recipe-faults.fixture.ts";
 import { startNode } from "./suites/servers.fixture.ts";
 import { Cluster } from "quorate/testing";
 
+// The recipes meet their faults in `simulation/`. These tests remain on real nodes, because they also cover HTTP/2.
 testFaults("Quorate", () => Cluster.start());
-testRecipeFaults("Quorate", () => Cluster.start());
 testPrefixes("Quorate", startNode);

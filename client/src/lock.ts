@@ -93,6 +93,16 @@ export interface Locking {
 }
 
 const MOST_DELAY_SECONDS = 60;
+/** The holder behind each `Lock`. It is kept here, because users' code receives the `Lock` and must not reach the holder. */
+const holders = new WeakMap<Lock, Holder>();
+
+/**
+ * Whether a lock is certainly still held. Unlike the lock's signal, this checks the clock, so it is correct even right
+ * after the process was paused.
+ */
+export function isStillHeld(lock: Lock): boolean {
+  return holders.get(lock)?.isHeld() === true;
+}
 
 /**
  * Waits for the lock, runs `work` and releases the lock.
@@ -176,7 +186,9 @@ export class Holder {
       signal.throwIfAborted();
       // Check again, because the process may have been paused since the server granted the lock.
       if (!this.isHeld()) throw lostLock(name);
-      const result = await work(this.lockAt(this.place!));
+      const lock = this.lockAt(this.place!);
+      holders.set(lock, this);
+      const result = await work(lock);
       if (!this.isHeld()) throw lostMeanwhile(name);
       return result;
     } finally {
@@ -188,6 +200,10 @@ export class Holder {
     this.lose();
     clearTimeout(this.timer);
     await Promise.all(this.sessions.toReversed().map((session) => session.end()));
+  }
+
+  isHeld(): boolean {
+    return !this.loss.signal.aborted && this.sessions.every(({ isCertain }) => isCertain);
   }
 
   private async enter(ttl: number): Promise<HeldLock> {
@@ -232,10 +248,6 @@ export class Holder {
     this.sessions.push(session);
     session.signal.addEventListener("abort", () => this.lose(), { once: true });
     return session;
-  }
-
-  private isHeld(): boolean {
-    return !this.loss.signal.aborted && this.sessions.every(({ isCertain }) => isCertain);
   }
 
   private lose(): void {

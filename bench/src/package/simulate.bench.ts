@@ -1,0 +1,90 @@
+/**
+ * Runs one test on real nodes and in the simulator. For one minute, three clients take turns under a lock on three nodes, and
+ * the leader crashes halfway.
+ *
+ *     npm run bench -w bench -- simulate
+ *
+ * `QUORATE_BENCH_SECONDS` shortens the minute.
+ */
+
+import assert from "node:assert/strict";
+
+import { type Quorate, QuorateError } from "quorate";
+import { Cluster, simulate } from "quorate/testing";
+
+import { report } from "../report.ts";
+
+/** The controls that the real and the simulated cluster have in common. */
+interface AnyCluster {
+  connect(): Quorate;
+  leader(): Promise<string>;
+  crash(name: string): unknown;
+}
+
+const DURATION_MS = 1000 * Number(process.env["QUORATE_BENCH_SECONDS"] ?? 60);
+const WARM_SEEDS = 20;
+
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Each client issues about two invoices a second. Returns the number of invoices. */
+async function invoices(
+  cluster: AnyCluster,
+  threeTimes: (client: () => Promise<void>) => Promise<unknown>,
+): Promise<number> {
+  const issued: number[] = [];
+  const end = Date.now() + DURATION_MS;
+  const clients = threeTimes(async () => {
+    const q = cluster.connect();
+    while (Date.now() < end) {
+      try {
+        await q.lock("invoices", async (lock) => {
+          const number = Number((await q.get("last-invoice")) ?? 0) + 1;
+          await lock.put("last-invoice", String(number));
+          issued.push(number);
+        });
+      } catch (error) {
+        if (!(error instanceof QuorateError)) throw error;
+      }
+      await sleep(500);
+    }
+  });
+  await sleep(DURATION_MS / 2);
+  await cluster.crash(await cluster.leader());
+  const before = issued.length;
+  await clients;
+  assert.ok(issued.length > before, "invoices are issued after the crash");
+  assert.equal(new Set(issued).size, issued.length);
+  return issued.length;
+}
+
+async function onRealNodes(): Promise<number> {
+  const cluster = await Cluster.start({ nodes: 3 });
+  const running = invoices(cluster, (client) => Promise.all([client(), client(), client()]));
+  return running.finally(() => cluster.stop());
+}
+
+async function simulated(seeds: number): Promise<number> {
+  let count = 0;
+  await simulate({ seeds, faults: [] }, async ({ cluster, hosts }) => {
+    count = await invoices(cluster, (client) => hosts(3, client));
+  });
+  return count;
+}
+
+async function measure(run: () => Promise<number>, runs: number) {
+  const begin = performance.now();
+  const count = await run();
+  return { count, ms: (performance.now() - begin) / runs };
+}
+
+const cold = await measure(() => simulated(1), 1);
+const warm = await measure(() => simulated(WARM_SEEDS), WARM_SEEDS);
+const real = await measure(onRealNodes, 1);
+const rows = Object.entries({
+  "real nodes": real,
+  "simulated, first seed of a process": cold,
+  "simulated, each later seed": warm,
+}).map(([run, { count, ms }]) => {
+  return { run, invoices: count, ms: Math.round(ms), "times faster": Math.round(real.ms / ms) };
+});
+report(`${DURATION_MS / 1000} s with three nodes, three clients and a leader's crash`, rows);

@@ -1,0 +1,237 @@
+/** One simulation for each of the client's recipes. `scenario.fixture.ts` describes their common form. */
+
+import assert from "node:assert/strict";
+
+import type { TestContext } from "quorate/testing";
+
+import type { LiveMap, Lock, Quorate, Run } from "../index.ts";
+import { Holders, type LockCall } from "./holders.fixture.ts";
+import {
+  allReleased,
+  connect,
+  contenders,
+  endure,
+  eventually,
+  idle,
+  pick,
+  type Scenario,
+  tolerate,
+  TTL,
+} from "./scenario.fixture.ts";
+
+export const RECIPES = { lock, semaphore, lead, every, register, live } satisfies Record<
+  string,
+  Scenario
+>;
+
+/** Hosts number their orders under a lock. They read the counter without a transaction, so only fencing protects it. */
+async function lock(context: TestContext): Promise<void> {
+  const holders = new Holders();
+  const numbers = new Set<number>();
+  const takeNumber = async (q: Quorate, held: Lock): Promise<void> => {
+    // The counter's key begins with the lock's name, like the keys of the lock's queue.
+    const number = Number((await q.get("orders/last")) ?? 0) + 1;
+    await held.put("orders/last", String(number));
+    assert.ok(!numbers.has(number), `two holders have written the number ${number}`);
+    numbers.add(number);
+  };
+  await takeTurns(context, holders, (q) => {
+    const options = { ttl: TTL, delay: pick(0, 0, 0, 1) };
+    return holders.hold(
+      pick<LockCall>(
+        (work) => q.lock("orders", work, options),
+        (work) => q.lock("orders", work, { ...options, signal: AbortSignal.timeout(pick(8, 500)) }),
+        (work) => q.tryLock("orders", work, options),
+      ),
+      (held) => takeNumber(q, held).catch(tolerate),
+    );
+  });
+}
+
+/** Hosts share two permits. Each permit is checked like a lock, so at most two hosts can work at a time. */
+async function semaphore(context: TestContext): Promise<void> {
+  const holders = new Holders();
+  await takeTurns(context, holders, (q) =>
+    holders.hold(
+      (work) => q.semaphore("pool", 2, work, { ttl: TTL }),
+      ({ name }) => assert.match(name, /^pool\/permit-[12]$/),
+    ),
+  );
+}
+
+/** Hosts lead for a while and step down. `lead` must hide every outage, so any error fails the run. */
+async function lead(context: TestContext): Promise<void> {
+  const holders = new Holders();
+  await takeTurns(context, holders, async (q) => {
+    const term = async (leader: Lock): Promise<boolean> => {
+      holders.begin(leader);
+      await holders.work(leader, pick(20, 300, 1500, 4000));
+      return leader.signal.aborted;
+    };
+    const wasDeposed = await q.lead("mailer", term, { ttl: TTL });
+    assert.ok(!wasDeposed, "lead returned the result of a leader that was deposed");
+    return true;
+  });
+}
+
+/**
+ * Lets each host repeat a turn during the faults. Afterwards, every host must succeed once more, and no lock may stay
+ * held.
+ */
+async function takeTurns(
+  context: TestContext,
+  holders: Holders,
+  turn: (q: Quorate) => Promise<boolean>,
+): Promise<void> {
+  const phase = { isCalm: false, finished: 0 };
+  void contenders(context, async () => {
+    const q = connect(context);
+    for (let isDone = false; !isDone;) {
+      const { isCalm } = phase;
+      isDone = (await turn(q)) && isCalm;
+      if (!isDone) await idle(phase.isCalm ? 300 : 3500);
+    }
+    phase.finished++;
+  });
+  await endure(context);
+  phase.isCalm = true;
+  holders.isHurried = true;
+  await eventually("every host has had its turn", () => phase.finished === 3);
+  await allReleased(context);
+}
+
+/** Hosts share a scheduled job, and some leave the schedule and join it again. No period may run twice. */
+async function every(context: TestContext): Promise<void> {
+  const periodMs = 1000;
+  const holders = new Holders();
+  const dues: number[] = [];
+  const job = async (run: Run): Promise<void> => {
+    const { due, missed } = run;
+    const last = dues.at(-1) ?? -Infinity;
+    holders.begin(run);
+    assert.ok(due > last, `the period ${due} ran after the period ${last}`);
+    assert.ok(due % periodMs === 0 && due <= Date.now(), `${due} is not a period that has begun`);
+    // A leader can record a run and crash before it begins, so `missed` may be lower than the gap that we see.
+    assert.ok(missed >= 0 && missed < (due - last) / periodMs, `${missed} periods were not missed`);
+    dues.push(due);
+    await holders.work(run, pick(5, 300, 1200, 4000));
+  };
+  const stop = new AbortController();
+  const done = contenders(context, async () => {
+    const q = connect(context);
+    while (!stop.signal.aborted) {
+      const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(pick(1500, 9000))]);
+      await q.every("cleanup", periodMs, job, { ttl: TTL, signal });
+    }
+  });
+  await endure(context);
+  holders.isHurried = true;
+  const before = dues.length;
+  await eventually("the job runs again", () => dues.length > before);
+  stop.abort();
+  await done;
+  await allReleased(context);
+}
+
+/** Hosts register one address after another. In the end, discovery must list exactly the addresses that are in use. */
+async function register(context: TestContext): Promise<void> {
+  /** The address that each host has registered and not ended. A restarted host removes its entry. */
+  const current = new Map<string, string>();
+  const lists = new Map<string, () => readonly string[]>();
+  const phase = { isCalm: false, addresses: 0 };
+  void context.hosts(3, async ({ name }) => {
+    current.delete(name);
+    lists.delete(name);
+    const q = connect(context);
+    const web = await persist(() => q.discover("web"));
+    lists.set(name, () => web.addresses);
+    for (;;) {
+      const address = `${name}:${++phase.addresses}`;
+      const registration = await persist(() => q.register("web", address, { ttl: TTL }));
+      current.set(name, address);
+      await idle(4000);
+      if (phase.isCalm) return;
+      current.delete(name);
+      await registration.end();
+    }
+  });
+  const q = context.cluster.connect();
+  // An operator deletes the registrations once, and the hosts have to restore them.
+  void idle(4000).then(() => q.delete({ prefix: "web.instances/" }).catch(tolerate));
+  await endure(context);
+  phase.isCalm = true;
+  await eventually("each address is registered once, and all hosts see that", async () => {
+    const stored = (await q.list({ prefix: "web.instances/" })).map(({ value }) => value);
+    const seen = [stored.toSorted(), ...Array.from(lists.values(), (list) => list())];
+    const expected = [...current.values()].toSorted().join();
+    return current.size === 3 && seen.every((addresses) => addresses.join() === expected);
+  });
+}
+
+/**
+ * Transactions count up two keys together, and keep a third key only while the count is odd. Hosts follow them with live
+ * maps, which must show whole transactions in order, stand still once closed, and catch up after the faults.
+ */
+async function live(context: TestContext): Promise<void> {
+  const maps = new Map<string, LiveMap>();
+  const phase = { isCalm: false, acknowledged: 0 };
+  void context.hosts(2, async ({ name }) => {
+    maps.delete(name);
+    const q = connect(context);
+    for (;;) {
+      let shown = phase.acknowledged;
+      const check = (): void => {
+        const count = Number(map.get("a") ?? 0);
+        assert.ok(count >= shown, `a live map shows ${count} after ${shown} was known`);
+        assert.deepEqual(new Map(map), stateAt(count), "a live map shows half of a transaction");
+        shown = count;
+      };
+      const map: LiveMap = await persist(() => q.live("count/", check));
+      check();
+      maps.set(name, map);
+      await idle(4000);
+      if (phase.isCalm) return;
+      map.close();
+      const last = new Map(map);
+      setTimeout(() => assert.deepEqual(new Map(map), last, "a closed live map has changed"), 3000);
+    }
+  });
+  const writer = context.host("writer", async () => {
+    const q = connect(context);
+    while (!phase.isCalm) {
+      await idle(800);
+      phase.acknowledged = (await countUp(q).catch(tolerate)) ?? phase.acknowledged;
+    }
+  });
+  await endure(context);
+  phase.isCalm = true;
+  await writer.done;
+  const q = context.cluster.connect();
+  const last = await persist(() => countUp(q));
+  await eventually("every live map has caught up", () => {
+    return maps.size === 2 && [...maps.values()].every((map) => Number(map.get("a")) >= last);
+  });
+}
+
+function countUp(q: Quorate): Promise<number> {
+  return q.txn(async (tx) => {
+    const count = Number((await tx.get("count/a")) ?? 0) + 1;
+    tx.delete("count/odd");
+    for (const [key, value] of stateAt(count)) tx.put(`count/${key}`, value);
+    return count;
+  });
+}
+
+function stateAt(count: number): Map<string, string> {
+  const keys = count === 0 ? [] : count % 2 === 0 ? ["a", "b"] : ["a", "b", "odd"];
+  return new Map(keys.map((key) => [key, String(count)]));
+}
+
+/** Repeats a call until it succeeds. */
+async function persist<T>(call: () => Promise<T>): Promise<T> {
+  for (;;) {
+    const result = await call().catch(tolerate);
+    if (result !== undefined) return result;
+    await idle(200);
+  }
+}
