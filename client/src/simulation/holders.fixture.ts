@@ -44,7 +44,7 @@ export class Holders {
       await pause(stepMs, { signal });
       if (this.isHurried) return;
       // A late timer means that the host was paused. The timer that aborts the signal may then be late as well.
-      if (performance.now() > due + 1 || signal.aborted) continue;
+      if (performance.now() > due + 1 || lock.signal.aborted) continue;
       assert.ok(this.isLatest(lock), `${name} has a new holder, but the old one was not told`);
     }
   }

@@ -13,6 +13,7 @@ import {
   endure,
   eventually,
   idle,
+  loudly,
   pick,
   type Scenario,
   tolerate,
@@ -68,7 +69,7 @@ async function lead(context: TestContext): Promise<void> {
       await holders.work(leader, pick(20, 300, 1500, 4000));
       return leader.signal.aborted;
     };
-    const wasDeposed = await q.lead("mailer", term, { ttl: TTL });
+    const wasDeposed = await q.lead("mailer", loudly(term), { ttl: TTL });
     assert.ok(!wasDeposed, "lead returned the result of a leader that was deposed");
     return true;
   });
@@ -121,7 +122,7 @@ async function every(context: TestContext): Promise<void> {
     const q = connect(context);
     while (!stop.signal.aborted) {
       const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(pick(1500, 9000))]);
-      await q.every("cleanup", periodMs, job, { ttl: TTL, signal });
+      await q.every("cleanup", periodMs, loudly(job), { ttl: TTL, signal });
     }
   });
   await endure(context);

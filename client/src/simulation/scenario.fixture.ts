@@ -81,6 +81,20 @@ export function tolerate(error: unknown): undefined {
   if (!hasCode(error, "unavailable", "lost", "conflict")) throw error;
 }
 
+/**
+ * Wraps work that contains checks. `lead` and `every` discard the error of a leader that was deposed, and that is when the
+ * checks matter most. So the error is thrown from a timer instead, which fails the run.
+ */
+export function loudly<Argument, Result>(
+  work: (argument: Argument) => Promise<Result>,
+): (argument: Argument) => Promise<Result> {
+  return (argument) =>
+    work(argument).catch((error: unknown): never => {
+      setTimeout(() => assert.ifError(error));
+      throw error;
+    });
+}
+
 /** Waits until nobody holds or waits for a lock, which shows that no attempt has left its key behind. */
 export function allReleased({ cluster }: TestContext): Promise<void> {
   const q = cluster.connect();

@@ -8,8 +8,6 @@ import { changeGroup } from "@quorate/host";
 import { type Format, type NodeId, Random } from "@quorate/kernel";
 import {
   type GatewayHost,
-  type Link,
-  type LinkHandler,
   nodeFormat,
   type NodeVocabulary,
   rethrow,
@@ -79,9 +77,9 @@ export class EtcdMembers {
       config: REPLICA_DEFAULTS,
       random: new Random(++this.starts),
       gateway: (host) => {
-        // The casts are safe because the machine is this store, and the connections carry only frames.
+        // The cast is safe because the machine is this store.
         const port = this.gateway(host as GatewayHost<EtcdStore>);
-        return (link) => port.accept(link as Link<Frame>) as LinkHandler<unknown>;
+        return (link) => port.accept(link);
       },
     });
   }
