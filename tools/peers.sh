@@ -29,6 +29,7 @@ declare -A recipes=(
   [lychee]="from_conda lychee=0.23" # Checks the links of the site.
   [metamask]="from_project metamask $(git hash-object tests/metamask/package.json)"
   [mysql]="from_conda mysql-server=8.4"
+  [nestjs]="from_project ../examples/nestjs $(git hash-object examples/nestjs/package.json)"
   [node]="from_conda nodejs=26" # The newest release with long-term support.
   [node-22]="from_conda nodejs=22"
   [node-24]="from_conda nodejs=24"

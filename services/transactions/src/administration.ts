@@ -19,12 +19,37 @@ import {
   withLosses,
 } from "@quorate/commit/ledger";
 
-import { candidatesOf, type Connections, Directory } from "./participants/directory.ts";
-import { answerOf } from "./participants/participant.ts";
+import {
+  candidatesOf,
+  type Connections,
+  Directory,
+  type ParticipantAddress,
+} from "./participants/directory.ts";
+import { openParticipant } from "./participants/open.ts";
+import { answerOf, shutDown } from "./participants/participant.ts";
+import { type SchemaOptions, schemaStatements } from "./participants/schema.ts";
 import { perform, systemTimers } from "./tasks.ts";
 
 const CONNECTIONS = 4;
 const CLOCK = ownClock(systemTimers);
+
+/**
+ * Creates Quorate's tables in a database and grants their use. It is safe to repeat.
+ * @param address - The database, with a user who may create schemas and grant privileges.
+ * @throws ParticipantError. MariaDB and MySQL may have run some of the statements then.
+ */
+export async function applySchema(
+  address: ParticipantAddress,
+  options: SchemaOptions,
+): Promise<void> {
+  const statements = schemaStatements(address.url, options);
+  const database = await openParticipant(candidatesOf({ schema: address })[0]!, 1);
+  try {
+    if ("execute" in database) await database.execute(statements);
+  } finally {
+    await shutDown(database);
+  }
+}
 
 export class Administration {
   private readonly directory: Directory;

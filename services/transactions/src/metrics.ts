@@ -6,7 +6,14 @@ import { SampledMetrics } from "@quorate/net/metrics";
 
 export class TransactionMetrics {
   private readonly sampled: SampledMetrics;
-  private readonly events = { settled: 0, heuristic: 0, unreachable: 0, reachable: 0, ahead: 0 };
+  private readonly events = {
+    settled: 0,
+    heuristic: 0,
+    undecidable: 0,
+    unreachable: 0,
+    reachable: 0,
+    ahead: 0,
+  };
 
   constructor(registry: Registry, coordinator: Coordinator, recovery: Recovery) {
     const { ledger, counts } = coordinator;
@@ -47,6 +54,11 @@ export class TransactionMetrics {
       "quorate_transactions_heuristic_total",
       "Heuristic outcomes that recovery on this node has found.",
       () => events.heuristic,
+    );
+    sampled.counter(
+      "quorate_transactions_undecidable_total",
+      "Prepared branches whose outcome recovery on this node could not find out.",
+      () => events.undecidable,
     );
     sampled.gauge(
       "quorate_transactions_participant_up",

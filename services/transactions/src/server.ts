@@ -293,6 +293,7 @@ export class TransactionServer {
 const LEVELS = {
   settled: "info",
   heuristic: "error",
+  undecidable: "error",
   unreachable: "warn",
   reachable: "info",
   ahead: "warn",
@@ -300,6 +301,7 @@ const LEVELS = {
 const TEXTS: Readonly<Record<RecoveryEvent["type"], string>> = {
   settled: "recovery has ended a branch",
   heuristic: "a branch has a heuristic outcome, contrary to the decision",
+  undecidable: "a prepared branch keeps its locks, because its outcome cannot be found out",
   unreachable: "a participant is unreachable",
   reachable: "a participant is reachable again",
   ahead: "the ledger's time is ahead of this node's clock: check the clocks of all nodes",

@@ -17,6 +17,7 @@ const PROGRAM = MYSQL ?? "/usr/sbin/mariadbd";
 const START = `CREATE DATABASE IF NOT EXISTS bank;
 CREATE USER IF NOT EXISTS 'bank'@'%' IDENTIFIED BY '${PASSWORD}';
 GRANT ALL ON bank.* TO 'bank'@'%';
+GRANT ALL ON \`quorate_%\`.* TO 'bank'@'%';
 CREATE USER IF NOT EXISTS 'admin'@'%' IDENTIFIED BY '${PASSWORD}';
 GRANT ALL ON *.* TO 'admin'@'%' WITH GRANT OPTION;
 `;

@@ -99,8 +99,10 @@ export class Bank {
 
   /** Checks that each transfer that was reported as committed has committed at all its participants. */
   private async checkMarkers(): Promise<void> {
-    const query = "SELECT branch FROM quorate_branches";
-    const rows = [...(await rowsAt(this.postgres, query)), ...(await rowsAt(this.mariadb, query))];
+    const rows = [
+      ...(await rowsAt(this.postgres, "SELECT branch FROM quorate_tx.branches")),
+      ...(await rowsAt(this.mariadb, "SELECT branch FROM quorate_bank.branches")),
+    ];
     const branches = new Set(rows.map((row) => String(row["branch"])));
     for (const { tx, outcome, places } of this.reported) {
       if (outcome !== "committed") continue;

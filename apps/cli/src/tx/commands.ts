@@ -1,6 +1,6 @@
-/** `quorate tx list | show | resolve | participants | add | remove`. */
+/** `quorate tx schema | list | show | resolve | participants | add | remove`. */
 
-import { Administration, typeOf } from "@quorate/transactions";
+import { Administration, applySchema, schemaStatements, typeOf } from "@quorate/transactions";
 import * as v from "valibot";
 
 import type { ClusterFlags } from "../cluster/endpoints.ts";
@@ -20,9 +20,16 @@ export interface ResolveFlags extends InspectFlags {
   readonly acknowledge?: boolean;
 }
 
-export interface AddFlags extends ClusterFlags {
+interface PasswordFlags {
   readonly passwordEnv?: string;
   readonly passwordFile?: string;
+}
+
+export interface AddFlags extends ClusterFlags, PasswordFlags {}
+
+export interface SchemaFlags extends PasswordFlags {
+  readonly grant?: string;
+  readonly apply?: boolean;
 }
 
 export interface RemoveFlags extends ClusterFlags {
@@ -55,7 +62,28 @@ const ADVICE: Readonly<Record<string, string>> = {
     "heuristic outcome, contrary to the decision: correct the data by hand, then run quorate tx resolve with --acknowledge",
   forgotten:
     "prepared, but its decision has been forgotten: commit or roll it back by hand at the participant",
+  undecidable:
+    "prepared, but none of these databases decides it: give the right address, or restore the deciding database; if that is lost, commit or roll the branch back by hand",
 };
+
+/** Prints the SQL for Quorate's tables, or applies it. @throws CliError if the database refuses a statement. */
+export async function schema(
+  url: string,
+  flags: SchemaFlags,
+  terminal: Terminal,
+): Promise<ExitStatus> {
+  const statements = orUsage(() => schemaStatements(url, flags));
+  if (flags.apply !== true) {
+    terminal.write(statements.map((statement) => `${statement};\n`).join(""));
+    return EXIT.fine;
+  }
+  await applySchema({ url, secret: secretOf(flags) }, flags).catch((error: unknown) => {
+    throw new CliError({ code: "refused", endpoint: new URL(url).host, reason: messageOf(error) });
+  });
+  const user = flags.grant === undefined ? "" : `, and ${flags.grant} may use them`;
+  terminal.write(`Quorate's tables exist${user}\n`);
+  return EXIT.fine;
+}
 
 /**
  * Lists the transactions that are in doubt. The exit status is 1 if there are any, or if a participant cannot be
@@ -134,14 +162,7 @@ export async function add(
   flags: AddFlags,
   terminal: Terminal,
 ): Promise<ExitStatus> {
-  const { passwordEnv, passwordFile } = flags;
-  if (passwordEnv !== undefined && passwordFile !== undefined) {
-    const reason = "--password-env and --password-file cannot be used together";
-    throw new CliError({ code: "usage", reason });
-  }
-  const file = passwordFile === undefined ? "" : `file:${passwordFile}`;
-  const secret = passwordEnv === undefined ? file : `env:${passwordEnv}`;
-  const body = { name, type: orUsage(() => typeOf(name, url)), url, secret };
+  const body = { name, type: orUsage(() => typeOf(name, url)), url, secret: secretOf(flags) };
   const { warnings } = await ask(flags, "/transactions/register", body, addedSchema);
   for (const warning of warnings) terminal.warn(`warning: ${name}: ${warning}`);
   terminal.write(flags.json === true ? `${JSON.stringify(body)}\n` : `${name} takes part now\n`);
@@ -195,6 +216,15 @@ async function withoutCluster<T>(
   } finally {
     await own.close();
   }
+}
+
+function secretOf({ passwordEnv, passwordFile }: PasswordFlags): string {
+  if (passwordEnv !== undefined && passwordFile !== undefined) {
+    const reason = "--password-env and --password-file cannot be used together";
+    throw new CliError({ code: "usage", reason });
+  }
+  if (passwordEnv !== undefined) return `env:${passwordEnv}`;
+  return passwordFile === undefined ? "" : `file:${passwordFile}`;
 }
 
 function orUsage<T>(parse: () => T): T {

@@ -92,3 +92,13 @@ test("without a cluster, the participants are given by name", async () => {
   );
   assert.match((await ask("tx", "show", "q.k3v9x.1.x", shop)).stderr, /pass --endpoints instead/);
 });
+
+test("the schema is printed with its grants, without a connection", async () => {
+  const print = async (url: string) => (await ask("tx", "schema", url, "--grant", "app")).stdout;
+  assert.match(await print("postgres://db1/shop"), /^CREATE SCHEMA .*^GRANT .* TO "app";$/ms);
+  assert.match(
+    await print("mysql://db2/shop"),
+    /^GRANT .* ON `quorate_shop`.branches TO `app`@`%`;$/m,
+  );
+  assert.match((await ask("tx", "schema", "http://billing")).stderr, /only a postgres: or mysql:/);
+});

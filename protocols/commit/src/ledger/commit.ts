@@ -140,6 +140,7 @@ export class Commit {
   *prepare(): Task<void> {
     const { deadlineMs } = this.attempt;
     this.decider = yield* this.chooseDecider();
+    if (this.decider !== undefined && this.branches.size > 1) yield* this.claim(this.decider);
     for (const [name, branch] of this.branches) {
       if (name !== this.decider) this.prepares.set(name, start(this.prepareBranch(name, branch)));
     }
@@ -185,6 +186,17 @@ export class Commit {
 
   private *canDecide(name: string): Task<boolean> {
     return (yield* wait(this.branches.get(name)!)).commit !== undefined;
+  }
+
+  /** Shows recovery that this client is alive, for as long as the deciding branch is open. */
+  private *claim(decider: string): Task<void> {
+    const branch = yield* wait(this.branches.get(decider)!);
+    try {
+      yield* withDeadline(this.driver.timers, this.attempt.deadlineMs, wait(branch.claim?.()));
+    } catch (error) {
+      this.failedAt = decider;
+      throw error;
+    }
   }
 
   private *prepareBranch(name: string, begun: Reply<ResourceBranch>): Task<void> {

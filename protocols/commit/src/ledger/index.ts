@@ -33,7 +33,11 @@ export {
   txOfBranch,
 } from "./names.ts";
 export { PARTICIPANT_TYPES, type ParticipantType, type Registration } from "./records.ts";
-export { DatabaseRecovery, type DatabaseRecoveryOptions } from "./recovery/database-recovery.ts";
+export {
+  DatabaseRecovery,
+  type DatabaseRecoveryOptions,
+  type ParticipantHealth,
+} from "./recovery/database-recovery.ts";
 export {
   RECOVERY_DEFAULTS,
   type RecoveryEvent,

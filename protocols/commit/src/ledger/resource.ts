@@ -52,6 +52,11 @@ export interface Resource extends Recoverable {
    * has the abort yet.
    */
   isRefused?(tx: TxId): Reply<boolean>;
+  /**
+   * Whether a session still holds the transaction's {@link ResourceBranch.claim}. If none does, the transaction has
+   * either committed or been rolled back, so recovery can call {@link decide} without waiting for the deadline.
+   */
+  isClaimed?(tx: TxId): Reply<boolean>;
 }
 
 /** The registered participants. */
@@ -75,6 +80,12 @@ export interface Marker {
 
 /** The work of one transaction at one participant, on a connection of its own. */
 export interface ResourceBranch {
+  /**
+   * Takes a lock that is named after the transaction, and that the database releases when this branch or its session
+   * ends. The deciding branch does this before any other branch is prepared, so that recovery can tell a client that is
+   * still working from one that has died. Atomicity does not depend on the lock, because only the marker row decides.
+   */
+  claim?(): Reply<void>;
   /** Makes the work durable without committing it. After an error the branch can only be aborted. */
   prepare(): Reply<void>;
   /**

@@ -20,6 +20,11 @@ export interface Plan {
 
 export interface Coordination {
   readonly participants: Connections;
+  /**
+   * If this coordinator does not answer, returns one that can take over an attempt that writes to a single database.
+   * Such an attempt needs no coordinator, so it should not fail with the cluster.
+   */
+  standIn?(plan: Plan): Promise<Coordination | undefined>;
   /** Returns the transaction that has committed with this idempotency key, if any. */
   committedWith(key: string, deadlineMs: number): Promise<TxId | undefined>;
   /**

@@ -7,6 +7,7 @@ import { pause } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { Commit, type Ending, MAX_TIMEOUT_MS } from "@quorate/commit/ledger";
 
+import { isDatabaseBranch } from "../participants/database-branch.ts";
 import { type Branch, CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
 import type { Needs } from "../pools/savepoints.ts";
@@ -18,6 +19,7 @@ import type { Coordination, Plan } from "./coordination.ts";
 import { BadRequest } from "./ledger-client.ts";
 import { checkOptions } from "./options.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
+import type { RunCounts } from "./stats.ts";
 import { Transaction } from "./transaction.ts";
 import { Waits } from "./waits.ts";
 
@@ -69,7 +71,12 @@ const LONGEST_PAUSE_MS = 500;
 
 export class Run<T> {
   private readonly work: (tx: Transaction) => Promise<T>;
-  private readonly coordination: Coordination;
+  private readonly configured: Coordination;
+  /** Coordinates the current attempt. It differs from `configured` while an attempt does without a silent cluster. */
+  private coordination: Coordination;
+  /** Whether an attempt has shown that the work cannot do without the cluster. */
+  private needsCluster = false;
+  private readonly counts: RunCounts;
   private readonly contender: Contender;
   /**
    * What the pools for ORMs found out in earlier attempts at this transaction, such as the isolation level that the
@@ -86,6 +93,7 @@ export class Run<T> {
     options: RunOptions,
     coordination: Coordination,
     contention: Contention,
+    counts: RunCounts,
   ) {
     const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
     checkOptions(options, ["timeoutMs", "key", "decidedBy", "isolation"]);
@@ -96,7 +104,8 @@ export class Run<T> {
     }
     if (typeof key !== "string") throw new TypeError("key must be a string");
     this.work = work;
-    this.coordination = coordination;
+    this.coordination = this.configured = coordination;
+    this.counts = counts;
     this.contender = new Contender(contention, isolation);
     this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs };
   }
@@ -105,8 +114,16 @@ export class Run<T> {
    * Makes attempts until one has an outcome.
    * @throws the last attempt's error
    */
-  result(): Promise<RunResult<T>> {
-    return this.retry().finally(() => this.contender.end());
+  async result(): Promise<RunResult<T>> {
+    let outcome: Exclude<keyof RunCounts, "retries"> = "aborted";
+    try {
+      const result = await this.retry();
+      outcome = result.outcome === "unknown" ? "unknown" : "committed";
+      return result;
+    } finally {
+      this.counts[outcome]++;
+      this.contender.end();
+    }
   }
 
   private async retry(): Promise<RunResult<T>> {
@@ -125,6 +142,7 @@ export class Run<T> {
         const waitMs = error === this.obstacle ? 0 : pauseMs * (0.5 + Math.random());
         if (!mayRetry || performance.now() + waitMs >= deadlineMs)
           throw this.finalError(error, progress);
+        this.counts.retries++;
         await pause(waitMs);
         if (error instanceof Yielded) await this.contender.takeTurn(deadlineMs);
       }
@@ -141,7 +159,9 @@ export class Run<T> {
   }
 
   private async attempt(progress: Progress): Promise<RunResult<T>> {
-    const { coordination, contender, needs, plan } = this;
+    const { configured, contender, needs, plan } = this;
+    const standIn = this.needsCluster ? undefined : await configured.standIn?.(plan);
+    const coordination = (this.coordination = standIn ?? configured);
     const { deadlineMs } = plan;
     const { participants } = coordination;
     const begun = await coordination.begin(plan);
@@ -156,6 +176,7 @@ export class Run<T> {
       value = await within(deadlineMs, Promise.race([this.allWork(tx), waits.yielded]));
       tx.endWork();
       readOnly = await removeReadOnly(tx.branches, tx.decider, deadlineMs);
+      if (standIn !== undefined) await this.checkSingleDatabase(tx);
       const preparing = (progress.commit = this.newCommit(tx)).prepare();
       await coordination.prepare(() => perform(preparing));
     } catch (error) {
@@ -181,6 +202,17 @@ export class Run<T> {
     return value;
   }
 
+  /**
+   * Keeps an attempt that does without the cluster from committing in several places. That would be atomic, but the
+   * cluster could not recover it, and its recovery is the reason to have one.
+   */
+  private async checkSingleDatabase(tx: Transaction): Promise<void> {
+    const branches = await Promise.all(tx.branches.values());
+    if (branches.length <= 1 && branches.every(isDatabaseBranch) && !tx.hasUnknownName([])) return;
+    this.needsCluster = true;
+    throw new TransactionAborted(tx.id, "unavailable", "");
+  }
+
   private newCommit(tx: Transaction): Commit {
     const { coordination, plan } = this;
     const { id, decider: decidedBy, branches, hasKeys } = tx;
@@ -203,6 +235,11 @@ export class Run<T> {
     const { coordination, plan } = this;
     const { tx } = progress;
     const isPassing = error instanceof TransactionAborted ? error.isTemporary : isTemporary(error);
+    // The attempt did without the cluster, and lacked a database, participant or key space that the cluster may know.
+    if (coordination !== this.configured && (tx?.hasUnknownName([]) ?? true)) {
+      this.needsCluster = true;
+      return true;
+    }
     if (tx === undefined) return isPassing;
     const decider =
       plan.decidedBy === undefined ? coordination.betterDecider(tx, error, plan) : undefined;

@@ -15,10 +15,12 @@ import {
 } from "@quorate/commit/ledger";
 
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
+import type { Candidate } from "../participants/open.ts";
 import { Contention } from "./contender.ts";
 import type { Coordination } from "./coordination.ts";
 import { checkOptions } from "./options.ts";
 import { Run, type RunOptions, type RunResult, TIMEOUT_MS } from "./run.ts";
+import { prometheusText, type RunCounts, type TransactionStats } from "./stats.ts";
 import type { Transaction } from "./transaction.ts";
 import { WithCluster } from "./with-cluster.ts";
 import { WithoutCluster } from "./without-cluster.ts";
@@ -35,13 +37,13 @@ export interface TransactionsOptions {
   readonly tls?: ClientTls;
   /** Maximum number of connections to each database, not counting two for recovery. Default 20. */
   readonly connections?: number;
-  /** Receives the events of recovery in this process, for a log: a branch was ended, or a participant has failed. */
+  /** Receives the events of recovery in this process, for a log: a branch was ended or cannot be decided, or a participant has failed. */
   readonly onRecovery?: (event: RecoveryEvent) => void;
 }
 
 /** Runs transactions that commit in all of their participants or in none. */
 export class Transactions {
-  private readonly addresses: ReadonlyMap<string, ParticipantAddress>;
+  private readonly addresses: ReadonlyMap<string, Candidate>;
   private readonly withCluster: WithCluster | undefined;
   /**
    * Coordinates the transactions that a database decides. It exists even when a cluster is configured, because it also
@@ -52,6 +54,7 @@ export class Transactions {
   /** The calls in progress, which `close` waits for. */
   private readonly calls = new Set<Promise<unknown>>();
   private readonly contention = new Contention();
+  private readonly counts: RunCounts = { committed: 0, aborted: 0, unknown: 0, retries: 0 };
   private isClosed = false;
 
   /**
@@ -76,7 +79,8 @@ export class Transactions {
       );
     }
     this.addresses = new Map(own.map((each) => [each.name, each]));
-    this.withCluster = endpoints && new WithCluster(endpoints, tls, own, connections);
+    this.withCluster =
+      endpoints && new WithCluster(endpoints, tls, own, connections, () => this.withoutCluster);
     this.withoutCluster = new WithoutCluster(own, connections, onRecovery);
   }
 
@@ -104,7 +108,7 @@ export class Transactions {
    * The address that `participants` has for a name.
    * @internal
    */
-  addressOf(name: string): ParticipantAddress | undefined {
+  addressOf(name: string): Candidate | undefined {
     return this.addresses.get(name);
   }
 
@@ -126,7 +130,13 @@ export class Transactions {
   run<T>(work: (tx: Transaction) => Promise<T>, options: RunOptions = {}): Promise<RunResult<T>> {
     const asCurrent = (tx: Transaction) => this.running.run(tx, () => tx.perform(work));
     return this.whileOpen(() =>
-      new Run(asCurrent, options, this.coordinationFor(options), this.contention).result(),
+      new Run(
+        asCurrent,
+        options,
+        this.coordinationFor(options),
+        this.contention,
+        this.counts,
+      ).result(),
     );
   }
 
@@ -146,6 +156,24 @@ export class Transactions {
       const cluster = isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster;
       return (cluster ?? this.withoutCluster).outcome(tx, deadlineMs);
     });
+  }
+
+  /**
+   * Returns this object's counters, and the branches in doubt that its recovery saw at the last poll. It sends no query.
+   * @example
+   * if (transactions.stats().oldestInDoubtMs > 60_000) console.error("a branch has held its locks for a minute");
+   */
+  stats(): TransactionStats {
+    return { ...this.counts, ...this.withoutCluster.recoveryStats() };
+  }
+
+  /**
+   * Returns {@link stats} in Prometheus's text format. The names of the metrics begin with `quorate_tx_`.
+   * @example
+   * app.get("/metrics", (request, response) => response.type("text/plain").send(transactions.metrics()));
+   */
+  metrics(): string {
+    return prometheusText(this.stats());
   }
 
   /**

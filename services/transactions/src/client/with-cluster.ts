@@ -17,6 +17,7 @@ import type { Candidate } from "../participants/open.ts";
 import { CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { Participants } from "../participants/participants.ts";
 import { perform, systemTimers } from "../tasks.ts";
+import { within } from "../time.ts";
 import { explained, TransactionAborted } from "./aborted.ts";
 import type { Coordination, Plan } from "./coordination.ts";
 import { type ClusterView, LedgerClient, OtherCluster } from "./ledger-client.ts";
@@ -25,6 +26,8 @@ import { newTxId, type Transaction } from "./transaction.ts";
 
 /** The list of registered participants is requested again after this time. */
 const VIEW_MS = 30_000;
+/** How long a run waits for that list before it tries to do without the cluster. */
+const PATIENCE_MS = 1000;
 
 interface Known {
   readonly view: ClusterView;
@@ -40,7 +43,13 @@ export class WithCluster implements Coordination {
   private readonly registered = new Map<string, Registration>();
   /** The addresses that the application has given. */
   private readonly own: ReadonlyMap<string, Candidate>;
+  /** Returns the coordination for attempts that do without the cluster. That one knows only the application's own participants. */
+  private readonly local: () => Coordination;
   private known: Known | undefined;
+  /** The running request of {@link standIn}, which concurrent runs share. */
+  private probe: Promise<unknown> | undefined;
+  /** Whether the last such request has failed. Runs then no longer wait for the next one. */
+  private isSilent = false;
   /** The names of the cluster's own key spaces, as the cluster last reported them. */
   private keyspaces: readonly string[] = [];
 
@@ -49,12 +58,28 @@ export class WithCluster implements Coordination {
     tls: ClientTls | undefined,
     own: readonly Candidate[],
     connections: number,
+    local: () => Coordination,
   ) {
+    this.local = local;
     this.endpoints = endpoints;
     this.ledger = new LedgerClient(endpoints, tls, undefined, true);
     this.requests = new SharedRequests(this.ledger);
     this.own = new Map(own.map((each) => [each.name, each]));
     this.participants = new Participants(this.registered, connections);
+  }
+
+  async standIn({ key, decidedBy, deadlineMs }: Plan): Promise<Coordination | undefined> {
+    const hasDatabase = () =>
+      [...this.own.values()].some(({ type }) => type === "postgres" || type === "mariadb");
+    if (this.fresh !== undefined || key !== "" || !hasDatabase()) return undefined;
+    if (decidedBy !== undefined && !this.own.has(decidedBy)) return undefined;
+    this.probe ??= this.cluster(performance.now() + PATIENCE_MS)
+      .catch(() => (this.isSilent = true))
+      .finally(() => (this.probe = undefined));
+    // Leave half of the run's time for its work.
+    const endMs = (performance.now() + deadlineMs) / 2;
+    if (!this.isSilent) await within(endMs, this.probe).catch(() => {});
+    return this.fresh === undefined ? this.local() : undefined;
   }
 
   async committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
@@ -141,10 +166,16 @@ export class WithCluster implements Coordination {
     await this.participants.close();
   }
 
-  /** The ledger's name and the registered participants, cached for {@link VIEW_MS}. */
-  private async cluster(deadlineMs: number): Promise<Known> {
+  /** The cached description of the cluster, unless it is older than {@link VIEW_MS}. */
+  private get fresh(): Known | undefined {
     const { known } = this;
-    if (known !== undefined && performance.now() - known.atMs < VIEW_MS) return known;
+    return known !== undefined && performance.now() - known.atMs < VIEW_MS ? known : undefined;
+  }
+
+  /** The ledger's name and the registered participants. */
+  private async cluster(deadlineMs: number): Promise<Known> {
+    const { fresh } = this;
+    if (fresh !== undefined) return fresh;
     try {
       return this.adopt(await this.ledger.describe(deadlineMs));
     } catch (error) {
@@ -156,13 +187,17 @@ export class WithCluster implements Coordination {
   }
 
   private adopt(view: ClusterView): Known {
+    this.isSilent = false;
     this.keyspaces = view.keyspaces;
     const names = new Set(view.participants.map(({ name }) => name));
     for (const name of this.registered.keys()) if (!names.has(name)) this.registered.delete(name);
     for (const participant of view.participants) {
       const { name } = participant;
       const own = this.own.get(name);
-      const each = { ...participant, ...(own && { url: own.url, secret: own.secret }) };
+      const each = {
+        ...participant,
+        ...(own && { url: own.url, secret: own.secret, newPassword: own.newPassword }),
+      };
       // If the registration is unchanged, the connections stay open.
       const before = this.registered.get(name);
       if (JSON.stringify(before) !== JSON.stringify(each)) this.registered.set(name, each);

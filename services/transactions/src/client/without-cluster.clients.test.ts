@@ -212,7 +212,7 @@ test("an administrator lists and resolves transactions, which another applicatio
   assert.equal((await own.resolve(undecided)).state, "aborted");
   assert.deepEqual([(await own.list()).transactions, await counts(a, b, m)], [[], [1, 1, 1]]);
 
-  await sql(m, `DELETE FROM quorate_branches WHERE branch = '${decided}.m'`);
+  await sql(m, `DELETE FROM quorate_m.branches WHERE branch = '${decided}.m'`);
   assert.deepEqual((await own.list()).transactions[0]?.branches, [
     { participant: "m", state: "contrary" },
   ]);
@@ -225,14 +225,15 @@ test("one of the runs with an idempotency key commits, until the key is a day ol
     [{ plain, m }, plain],
     [{ m, plain }, m],
   ] as const) {
+    const keys = first === m ? "quorate_m.keys" : "quorate_tx.keys";
     const [before = 0] = await counts(m);
     const run = () => open(t, participants).run(insertInto("m", "plain"), { key: "invoice 7" });
     const results = [...(await Promise.all([run(), run(), run()])), await run()];
     assert.equal(new Set(results.map(({ tx }) => tx)).size, 1);
     assert.deepEqual(await counts(m, plain), [before + 1, before + 1]);
-    await sql(first, "UPDATE quorate_keys SET at = at - INTERVAL '25' HOUR");
+    await sql(first, `UPDATE ${keys} SET at = at - INTERVAL '25' HOUR`);
     await run();
-    await until(async () => (await sql(first, "SELECT 1 FROM quorate_keys")).length === 0);
+    await until(async () => (await sql(first, `SELECT 1 FROM ${keys}`)).length === 0);
   }
 });
 
@@ -251,14 +252,14 @@ test("with decidedBy, a client of a cluster needs no node", async (t) => {
   const transactions = open(t, { a, m }, { endpoints: ["127.0.0.1:1"] });
   await transactions.run(insertInto("a", "m"), { decidedBy: "a" });
   assert.deepEqual(await counts(a, m), [1, 1]);
-  const other = transactions.run(insertInto("a"), { timeoutMs: 300 });
+  const other = transactions.run(insertInto("a", "m"), { timeoutMs: 2000 });
   await assert.rejects(other, /no node answers at 127.0.0.1:1: start a node/);
 });
 
 test("a client goes on after the tables or the whole database were dropped", async (t) => {
   const transactions = open(t, { plain2, m });
   await transactions.run(insertInto("plain2", "m"));
-  await sql(plain2, "DROP TABLE quorate_branches, quorate_identity");
+  await sql(plain2, "DROP SCHEMA quorate_tx CASCADE");
   await transactions.run(insertInto("plain2", "m"));
   await sql(plain, "DROP DATABASE postgres WITH (FORCE)");
   await sql(plain, "CREATE DATABASE postgres");

@@ -27,6 +27,7 @@ import { within } from "../time.ts";
 import { TransactionAborted } from "./aborted.ts";
 import type { Coordination, Plan } from "./coordination.ts";
 import { KeyTable } from "./key-table.ts";
+import type { RunCounts, TransactionStats } from "./stats.ts";
 import { newTxId, type Transaction } from "./transaction.ts";
 
 /** Maximum number of connections to each participant for recovery. */
@@ -59,6 +60,7 @@ export class WithoutCluster implements Coordination {
   private readonly recovery: DatabaseRecovery;
   private readonly keys: KeyTable;
   private readonly ticker: NodeJS.Timeout;
+  private recovered = 0;
   private started: Promise<unknown> | undefined;
 
   constructor(
@@ -78,16 +80,41 @@ export class WithoutCluster implements Coordination {
       participants: this.forRecovery,
       isTemporary,
       isUsed: (name) => directory.known(name) !== undefined,
-      // Call the application's listener later, so that an exception in it does not count as a failure of the poll.
-      onEvent: (event) => queueMicrotask(() => onEvent(event)),
+      onEvent: (event) => {
+        if (event.type === "settled") this.recovered++;
+        // Warn even if the application has no listener, because the branch keeps its locks until an operator acts.
+        if (event.type === "undecidable") {
+          const text = `${event.participant}: the branch of ${event.tx} keeps its locks, because ${event.reason}`;
+          process.emitWarning(text, "Quorate", "QUORATE_UNDECIDABLE");
+        }
+        // Call the application's listener later, so that an exception in it does not count as a failure of the poll.
+        queueMicrotask(() => onEvent(event));
+      },
       onFailure: (error, name) => directory.forgetAfter(error, name),
     });
     this.recovery.tick();
     this.ticker = setInterval(() => this.recovery.tick(), RECOVERY_DEFAULTS.intervalMs / 4).unref();
   }
 
-  committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
-    return within(deadlineMs, this.keys.committedWith(key));
+  /** What recovery in this process has done and seen. */
+  recoveryStats(): Omit<TransactionStats, keyof RunCounts> {
+    const all = this.participants.names.map(
+      (name) => [name, this.recovery.healthOf(name)] as const,
+    );
+    return {
+      recovered: this.recovered,
+      oldestInDoubtMs: Math.max(0, ...all.map(([, health]) => health.oldestInDoubtMs)),
+      participants: Object.fromEntries(all),
+    };
+  }
+
+  async committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {
+    try {
+      return await within(deadlineMs, this.keys.committedWith(key));
+    } catch (error) {
+      if (!this.directory.forgetAfter(error, this.keys.name)) throw error;
+      return within(deadlineMs, this.keys.committedWith(key));
+    }
   }
 
   async begin({ deadlineMs, decidedBy }: Plan): ReturnType<Coordination["begin"]> {

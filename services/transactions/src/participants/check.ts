@@ -16,7 +16,7 @@ export interface Checked {
 /** Timeout of the check. It is longer than the connection timeout, and shorter than the command line's timeout. */
 const CHECK_MS = 10_000;
 /** PostgreSQL's error codes when another process creates the same table at the same time. */
-export const CREATED: readonly string[] = ["23505", "42P07", "42710"];
+const CREATED: readonly string[] = ["23505", "42P07", "42710"];
 const ATTEMPTS = 10;
 
 /** Checks a participant and creates its tables. @throws ParticipantError */

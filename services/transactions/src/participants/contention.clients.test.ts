@@ -39,8 +39,8 @@ async function amounts(...names: readonly string[]): Promise<readonly unknown[]>
 }
 
 async function markerRows(name: string): Promise<number> {
-  return (await outside(name, "SELECT branch FROM quorate_branches WHERE state <> 'refused'"))
-    .length;
+  const table = name === "m" ? "quorate_m.branches" : "quorate_tx.branches";
+  return (await outside(name, `SELECT branch FROM ${table} WHERE state <> 'refused'`)).length;
 }
 
 /** Adds 1 in each of the databases, in this order. */

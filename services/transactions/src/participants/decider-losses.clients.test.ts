@@ -86,7 +86,7 @@ for (const [decider, other] of [
     // recovery.
     const branch: Committable = await { orders, stock }[other].begin(manager.newTx(), limits);
     await branch.query(
-      `INSERT INTO quorate_branches (branch, state) VALUES ('${tx}.${other}', 'follows')`,
+      `INSERT INTO ${{ orders, stock }[other].schema}.branches (branch, state) VALUES ('${tx}.${other}', 'follows')`,
     );
     await branch.commit();
     assert.deepEqual(await listed(), [`${tx} aborted ${other} contrary`]);

@@ -10,14 +10,18 @@ import { DATABASE_LEDGERS, messageOf, PARTICIPANT_NAME } from "@quorate/commit/l
 import { type Checked, checkParticipant } from "./check.ts";
 import { OtherIdentity } from "./identity.ts";
 import { type Candidate, type Openable, type OpenParticipant, typeOf } from "./open.ts";
-import { hasCause, ParticipantError } from "./participant.ts";
+import { hasCause, NO_TABLE, ParticipantError } from "./participant.ts";
 import { Participants } from "./participants.ts";
+import { checkedPassword, type PasswordFunction } from "./passwords.ts";
 
 export interface ParticipantAddress {
   /** The participant's URL, such as `postgres://app@db1:5432/shop`. */
   readonly url: string;
-  /** The variable or file with the password, if `url` has none: `env:NAME` or `file:PATH`. */
-  readonly secret?: string;
+  /**
+   * Where the password comes from, if `url` has none: `env:NAME`, `file:PATH`, or for a database a function. The function
+   * is called for each new connection, so it suits short-lived tokens.
+   */
+  readonly secret?: string | PasswordFunction;
 }
 
 export interface Known extends Checked {
@@ -32,9 +36,6 @@ export interface Known extends Checked {
 export interface Connections extends Pick<Participants, "names" | "has" | "isKeyspace" | "close"> {
   get(name: string, ledger?: string): Promise<OpenParticipant | undefined>;
 }
-
-/** The errors of PostgreSQL and MariaDB for a missing table. */
-export const NO_TABLE: readonly string[] = ["42P01", "ER_NO_SUCH_TABLE"];
 
 /**
  * Converts the `participants` option into a list of participants that have yet to be checked.
@@ -53,10 +54,17 @@ export function candidatesOf(
         "a name must have at most 32 lower-case letters, digits, - and _",
       );
     }
-    if (!/^(|env:\w+|file:.+)$/.test(secret)) {
-      throw new ParticipantError(name, "its secret must be env:NAME or file:PATH");
+    const type = typeOf(name, url);
+    if (typeof secret === "function" && (type === "postgres" || type === "mariadb")) {
+      return { name, type, url, secret: "", newPassword: checkedPassword(name, secret) };
     }
-    return { name, type: typeOf(name, url), url, secret };
+    if (typeof secret !== "string" || !/^(|env:\w+|file:.+)$/.test(secret)) {
+      throw new ParticipantError(
+        name,
+        "its secret must be env:NAME or file:PATH, or for a database a function",
+      );
+    }
+    return { name, type, url, secret };
   });
 }
 

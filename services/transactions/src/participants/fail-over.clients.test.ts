@@ -219,7 +219,7 @@ test("a query that exceeds its limit leaves no session that waits for a lock", a
   t.after(() => shutDown(orders));
   const [admin, observer] = [await connect(t), await connect(t)];
   const tx = manager.newTx();
-  await admin.query(`BEGIN; INSERT INTO quorate_branches VALUES ('${tx}.other', 'decides')`);
+  await admin.query(`BEGIN; INSERT INTO quorate_tx.branches VALUES ('${tx}.other', 'decides')`);
   await assert.rejects(answerOf("other", orders.decide(tx)), isTemporary);
   await until("no session waits", async () => {
     return (await observer.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount === 0;
@@ -236,7 +236,7 @@ test("recovery ends a branch for which VACUUM FULL waits, although the marker ro
   await branch.prepare();
   branch.abandon();
   const [admin, observer] = [await connect(t), await connect(t)];
-  const vacuum = admin.query("VACUUM FULL quorate_branches");
+  const vacuum = admin.query("VACUUM FULL quorate_tx.branches");
   await until("VACUUM waits", async () => {
     return (await observer.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount !== 0;
   });

@@ -14,6 +14,7 @@ import {
   urlOf,
 } from "./databases.fixture.ts";
 import { withPassword } from "./participant.ts";
+import { schemaStatements } from "./schema.ts";
 
 for (const [name, type] of [
   ["a", "postgres"],
@@ -57,11 +58,14 @@ for (const [name, type] of [
 
   test(`${type}: a copy is refused until it is registered, and the original from then on`, async () => {
     await createDatabase(type, "copy");
-    const [row] = await administer(type, name, "SELECT id FROM quorate_identity");
+    const [original, copy] =
+      type === "postgres" ? ["quorate_tx", "quorate_tx"] : ["quorate_m", "quorate_copy"];
+    const [row] = await administer(type, name, `SELECT id FROM ${original}.identity`);
+    for (const sql of schemaStatements(urlOf(type, "copy"))) await administer(type, "copy", sql);
     await administer(
       type,
       "copy",
-      `CREATE TABLE quorate_identity AS SELECT '${String(row!["id"])}' AS id`,
+      `INSERT INTO ${copy}.identity (id) VALUES ('${String(row!["id"])}')`,
     );
     assert.match(await writeAt("copy"), /leads to a copy/);
     assert.equal(await register(name, type, "copy"), "");

@@ -3,7 +3,7 @@
  * database, so a branch anywhere else would stay prepared while the rest of its transaction commits. Comparing
  * addresses would not work, because one server has many.
  *
- * A database's identity is `DATA@PLACE`. `DATA` is a random name in the table `quorate_identity`, which replicas and
+ * A database's identity is `DATA@PLACE`. `DATA` is a random name in our table `identity`, which replicas and
  * copies share. `PLACE` tells a replica from a restored dump. It is a property, such as the database's name, that a
  * replica shares with its primary and that most dumps lose.
  */

@@ -52,6 +52,8 @@ export class MariaDbBranch implements DatabaseBranch {
   private readonly isSerializable: boolean;
   private readonly tx: TxId;
   private readonly participant: string;
+  /** The table of marker rows. */
+  private readonly branches: string;
   private readonly resetMs: number;
   private readonly explain: (error: unknown) => Error;
 
@@ -59,14 +61,15 @@ export class MariaDbBranch implements DatabaseBranch {
   constructor(
     connection: PoolConnection,
     tx: TxId,
-    participant: string,
+    participant: { readonly name: string; readonly branches: string },
     resetMs: number,
     explain: (error: unknown) => Error,
     isSerializable = false,
   ) {
     this.held = connection;
     this.tx = tx;
-    this.participant = participant;
+    this.participant = participant.name;
+    this.branches = participant.branches;
     this.resetMs = resetMs;
     this.isSerializable = isSerializable;
     this.explain = explain;
@@ -161,6 +164,11 @@ export class MariaDbBranch implements DatabaseBranch {
     }
   }
 
+  async claim(): Promise<void> {
+    // The lock is released when the session is reset or closed.
+    await this.connection().query(`DO GET_LOCK('${this.tx}', 0)`);
+  }
+
   async prepare(): Promise<void> {
     const connection = this.connection();
     await this.end(connection, "follows", [branchId(this.tx, this.participant)]);
@@ -198,7 +206,7 @@ export class MariaDbBranch implements DatabaseBranch {
     const { tx, participant } = this;
     const rows = markers.map((name) => `('${name}', '${state}')`);
     try {
-      await this.query(`INSERT INTO quorate_branches (branch, state) VALUES ${rows.join(", ")}`);
+      await this.query(`INSERT INTO ${this.branches} (branch, state) VALUES ${rows.join(", ")}`);
     } catch (error) {
       // Change only the message. `commit` needs the error's code to recognise that nothing was committed.
       if (error instanceof Error && codeOf(error) === "ER_DUP_ENTRY") {
@@ -239,7 +247,7 @@ export class MariaDbBranch implements DatabaseBranch {
    */
   private async verify(connection: PoolConnection): Promise<void> {
     const branch = branchId(this.tx, this.participant);
-    const query = "SELECT branch FROM quorate_branches WHERE branch = ?";
+    const query = `SELECT branch FROM ${this.branches} WHERE branch = ?`;
     const [rows] = await connection.query<RowDataPacket[]>(query, [branch]);
     if (rows.length === 0) throw new Error("the server answered OK and committed nothing");
   }

@@ -321,7 +321,7 @@ test("recovery reports no lost commits on a replica, and does not stay connected
     return Number((await rows("SHOW GLOBAL STATUS LIKE 'Connections'"))[0]!["Value"]);
   };
   // Simulate a replica that has not received the commit yet.
-  await admin.query("DELETE FROM quorate_branches WHERE branch = ?", [`${tx}.stock`]);
+  await admin.query("DELETE FROM quorate_bank.branches WHERE branch = ?", [`${tx}.stock`]);
   const first = await connections();
   await until(
     "recovery has polled on new connections",
@@ -336,9 +336,9 @@ test("recovery reports no lost commits on a replica, and does not stay connected
 test("each request for a decision writes a row, so that it waits for a semi-synchronous replica", async () => {
   const tx = manager.newTx();
   await (await participant.begin(tx, limits)).commit();
-  const { length } = await rows("SELECT branch FROM quorate_branches");
+  const { length } = await rows("SELECT branch FROM quorate_bank.branches");
   assert.equal(await participant.decide(tx), "committed");
-  assert.equal((await rows("SELECT branch FROM quorate_branches")).length, length + 1);
+  assert.equal((await rows("SELECT branch FROM quorate_bank.branches")).length, length + 1);
 });
 
 test("a user that may not create tables can be registered if it may write the existing table", async () => {
@@ -347,8 +347,8 @@ test("a user that may not create tables can be registered if it may write the ex
   await admin.query("GRANT SELECT ON bank.* TO teller");
   if (isMySql) await admin.query("GRANT XA_RECOVER_ADMIN ON *.* TO teller");
   const teller = { name: "other", type: "mariadb", url: url.replace("bank@", "teller@") } as const;
-  assert.match(await manager.register(teller, password), /command denied/);
-  await admin.query("GRANT INSERT, DELETE ON bank.* TO teller");
+  assert.match(await manager.register(teller, password), /quorate tx schema .* --grant teller/);
+  await admin.query("GRANT SELECT, INSERT, DELETE ON quorate_bank.* TO teller");
   assert.equal(await manager.register(teller, password), "");
   assert.equal(await manager.server.unregister("other"), "");
 });
@@ -387,7 +387,7 @@ test("a wrong password is reported when the participant is registered", async ()
 test("a deletion by a condition waits for prepared branches, and the removal of old marker rows does not", async () => {
   const branch = await prepared(manager.newTx());
   await admin.query("SET SESSION innodb_lock_wait_timeout = 1");
-  const byCondition = "DELETE FROM bank.quorate_branches WHERE state = 'refused' AND at < now()";
+  const byCondition = "DELETE FROM quorate_bank.branches WHERE state = 'refused' AND at < now()";
   await assert.rejects(admin.query(byCondition), { code: "ER_LOCK_WAIT_TIMEOUT" });
   // If `forget` waited for the open branch, it would fail with a lock timeout.
   await participant.forget([manager.newTx()], 0);
@@ -494,7 +494,7 @@ test("a server that does not sync its commits causes a warning", async (t) => {
 });
 
 test("a read of marker rows stops waiting for a table lock", onlyMariaDb, async (t) => {
-  await admin.query("LOCK TABLES quorate_branches WRITE");
+  await admin.query("LOCK TABLES quorate_bank.branches WRITE");
   t.after(() => admin.query("UNLOCK TABLES"));
   await assert.rejects(participant.committed([manager.newTx()]), /Lock wait timeout/);
 });

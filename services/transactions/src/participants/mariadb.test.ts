@@ -15,7 +15,13 @@ function commitWith(code: string): Promise<string> {
         : Promise.resolve([{ affectedRows: 1 }]);
     },
   } as unknown as PoolConnection;
-  return new MariaDbBranch(connection, "q.l.1.1", "stock", 1000, () => new Error("ended")).commit();
+  return new MariaDbBranch(
+    connection,
+    "q.l.1.1",
+    { name: "stock", branches: "branches" },
+    1000,
+    () => new Error("ended"),
+  ).commit();
 }
 
 test("after an error during the commit the outcome is unknown; after a rollback it is an abort", async () => {

@@ -3,7 +3,7 @@
  *
  * While the session that prepared a branch is open, other sessions cannot end the branch: they are told that it does
  * not exist. So that error does not prove that the branch has ended. Only the list of prepared branches and the marker
- * row, which each branch inserts into `quorate_branches`, prove that.
+ * row, which each branch inserts into our table `branches`, prove that.
  *
  * A closing session first releases its branch's name, then its user locks and its entry in the process list, and its
  * InnoDB transaction last. In between, `XA COMMIT` and `XA ROLLBACK` from other sessions answer OK but remove only the
@@ -25,38 +25,23 @@ import {
   type BranchLimits,
   codeOf,
   destroyAfter,
+  hasCause,
+  NO_TABLE,
   type Participant,
   ParticipantError,
   type ParticipantOptions,
   QUERY_MS,
   withPassword,
 } from "./participant.ts";
+import { useMysqlPassword } from "./passwords.ts";
+import { mariaDbSchema, schemaError, schemaStatements } from "./schema.ts";
 
-/**
- * The table of marker rows, which record the branches that have committed. `state` is `follows` if the branch followed
- * a decision stored elsewhere, and `decides` if the row is the decision for all branches. A `refused` row prevents a
- * branch from ever committing.
- */
-const TABLE = `CREATE TABLE IF NOT EXISTS quorate_branches
-  (branch varchar(128) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY,
-  state varchar(8) NOT NULL,
-  at timestamp NOT NULL DEFAULT current_timestamp) ENGINE=InnoDB`;
-/**
- * Holds the database's identity. It is a separate table because recovery must be able to connect while the marker table
- * is locked. The primary key allows only one row.
- */
-const IDENTITY_TABLE = `CREATE TABLE IF NOT EXISTS quorate_identity
-  (one int PRIMARY KEY DEFAULT 1, id char(36) CHARACTER SET ascii NOT NULL) ENGINE=InnoDB`;
-const IDENTITY = "SELECT concat(id, '@', database()) AS identity FROM quorate_identity";
 /**
  * Finds a table that does not use InnoDB. The columns have aliases because MySQL would otherwise return their names in
  * capitals.
  */
 const OTHER_ENGINES = `SELECT table_name AS name, engine AS engine FROM information_schema.tables
   WHERE table_schema = database() AND table_type = 'BASE TABLE' AND engine <> 'InnoDB' LIMIT 1`;
-/** Tests the permission to write marker rows, without changing anything. */
-const WRITABLE =
-  "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
 const READ_ONLY = "SELECT @@global.read_only AS setting";
 /**
  * A `SELECT` that waits at most 2 s for a table lock. Without a limit, recovery could deadlock: its read may queue
@@ -65,16 +50,11 @@ const READ_ONLY = "SELECT @@global.read_only AS setting";
  */
 const LIMITED_SELECT =
   "/*M! SET STATEMENT lock_wait_timeout = 2 FOR */ SELECT /*+ SET_VAR(lock_wait_timeout = 2) */";
-/**
- * Reads a marker row without waiting for locks. The read could otherwise queue behind a table lock that is itself
- * waiting for recovery to end other branches.
- */
-const MARKER_NOW = `SET STATEMENT lock_wait_timeout = 0 FOR
-  SELECT branch FROM quorate_branches WHERE branch = ? AND state = 'follows'`;
 const OLDER_THAN = "at < now() - INTERVAL ? SECOND";
 /** Number of old marker rows that are removed in one batch. */
 const SWEPT = 1000;
 const CONNECT_MS = 5000;
+const DENIED = ["ER_DBACCESS_DENIED_ERROR", "ER_TABLEACCESS_DENIED_ERROR"];
 
 /**
  * Driver options that allow sending the password itself instead of a hash. MySQL requires that for the first login
@@ -90,7 +70,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ER_DBACCESS_DENIED_ERROR: "the user may not use the database: grant it",
   ER_BAD_DB_ERROR: "the database does not exist: create it",
   ER_NO_SUCH_TABLE:
-    "a table of Quorate is missing: check the address, and with a cluster repeat quorate tx add",
+    "a table of Quorate is missing: check the address, run quorate tx schema, and with a cluster repeat quorate tx add",
   ER_OPTION_PREVENTS_STATEMENT:
     "the server is read-only; recovery will end the branch once it is writable",
   ER_XAER_DUPID: "the name of the transaction is already in use",
@@ -113,7 +93,13 @@ interface PreparedRow extends RowDataPacket {
 
 export class MariaDbParticipant implements Participant {
   readonly type = "mariadb";
+  /** The quoted name of the database that holds our tables. */
+  readonly schema: string;
+  /** The table of marker rows. */
+  private readonly branches: string;
+  private readonly identityQuery: string;
   private readonly name: string;
+  private readonly hasPassword: boolean;
   private readonly url: URL;
   private readonly identity: string | undefined;
   /** Connections that have been verified to lead to the registered database. */
@@ -134,6 +120,10 @@ export class MariaDbParticipant implements Participant {
     this.identity = options.identity;
     this.queryMs = queryMs;
     this.url = new URL(withPassword(url, password));
+    this.hasPassword = this.url.password !== "" || options.newPassword !== undefined;
+    this.schema = mariaDbSchema(name, url);
+    this.branches = `${this.schema}.branches`;
+    this.identityQuery = `SELECT concat(id, '@', database()) AS identity FROM ${this.schema}.identity`;
     this.pool = createPool({
       uri: this.url.href,
       connectionLimit: connections,
@@ -145,6 +135,7 @@ export class MariaDbParticipant implements Participant {
       const socket = socketOf(connection);
       this.sockets.add(socket.once("close", () => this.sockets.delete(socket)));
     });
+    useMysqlPassword(this.pool.pool, options.newPassword);
     if (password === undefined) return;
     // The driver accepts no function for the password, so a getter supplies the current one. The cast is needed because
     // the driver's types omit `connectionConfig`.
@@ -156,17 +147,36 @@ export class MariaDbParticipant implements Participant {
     await this.checkEngines();
     await this.checkLogin();
     await this.preparedBranches();
-    // `IF NOT EXISTS` needs the privilege to create tables even if the table exists.
-    for (const [name, create] of Object.entries({ branches: TABLE, identity: IDENTITY_TABLE })) {
-      const tables = await this.rows(`SHOW TABLES LIKE 'quorate\\_${name}'`);
-      if (tables.length === 0) await this.rows(create);
+    try {
+      return await this.checkTables();
+    } catch (error) {
+      throw hasCause(error, ...DENIED) ? schemaError(this.name, this.url.href, error) : error;
     }
-    await this.rows(WRITABLE);
-    const read = async () => (await this.rows<IdentityRow>(IDENTITY))[0]?.identity;
+  }
+
+  /** Creates our tables if they are missing, checks that marker rows can be written, and returns the identity. */
+  private async checkTables(): Promise<string> {
+    const { schema, branches } = this;
+    const probe = `INSERT INTO ${branches} (branch, state)
+      SELECT id, tx FROM ${schema}.identity, ${schema}.keys WHERE false`;
+    try {
+      await this.rows(probe);
+    } catch (error) {
+      // Try before creating, because `IF NOT EXISTS` needs the privilege to create tables even if they exist.
+      if (!hasCause(error, ...NO_TABLE)) throw error;
+      await this.execute(schemaStatements(this.url.href));
+      await this.rows(probe);
+    }
+    const read = async () => (await this.rows<IdentityRow>(this.identityQuery))[0]?.identity;
     if ((await read()) === undefined) {
-      await this.rows("INSERT IGNORE INTO quorate_identity (id) VALUES (?)", [randomUUID()]);
+      await this.rows(`INSERT IGNORE INTO ${schema}.identity (id) VALUES (?)`, [randomUUID()]);
     }
     return (await read())!;
+  }
+
+  /** Runs the statements of schema.ts. */
+  async execute(statements: readonly string[]): Promise<void> {
+    for (const statement of statements) await this.rows(statement);
   }
 
   async warnings(): Promise<readonly string[]> {
@@ -195,7 +205,7 @@ export class MariaDbParticipant implements Participant {
   async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
     if (txs.length === 0) return new Set();
     const rows = await this.rows<{ branch: string } & RowDataPacket>(
-      `${LIMITED_SELECT} branch FROM quorate_branches WHERE branch IN (?) AND state <> 'refused'`,
+      `${LIMITED_SELECT} branch FROM ${this.branches} WHERE branch IN (?) AND state <> 'refused'`,
       [txs.map((tx) => branchId(tx, this.name))],
     );
     return new Set(rows.map(({ branch }) => branch.slice(0, -this.name.length - 1)));
@@ -227,7 +237,12 @@ export class MariaDbParticipant implements Participant {
       return;
     const markers = await this.query([
       ["SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"],
-      [MARKER_NOW, [branchId(tx, this.name)]],
+      // Do not wait for locks. The read could queue behind a table lock that itself waits for recovery to end branches.
+      [
+        `SET STATEMENT lock_wait_timeout = 0 FOR
+        SELECT branch FROM ${this.branches} WHERE branch = ? AND state = 'follows'`,
+        [branchId(tx, this.name)],
+      ],
     ]).catch(() => undefined);
     // If the branch's uncommitted marker row is gone, the rollback has worked. If we could not read the table, assume
     // that the rollback was lost, unless we have already repeated it once.
@@ -245,7 +260,7 @@ export class MariaDbParticipant implements Participant {
 
   async markers(ledger: string, olderThanMs: number): Promise<readonly TxId[]> {
     const rows = await this.rows<{ branch: string } & RowDataPacket>(
-      `SELECT branch FROM quorate_branches
+      `SELECT branch FROM ${this.branches}
         WHERE state = 'follows' AND ${OLDER_THAN} AND branch LIKE ? LIMIT ${SWEPT}`,
       [olderThanMs / 1000, branchId(`q.${ledger}.%`, this.name)],
     );
@@ -254,7 +269,7 @@ export class MariaDbParticipant implements Participant {
 
   async latestMarkers(ledger: string, count: number): Promise<readonly Marker[]> {
     const rows = await this.rows<{ branch: string; state: string } & RowDataPacket>(
-      `${LIMITED_SELECT} branch, state FROM quorate_branches
+      `${LIMITED_SELECT} branch, state FROM ${this.branches}
         WHERE branch LIKE ? AND state <> 'refused' ORDER BY branch DESC LIMIT ${count}`,
       [`q.${ledger}.%`],
     );
@@ -266,7 +281,7 @@ export class MariaDbParticipant implements Participant {
 
   async forget(txs: readonly TxId[], ageMs: number): Promise<void> {
     await this.remove(txs.map((tx) => branchId(tx, this.name)));
-    const text = `SELECT branch FROM quorate_branches WHERE state <> 'follows' AND ${OLDER_THAN} LIMIT ${SWEPT}`;
+    const text = `SELECT branch FROM ${this.branches} WHERE state <> 'follows' AND ${OLDER_THAN} LIMIT ${SWEPT}`;
     let old: readonly { branch: string }[];
     do {
       old = await this.rows<{ branch: string } & RowDataPacket>(text, [ageMs / 1000]);
@@ -280,7 +295,7 @@ export class MariaDbParticipant implements Participant {
    */
   private async remove(branches: readonly string[]): Promise<void> {
     if (branches.length === 0) return;
-    const text = "DELETE FROM quorate_branches WHERE branch = ?";
+    const text = `DELETE FROM ${this.branches} WHERE branch = ?`;
     const deletions = branches.map((branch): Statement => [text, [branch]]);
     // If the connection hangs, the server would keep the locks for hours, and later removals would wait for them.
     const limit: Statement = [`SET SESSION wait_timeout = ${seconds(this.queryMs)}`];
@@ -296,11 +311,11 @@ export class MariaDbParticipant implements Participant {
     // Insert a `refused` marker row, so that the branch can no longer commit. If it is committing right now, the insert
     // waits for it and is then ignored. The second, random row makes the statement write even then, so that it always
     // waits for a replica's acknowledgement.
-    const refuse = `INSERT IGNORE INTO quorate_branches (branch, state)
+    const refuse = `INSERT IGNORE INTO ${this.branches} (branch, state)
       VALUES (?, 'refused'), (?, 'refused')`;
     await this.rows(refuse, [branch, randomUUID()]);
     const [row] = await this.rows<{ state: string } & RowDataPacket>(
-      "SELECT state FROM quorate_branches WHERE branch = ?",
+      `SELECT state FROM ${this.branches} WHERE branch = ?`,
       [branch],
     );
     if (row !== undefined) return row.state === "refused" ? "aborted" : "committed";
@@ -309,8 +324,14 @@ export class MariaDbParticipant implements Participant {
   }
 
   async isRefused(tx: TxId): Promise<boolean> {
-    const text = `${LIMITED_SELECT} branch FROM quorate_branches WHERE branch = ? AND state = 'refused'`;
+    const text = `${LIMITED_SELECT} branch FROM ${this.branches} WHERE branch = ? AND state = 'refused'`;
     return (await this.rows(text, [branchId(tx, this.name)])).length > 0;
+  }
+
+  async isClaimed(tx: TxId): Promise<boolean> {
+    return (
+      (await this.rows("SELECT 1 FROM DUAL WHERE IS_USED_LOCK(?) IS NOT NULL", [tx])).length > 0
+    );
   }
 
   close(): Promise<void> {
@@ -352,7 +373,7 @@ export class MariaDbParticipant implements Participant {
     return new MariaDbBranch(
       connection,
       tx,
-      this.name,
+      { name: this.name, branches: this.branches },
       this.queryMs,
       explain,
       level === "SERIALIZABLE",
@@ -370,11 +391,11 @@ export class MariaDbParticipant implements Participant {
     if (identity === undefined || identified.has(socket)) return connection;
     const timer = destroyAfter(socket, CONNECT_MS);
     try {
-      const [rows] = await connection.query<IdentityRow[]>(IDENTITY);
+      const [rows] = await connection.query<IdentityRow[]>(this.identityQuery);
       checkIdentity({ name, identity }, rows[0]?.identity);
     } catch (error) {
       connection.destroy();
-      if (codeOf(error) === "ER_NO_SUCH_TABLE") checkIdentity({ name, identity }, undefined);
+      if (hasCause(error, ...NO_TABLE)) checkIdentity({ name, identity }, undefined);
       throw error;
     } finally {
       clearTimeout(timer);
@@ -402,9 +423,9 @@ export class MariaDbParticipant implements Participant {
    * after a crash of the server.
    */
   private async checkLogin(): Promise<void> {
-    const { password, searchParams } = this.url;
+    const { searchParams } = this.url;
     const isSet = (option: string): boolean => (searchParams.get(option) ?? "false") !== "false";
-    if (password === "" || FULL_LOGIN.some(isSet)) return;
+    if (!this.hasPassword || FULL_LOGIN.some(isSet)) return;
     const [user = {}] = await this.rows("SHOW CREATE USER CURRENT_USER()");
     if (!Object.values(user).join().includes("caching_sha2_password")) return;
     throw new ParticipantError(this.name, NO_FULL_LOGIN);
@@ -417,7 +438,7 @@ export class MariaDbParticipant implements Participant {
     } catch (error) {
       // If the user lacks the privilege for `XA RECOVER`, MySQL reports that with this misleading error code.
       if (codeOf(error) !== "ER_XAER_RMERR") throw this.explain(error);
-      const reason = `the user may not list prepared branches: GRANT XA_RECOVER_ADMIN ON *.* TO ${this.url.username}`;
+      const reason = `the user may not list prepared branches: GRANT XA_RECOVER_ADMIN ON *.* TO ${this.url.username}, which quorate tx schema --grant includes`;
       throw new ParticipantError(this.name, reason, error);
     }
   }

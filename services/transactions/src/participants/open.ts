@@ -9,6 +9,7 @@ import { messageOf, type ParticipantType, type Registration } from "@quorate/com
 import type { HttpParticipant } from "./http.ts";
 import type { MariaDbParticipant } from "./mariadb.ts";
 import { codeOf, ParticipantError, type ParticipantOptions } from "./participant.ts";
+import type { PasswordFunction } from "./passwords.ts";
 import type { PostgresParticipant } from "./postgres.ts";
 import type { RemoteKeyspace } from "./remote-keyspace.ts";
 
@@ -16,7 +17,10 @@ import type { RemoteKeyspace } from "./remote-keyspace.ts";
 export type OpenParticipant = ParticipantTypes[ParticipantType];
 
 /** A participant that has not been registered yet, and so has no identity. */
-export type Candidate = Omit<Registration, "identity">;
+export interface Candidate extends Omit<Registration, "identity"> {
+  /** The application's `secret`, if that is a function. It cannot be registered with a cluster. */
+  readonly newPassword?: PasswordFunction | undefined;
+}
 
 /** What is needed to open a participant. If it includes an identity, every connection is verified against it. */
 export type Openable = Candidate & Partial<Registration>;
@@ -65,7 +69,7 @@ export function typeOf(name: string, url: string): ParticipantType {
 
 /** @throws ParticipantError if the driver is not installed, or the address or password is missing. */
 export async function openParticipant(
-  { name, type, url, secret, identity }: Openable,
+  { name, type, url, secret, newPassword, identity }: Openable,
   connections: number,
 ): Promise<OpenParticipant> {
   if (url === "") {
@@ -83,6 +87,7 @@ export async function openParticipant(
       name,
       url,
       identity,
+      newPassword,
       connections,
       get password() {
         return current();

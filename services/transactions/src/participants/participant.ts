@@ -61,6 +61,8 @@ export interface ParticipantOptions {
   readonly identity?: string | undefined;
   /** The current password. It may change, so participants read it again for each new connection. */
   readonly password: string | undefined;
+  /** Returns the password for a new connection to a database. It takes precedence over `password`. */
+  readonly newPassword?: (() => string | Promise<string>) | undefined;
   /** Maximum number of connections. */
   readonly connections: number;
   /**
@@ -86,6 +88,14 @@ export class ParticipantError extends QuorateError {
  * commit decision.
  */
 export class CannotPrepare extends ParticipantError {}
+
+/** The error codes of PostgreSQL, MariaDB and MySQL for a missing table or schema. */
+export const NO_TABLE: readonly string[] = [
+  "42P01",
+  "3F000",
+  "ER_NO_SUCH_TABLE",
+  "ER_BAD_DB_ERROR",
+];
 
 export const ENABLE_PREPARED =
   "run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";

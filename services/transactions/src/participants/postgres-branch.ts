@@ -7,7 +7,7 @@ import pg from "pg";
 import type { BlockedStatement, DatabaseBranch, Vote } from "./database-branch.ts";
 import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
 import { destroyAfter, ENABLE_PREPARED, ParticipantError } from "./participant.ts";
-import { afterRollback, blockedStatements, TAKE_TICKET } from "./postgres-locks.ts";
+import { afterRollback, blockedStatements, claimKey, TAKE_TICKET } from "./postgres-locks.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 import { postgresVote, showsWrite } from "./votes.ts";
 
@@ -130,6 +130,14 @@ export class PostgresBranch implements DatabaseBranch {
     client.once("drain", () => (this.hasCursor = false)).query(query);
   }
 
+  async claim(): Promise<void> {
+    const client = this.connection();
+    // A transaction that has failed or ended cannot take the lock. It cannot commit either, and `commit` will say why.
+    if (client.getTransactionStatus() !== "T") return;
+    const { tx } = parseBranchId(this.branch)!;
+    await client.query(`SELECT pg_advisory_xact_lock_shared(${claimKey(tx)})`);
+  }
+
   async prepare(): Promise<void> {
     // Open an empty transaction right after the prepare, so that a pooler such as PgBouncer does not take our server
     // connection away. Otherwise, sessions that wait for this branch's locks could occupy all of the pooler's
@@ -177,7 +185,7 @@ export class PostgresBranch implements DatabaseBranch {
     const guarded = (name: string) =>
       `CASE current_setting('quorate.branch') WHEN '' THEN '' ELSE '${name}' END`;
     const rows = markers.map((name) => `(${guarded(name)}, '${state}')`).join(", ");
-    const insert = `INSERT INTO quorate_branches (branch, state) VALUES ${rows}`;
+    const insert = `INSERT INTO quorate_tx.branches (branch, state) VALUES ${rows}`;
     const text = [RESTORE, insert, ...(state === "decides" ? [DURABLE] : []), statement].join("; ");
     const client = this.connection();
     // If the wait for a synchronous standby is cancelled, the server only sends a warning. Recognise that warning by

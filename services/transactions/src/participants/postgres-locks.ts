@@ -16,7 +16,16 @@ import type { BlockedStatement } from "./database-branch.ts";
  * predecessor's commit, whereas an update would fail. The lock survives a crash together with its prepared branch, and
  * allows plain reads of the table.
  */
-export const TAKE_TICKET = "LOCK quorate_identity IN EXCLUSIVE MODE";
+export const TAKE_TICKET = "LOCK quorate_tx.identity IN EXCLUSIVE MODE";
+
+/**
+ * Returns the arguments that name a transaction's claim (see `ResourceBranch.claim`) as an advisory lock. The first
+ * number spells "quor", and keeps our locks apart from the application's. Claims are shared locks, so two transactions
+ * with the same hash never wait for each other.
+ */
+export function claimKey(tx: string): string {
+  return `1903521650, hashtext(${pg.escapeLiteral(tx)})`;
+}
 
 /**
  * Lists the statements that wait behind this session. It first clears the statistics snapshot, because within a

@@ -289,7 +289,7 @@ test("a decision survives a crash of a database with synchronous_commit=off", as
 test("a branch that sets a role and a search path is prepared as the user of the connection", async (t) => {
   await query(
     `CREATE ROLE tenant; CREATE ROLE app LOGIN PASSWORD '${server.password}' IN ROLE tenant`,
-    "GRANT ALL ON quorate_branches TO app",
+    "GRANT ALL ON quorate_tx.branches TO app",
     "CREATE SCHEMA tenant AUTHORIZATION tenant; SET ROLE tenant; SET search_path = tenant",
     "CREATE TABLE notes (id int); CREATE TABLE audit (author text)",
     `CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql
@@ -408,7 +408,7 @@ test("a reused connection has no temporary table or cursor of an earlier branch"
 });
 
 test("a reused connection keeps the role that its address sets", async (t) => {
-  await query("CREATE ROLE limited; GRANT ALL ON quorate_branches TO limited");
+  await query("CREATE ROLE limited; GRANT ALL ON quorate_tx.branches TO limited");
   const [url, { password }] = [`${server.url}?options=-c%20role%3Dlimited`, server];
   const single = new PostgresParticipant({ name: "orders", url, password, connections: 1 });
   t.after(() => single.close());
@@ -458,7 +458,7 @@ test("a user that may not create tables can be registered if it may write the ex
   await query(`CREATE ROLE clerk LOGIN PASSWORD '${password}'`);
   const clerk = { name: "other", type: "postgres", url: url.replace("bank@", "clerk@") } as const;
   assert.match(await manager.register(clerk, password), /the user lacks a privilege/);
-  await query("GRANT SELECT, INSERT, UPDATE, DELETE ON quorate_branches TO clerk");
+  await query("GRANT SELECT, INSERT, UPDATE, DELETE ON quorate_tx.branches TO clerk");
   assert.equal(await manager.register(clerk, password), "");
   assert.equal(await manager.server.unregister("other"), "");
 });

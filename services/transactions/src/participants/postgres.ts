@@ -2,7 +2,7 @@
  * PostgreSQL as a participant, through prepared transactions. If those are turned off, it can still be the deciding
  * database.
  *
- * Each branch inserts a marker row into `quorate_branches` as part of its own transaction. So the row is visible if and
+ * Each branch inserts a marker row into `quorate_tx.branches` as part of its own transaction. So the row is visible if and
  * only if the branch has committed, even if an administrator ended it. If the branch is its transaction's only one, the
  * row is the commit decision.
  */
@@ -19,36 +19,25 @@ import {
   type BranchLimits,
   CannotPrepare,
   codeOf,
+  hasCause,
   type Participant,
   ParticipantError,
   type ParticipantOptions,
   QUERY_MS,
   withPassword,
 } from "./participant.ts";
+import { usePgPassword } from "./passwords.ts";
 import { endOf, obstacleToPrepare, PostgresBranch, resultWithin } from "./postgres-branch.ts";
+import { claimKey } from "./postgres-locks.ts";
+import { POSTGRES_SCHEMA, schemaError, schemaStatements } from "./schema.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 
-/**
- * The table of marker rows, which record the branches that have committed. `state` is `follows` if the branch followed
- * a decision stored elsewhere, and `decides` if the row is the decision for all branches. A `refused` row prevents a
- * branch from ever committing.
- */
-const TABLE = `CREATE TABLE IF NOT EXISTS quorate_branches (
-  branch text PRIMARY KEY CONSTRAINT quorate_in_transaction CHECK (branch <> ''),
-  state text NOT NULL,
-  at timestamptz NOT NULL DEFAULT now())`;
-/**
- * Holds the database's identity. It is a separate table because recovery must be able to connect while the marker table
- * is locked.
- */
-const IDENTITY_TABLE = `CREATE TABLE quorate_identity (id text PRIMARY KEY);
-  GRANT SELECT ON quorate_identity TO PUBLIC`;
 /**
  * Reads the database's identity. A standby has the same system identifier and database OID as its primary, whereas a
  * database created from a dump or a template does not.
  */
 const IDENTITY = `SELECT id || '@' || system_identifier || '.' || pg_database.oid AS identity
-  FROM quorate_identity, pg_control_system(), pg_database WHERE datname = current_database()`;
+  FROM quorate_tx.identity, pg_control_system(), pg_database WHERE datname = current_database()`;
 /**
  * Lists the prepared transactions. It also asks whether the server is a standby, because a standby lists none even
  * though it has them.
@@ -57,7 +46,7 @@ const PREPARED = `SELECT pg_is_in_recovery() AS standby,
   array(SELECT gid FROM pg_prepared_xacts WHERE database = current_database()) AS gids`;
 /** Tests the permission to write marker rows, without changing anything. */
 const WRITABLE =
-  "INSERT INTO quorate_branches (branch, state) SELECT branch, state FROM quorate_branches WHERE false";
+  "INSERT INTO quorate_tx.branches (branch, state) SELECT branch, state FROM quorate_tx.branches WHERE false";
 /**
  * Lock timeout for reading marker rows. Without it, recovery could deadlock: its read may queue behind a `VACUUM FULL`
  * that waits for recovery to end prepared branches.
@@ -73,7 +62,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   "3D000": "the database does not exist: create it",
   "42501": "the user lacks a privilege: grant it",
   "42P01":
-    "a table of Quorate is missing: check the address, and with a cluster repeat quorate tx add",
+    "a table of Quorate is missing: check the address, run quorate tx schema, and with a cluster repeat quorate tx add",
   "55000": "the prepared transaction is busy, as while it waits for a synchronous standby",
   "25006": "the server is a standby: register the address of the primary",
 };
@@ -89,7 +78,10 @@ interface Parameter {
 
 export class PostgresParticipant implements Participant {
   readonly type = "postgres";
+  /** The schema of our tables. */
+  readonly schema: string = POSTGRES_SCHEMA;
   private readonly name: string;
+  private readonly url: string;
   private readonly identity: string | undefined;
   /** Connections that have been verified to lead to the registered database. */
   private readonly identified = new WeakSet<object>();
@@ -104,6 +96,7 @@ export class PostgresParticipant implements Participant {
     const { name, url, connections, queryMs = QUERY_MS } = options;
     const { clients, withUserTimeout } = this;
     this.name = name;
+    this.url = url;
     this.identity = options.identity;
     this.queryMs = queryMs;
     this.pool = new pg.Pool({
@@ -112,6 +105,7 @@ export class PostgresParticipant implements Participant {
       Client: class extends pg.Client {
         constructor(config?: pg.ClientConfig) {
           super({ ...config, connectionString: withPassword(url, options.password) });
+          usePgPassword(this, options.newPassword);
           // Listen for errors at once, because one can arrive at the end of the login, before the pool's `connect` has
           // resolved.
           this.on("error", ignore);
@@ -133,25 +127,31 @@ export class PostgresParticipant implements Participant {
   }
 
   async check(): Promise<string> {
-    const [row] = await this.rows<{
-      standby: boolean;
-      missing: boolean;
-      unnamed: boolean;
-    }>(
-      `SELECT pg_is_in_recovery() AS standby,
-        to_regclass('quorate_branches') IS NULL AS missing, to_regclass('quorate_identity') IS NULL AS unnamed`,
+    const [row] = await this.rows<{ standby: boolean; tables: number }>(
+      `SELECT pg_is_in_recovery() AS standby, count(*)::int AS tables FROM pg_tables
+        WHERE schemaname = '${POSTGRES_SCHEMA}' AND tablename IN ('branches', 'identity', 'keys')`,
     );
     if (row?.standby === true) throw this.error(REMEDIES["25006"]!);
-    // `IF NOT EXISTS` needs the privilege to create tables even if the table exists.
-    if (row?.missing === true) await this.rows(TABLE);
-    await this.rows(WRITABLE);
-    if (row?.unnamed === true) await this.rows(IDENTITY_TABLE);
     const read = async () => (await this.rows<{ identity: string }>(IDENTITY))[0]?.identity;
-    if ((await read()) === undefined) {
-      await this.rows(`LOCK quorate_identity; INSERT INTO quorate_identity
-        SELECT '${randomUUID()}' WHERE NOT EXISTS (SELECT FROM quorate_identity)`);
+    try {
+      // Look before creating, because `IF NOT EXISTS` needs the privilege to create tables even if they exist.
+      if (row?.tables !== 3) await this.execute(schemaStatements(this.url));
+      await this.rows(WRITABLE);
+      if ((await read()) === undefined) {
+        await this.rows(`LOCK quorate_tx.identity; INSERT INTO quorate_tx.identity
+          SELECT '${randomUUID()}' WHERE NOT EXISTS (SELECT FROM quorate_tx.identity)`);
+      }
+    } catch (error) {
+      throw hasCause(error, "42501") ? schemaError(this.name, this.url, error) : error;
     }
     return (await read())!;
+  }
+
+  /** Runs the statements of schema.ts in one transaction. A lock makes instances that start together take turns. */
+  async execute(statements: readonly string[]): Promise<void> {
+    await this.rows(
+      [`SELECT pg_advisory_xact_lock(${claimKey("schema")})`, ...statements].join("; "),
+    );
   }
 
   async canPrepare(): Promise<boolean> {
@@ -188,7 +188,7 @@ export class PostgresParticipant implements Participant {
 
   async committed(txs: readonly TxId[]): Promise<ReadonlySet<TxId>> {
     const rows = await this.rows<{ branch: string }>(
-      `SELECT branch FROM quorate_branches WHERE branch = ANY(${this.branchArray(txs)}) AND state <> 'refused'`,
+      `SELECT branch FROM quorate_tx.branches WHERE branch = ANY(${this.branchArray(txs)}) AND state <> 'refused'`,
       READ_LOCK_MS,
     );
     return new Set(rows.map(({ branch }) => branch.slice(0, -this.name.length - 1)));
@@ -205,7 +205,7 @@ export class PostgresParticipant implements Participant {
   async markers(ledger: string, olderThanMs: number): Promise<readonly TxId[]> {
     const pattern = pg.escapeLiteral(branchId(`q.${ledger}.%`, this.name));
     const rows = await this.rows<{ branch: string }>(
-      `SELECT branch FROM quorate_branches
+      `SELECT branch FROM quorate_tx.branches
         WHERE state = 'follows' AND ${OLDER_THAN} ${olderThanMs} AND branch LIKE ${pattern} LIMIT 1000`,
     );
     return rows.flatMap(({ branch }) => txOfBranch(branch, this.name, ledger) ?? []);
@@ -214,7 +214,7 @@ export class PostgresParticipant implements Participant {
   async latestMarkers(ledger: string, count: number): Promise<readonly Marker[]> {
     const pattern = pg.escapeLiteral(`q.${ledger}.%`);
     const rows = await this.rows<{ branch: string; state: string }>(
-      `SELECT branch, state FROM quorate_branches
+      `SELECT branch, state FROM quorate_tx.branches
         WHERE branch LIKE ${pattern} AND state <> 'refused' ORDER BY branch DESC LIMIT ${count}`,
       READ_LOCK_MS,
     );
@@ -226,7 +226,7 @@ export class PostgresParticipant implements Participant {
 
   async forget(txs: readonly TxId[], ageMs: number): Promise<void> {
     const which = `branch = ANY(${this.branchArray(txs)}) OR (state <> 'follows' AND ${OLDER_THAN} ${ageMs})`;
-    await this.rows(`DELETE FROM quorate_branches WHERE ${which}`);
+    await this.rows(`DELETE FROM quorate_tx.branches WHERE ${which}`);
   }
 
   async decide(tx: TxId): Promise<Outcome> {
@@ -234,15 +234,20 @@ export class PostgresParticipant implements Participant {
     // Insert a `refused` marker row, so that the branch can no longer commit. If it is committing right now, the insert
     // waits for it. If a row exists already, the update changes nothing, and only makes the statement return that row.
     const [row] = await this.rows<{ state: string }>(
-      `INSERT INTO quorate_branches AS known (branch, state) VALUES (${branch}, 'refused')
+      `INSERT INTO quorate_tx.branches AS known (branch, state) VALUES (${branch}, 'refused')
         ON CONFLICT (branch) DO UPDATE SET state = known.state RETURNING state`,
     );
     return row?.state === "refused" ? "aborted" : "committed";
   }
 
   async isRefused(tx: TxId): Promise<boolean> {
-    const text = `SELECT FROM quorate_branches WHERE branch = ANY(${this.branchArray([tx])}) AND state = 'refused'`;
+    const text = `SELECT FROM quorate_tx.branches WHERE branch = ANY(${this.branchArray([tx])}) AND state = 'refused'`;
     return (await this.rows(text, READ_LOCK_MS)).length > 0;
+  }
+
+  async isClaimed(tx: TxId): Promise<boolean> {
+    const text = `SELECT WHERE NOT pg_try_advisory_xact_lock(${claimKey(tx)})`;
+    return (await this.rows(text)).length > 0;
   }
 
   close(): Promise<void> {

@@ -10,6 +10,7 @@ import mysql from "mysql2";
 
 import type { Transactions } from "../client/transactions.ts";
 import { withPassword } from "../participants/participant.ts";
+import { useMysqlPassword } from "../participants/passwords.ts";
 import { Borrower, type Lender, SharedLender } from "./borrower.ts";
 import { Checkouts } from "./checkouts.ts";
 import { VirtualConnection } from "./mysql2-connection.ts";
@@ -130,6 +131,7 @@ function plainPool(database: Database, options: mysql.PoolOptions): mysql.Pool {
   }
   // The driver accepts no function for the password, so a getter supplies the current one.
   if (password() !== undefined) Object.defineProperty(config, "password", { get: password });
+  useMysqlPassword(pool, database.newPassword);
   return pool;
 }
 

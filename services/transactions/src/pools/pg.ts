@@ -11,6 +11,7 @@ import pg from "pg";
 import type { Transaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { ParticipantError, withPassword } from "../participants/participant.ts";
+import { usePgPassword } from "../participants/passwords.ts";
 import { Borrower, type Lender, SharedLender } from "./borrower.ts";
 import { Checkouts } from "./checkouts.ts";
 import { deliver, RoutedClient } from "./pg-client.ts";
@@ -121,6 +122,7 @@ class RoutedPool extends pg.Pool {
       constructor(config: pg.ClientConfig = {}) {
         if ("checkouts" in config) throw new ParticipantError(database.name, TWO_COPIES);
         super(database, withAddress(database, config), { type: "socket" });
+        usePgPassword(this, database.newPassword);
       }
     }
     super({ ...options, Client });
@@ -168,6 +170,7 @@ function lenderOf(database: Database, options: pg.PoolConfig): Lender<pg.PoolCli
   class Client extends pg.Client {
     constructor(config: pg.ClientConfig = {}) {
       super(withAddress(database, config));
+      usePgPassword(this, database.newPassword);
       // Connection errors can be ignored, because the next query on a lost connection fails anyway.
       this.on("error", () => {});
     }

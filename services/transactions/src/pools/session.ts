@@ -12,6 +12,7 @@ import type { Transaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { followSecret } from "../participants/open.ts";
 import { ParticipantError } from "../participants/participant.ts";
+import type { PasswordFunction } from "../participants/passwords.ts";
 import { Savepoint } from "./savepoints.ts";
 import { Settings } from "./settings.ts";
 import type { DatabaseType, Modes, Statement } from "./statements.ts";
@@ -23,6 +24,8 @@ export interface Database {
   readonly type: DatabaseType;
   readonly url: string;
   readonly password: () => string | undefined;
+  /** The participant's `secret`, if that is a function. */
+  readonly newPassword: PasswordFunction | undefined;
 }
 
 /** The command tag to return for a statement that we emulate instead of sending it to the database. */
@@ -42,7 +45,7 @@ const UNSUPPORTED =
  * @throws ParticipantError unless `name` has an address of this database type
  */
 export function databaseOf(transactions: Transactions, name: string, type: DatabaseType): Database {
-  const { url = "", secret = "" } = transactions.addressOf(name) ?? {};
+  const { url = "", secret = "", newPassword } = transactions.addressOf(name) ?? {};
   if (!SCHEMES[type].test(url)) {
     const example = `${name}: "${type === "postgres" ? type : "mysql"}://…"`;
     throw new ParticipantError(
@@ -50,7 +53,7 @@ export function databaseOf(transactions: Transactions, name: string, type: Datab
       `its pool needs an address: new Transactions({ participants: { ${example} } })`,
     );
   }
-  return { transactions, name, type, url, password: followSecret(name, secret) };
+  return { transactions, name, type, url, password: followSecret(name, secret), newPassword };
 }
 
 /**

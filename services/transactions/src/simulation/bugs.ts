@@ -169,6 +169,16 @@ function followsVisibleCommit(database: Resource): Resource {
   return { ...database, decide: (tx) => start(decide(tx)) };
 }
 
+/** Takes the end of the deciding session for an abort, although that session may have sent its commit first. */
+function trustsMissingClaim(database: Resource): Resource {
+  const decide = function* (tx: TxId): Task<Outcome> {
+    const isVisible = (yield* wait(database.committed([tx]))).has(tx);
+    if (!isVisible && !(yield* wait(database.isClaimed!(tx)))) return "aborted";
+    return yield* wait(database.decide!(tx));
+  };
+  return { ...database, decide: (tx) => start(decide(tx)) };
+}
+
 /**
  * Ignores a transaction's age when it asks for the outcome, although an old decision may have been deleted (fixed in
  * 1e1c699f).
@@ -257,6 +267,21 @@ const PLANTED: readonly (Omit<Bug, "scenarios"> & { readonly code: Partial<Code>
     sentence: "a missing marker row proves an abort only for a day",
     breaks: ["true-outcome"],
     code: { outcomeAt: ignoresAge },
+  },
+  {
+    name: "trusts-missing-claim",
+    sentence:
+      "the end of a deciding session lets recovery ask for the outcome, but is not the outcome",
+    breaks: SPLIT,
+    settings: { cluster: 0 },
+    code: { resource: trustsMissingClaim },
+  },
+  {
+    name: "waits-for-deadline",
+    sentence: "recovery frees a dead client's locks without waiting for the deadline",
+    breaks: ["liveness"],
+    settings: { cluster: 0 },
+    code: { resource: (database) => ({ ...database, isClaimed: () => Future.of(true) }) },
   },
   {
     name: "asks-by-name",

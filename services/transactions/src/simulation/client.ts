@@ -11,6 +11,7 @@ import {
   orElse,
   parseTxId,
   resolveOutcome,
+  type ResourceBranch,
   sleep,
   start,
   type Task,
@@ -38,6 +39,8 @@ export class SimulatedClient {
   /** Whether this client has finished or crashed. */
   hasEnded = false;
   private hasCrashed = false;
+  /** The branches that this client has begun. Their connections close when it crashes. */
+  private readonly sessions: ResourceBranch[] = [];
   private readonly models: Models;
   private readonly checker: Checker;
   private readonly deliver: Deliver;
@@ -49,7 +52,10 @@ export class SimulatedClient {
     this.models = models;
     this.checker = models.checker;
     this.deliver = (_, handler) => {
-      if (!this.hasEnded && world.fault(20)) this.hasEnded = this.hasCrashed = true;
+      if (!this.hasEnded && world.fault(20)) {
+        this.hasEnded = this.hasCrashed = true;
+        for (const branch of this.sessions) branch.abandon();
+      }
       if (!this.hasCrashed) handler();
     };
     const timers: Timers = {
@@ -108,8 +114,11 @@ export class SimulatedClient {
     const { world, databases, code } = this.models;
     const { id: tx, key, decidedBy, participants, hasKeys, timeoutMs } = plan;
     const deadlineMs = world.run.now + timeoutMs;
-    const begin = (name: string) =>
-      Future.of(databases.get(name)!.begin(this.deliver, nameAt(name, tx, decidedBy)));
+    const begin = (name: string) => {
+      const branch = databases.get(name)!.begin(this.deliver, nameAt(name, tx, decidedBy));
+      this.sessions.push(branch);
+      return Future.of(branch);
+    };
     const branches = new Map(participants.map((name) => [name, begin(name)]));
     const commit = new code.Commit(
       { ...plan, deadlineMs, branches },
@@ -140,7 +149,8 @@ export class SimulatedClient {
         outcome: "unknown",
       });
       const { outcome, reason = "", by = "" } = response;
-      if (outcome !== "unknown" && outcome !== "undecided") return { outcome, reason, by };
+      if (outcome === "committed" || outcome === "aborted" || outcome === "forgotten")
+        return { outcome, reason, by };
       yield* sleep(timers, NODE_MS / 4);
     }
     throw LOST;

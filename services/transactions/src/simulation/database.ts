@@ -30,6 +30,8 @@ export class ModelDatabase {
   /** Number of crashes so far. Requests from a session that began before the last crash fail. */
   private crashes = 0;
   private downUntilMs = 0;
+  /** The transactions whose deciding session holds its claim. A crash ends all sessions. */
+  private readonly claims = new Set<TxId>();
 
   constructor(name: string, world: World, checker: Checker, isSynchronous: boolean) {
     this.name = name;
@@ -44,6 +46,7 @@ export class ModelDatabase {
 
   crash(downMs: number): void {
     this.crashes++;
+    this.claims.clear();
     this.downUntilMs = this.world.run.now + downMs;
     this.rows.restart();
   }
@@ -61,6 +64,11 @@ export class ModelDatabase {
       committed: (txs) =>
         read("committed", () => new Set(txs.filter((tx) => isCommitted(rows.visible(tx))))),
       isRefused: (tx) => read(`refused ${tx}`, () => rows.visible(tx)?.state === "refused"),
+      isClaimed: (tx) =>
+        read(`claimed ${tx}`, () => {
+          if (!this.claims.has(tx) && rows.latest(tx) === undefined) world.run.mark("abandoned");
+          return this.claims.has(tx);
+        }),
       markers: (_, ageMs) => read("markers", () => older(ageMs, "follows")),
       forget: (txs, ageMs) =>
         call("forget", () => this.remove([...txs, ...older(ageMs, "decides", "refused")])),
@@ -82,11 +90,24 @@ export class ModelDatabase {
       const names = [own, ...markers.map((marker) => parseBranchId(marker)!.tx)];
       return rows.write(names, "decides", () => this.checker.committedDurably(tx, this.name));
     };
+    let isOpen = true;
+    const close = (): void => {
+      isOpen = false;
+      this.claims.delete(tx);
+    };
+    // Only the deciding branch has a claim. It loses the claim as soon as it ends, which may be before its commit is
+    // visible, so recovery cannot take a missing claim for an abort.
+    const closing = (reply: Reply<void>): Reply<void> => {
+      close();
+      return reply;
+    };
     return {
+      claim: () => call(() => Future.of(void (isOpen && this.claims.add(tx)))),
       prepare: () => end(tx, () => rows.write([tx], "prepared")),
-      commit: (markers, own) => start(answerToCommit(end(own, () => decide(markers, own)))),
-      settle: (outcome) => call(() => this.settle(tx, outcome)),
-      abandon: () => {},
+      commit: (markers, own) =>
+        start(answerToCommit(end(own, () => closing(decide(markers, own))))),
+      settle: (outcome) => call(() => closing(this.settle(tx, outcome))),
+      abandon: close,
     };
   }
 

@@ -1,7 +1,7 @@
 /** The requests to a simulated node. */
 
 import type { TxId } from "@quorate/commit";
-import { DATABASE_LEDGERS, type Ledger, type TxState } from "@quorate/commit/ledger";
+import { DATABASE_LEDGERS, type Ledger, type TxView } from "@quorate/commit/ledger";
 import type { ServiceRun } from "@quorate/simulation";
 
 export const DATABASES: readonly string[] = ["orders", "stock"];
@@ -28,7 +28,7 @@ export type Request =
   | { readonly type: "abort" | "show"; readonly tx: TxId };
 
 export interface Response {
-  readonly outcome: TxState | "unknown";
+  readonly outcome: TxView["state"] | "unknown";
   readonly reason?: string;
   readonly by?: string;
   /** The answer to `describe`. It is missing until the participants are registered. */

@@ -19,7 +19,6 @@ import {
   start,
   type Task,
   Timeout,
-  type TxState,
   viewOf,
 } from "@quorate/commit/ledger";
 import { type GatewayHost, type Link, type LinkHandler, rethrow } from "@quorate/simulation";
@@ -125,7 +124,7 @@ export class SimulatedNode {
     const { world, hasCluster } = this.models;
     if (event.type === "settled")
       world.run.mark(hasCluster ? `recovery-${event.outcome}` : "copy-recovered");
-    else if (event.type === "heuristic") world.run.mark(event.type);
+    else if (event.type === "heuristic" || event.type === "undecidable") world.run.mark(event.type);
     else if (
       event.type === "unreachable" &&
       !/(connection lost|refuses|does not answer)$/.test(event.reason)
@@ -157,7 +156,7 @@ export class SimulatedNode {
     };
   }
 
-  private *show(tx: TxId): Task<TxState> {
+  private *show(tx: TxId): Task<Response["outcome"]> {
     const { coordinator, participants } = this;
     if (parseTxId(tx)!.decider === undefined) return viewOf(coordinator, tx).state;
     return (yield* inspectAtDecider(participants, tx, this.clock)).state;

@@ -54,6 +54,8 @@ export const subject: Subject = serviceSubject<Ledger, Up, Down>({
     { name: "recovery-aborted", text: "recovery rolls a branch back" },
     { name: "heuristic", text: "recovery reports a lost commit" },
     { name: "copy-recovered", text: "a copy of the application ends a branch, without a cluster" },
+    { name: "abandoned", text: "recovery sees that a deciding session has ended without a commit" },
+    { name: "undecidable", text: "recovery reports a branch whose outcome it cannot find out" },
     { name: "swept", text: "old marker rows are removed" },
   ],
   bugs: BUGS,

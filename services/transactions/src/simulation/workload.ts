@@ -153,7 +153,7 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
   private planWithoutCluster(op: number, nowMs: number): Plan {
     const { world } = this;
     const timeoutMs = world.pick([100, 1000, 2000]);
-    const errorMs = world.fault(8) ? world.pick([-world.suspendedMs, -3000, 3000]) : 0;
+    const errorMs = world.fault(8) ? world.pick([-world.suspendedMs, -3000, 3000, 600_000]) : 0;
     const nameAt = (database: string): TxId =>
       txIdOf({ ledger: ledgerOf(database), deadlineMs: nowMs + timeoutMs + errorMs }, String(op));
     const decidedBy = world.pick(DATABASES);
@@ -254,8 +254,10 @@ export class TransactionWorkload implements ServiceWorkload<Ledger, Up, Down> {
             ? ledger.state(tx) === "forgotten"
             : (outcome === "aborted" || hasReturned) && mayBeForgotten(tx, nowMs);
         if (isForgotten || isOfLedger(tx, FOREIGN)) participant.settle(tx, outcome);
-        // The deadline is far ahead because it came from a wrong clock, so abort by hand.
-        else if (deadlineMs > nowMs + 10_000) start(this.newClient().inquire(tx, "abort"));
+        // The deadline is far ahead because it came from a wrong clock, so abort by hand. If a database decides,
+        // recovery must not need this help, because the deciding session has ended.
+        else if (decider === undefined && deadlineMs > nowMs + 10_000)
+          start(this.newClient().inquire(tx, "abort"));
       }
     }
     if (open.length > 0) return open[0];

@@ -38,14 +38,20 @@ export function* inspectDatabases(participants: Resources, clock: LedgerClock): 
   yield* together(participants.names.map((name) => ask(name, list(name))));
   const transactions: TxView[] = [];
   for (const [tx, names] of prepared) {
-    const { decider, deadlineMs } = parseTxId(tx)!;
+    const { ledger, decider, deadlineMs } = parseTxId(tx)!;
     if (decider === undefined) continue;
     const outcome = yield* ask(decider, outcomeAt(participants, tx, clock));
-    const state = outcome ?? (mayBeForgotten(tx, clock.nowMs) ? "forgotten" : "undecided");
+    const isLost = yield* ask(decider, lacks(participants, decider, ledger));
+    const open = mayBeForgotten(tx, clock.nowMs) ? "forgotten" : "undecided";
+    const state = isLost === true ? "undecidable" : (outcome ?? open);
     const branches = names.map((participant) => ({ participant, state: "prepared" }) as const);
     transactions.push({ tx, state, decidedMs: null, deadlineMs, branches });
   }
   return { transactions, problems };
+}
+
+function* lacks(participants: Resources, decider: string, ledger: string): Task<boolean> {
+  return (yield* wait(participants.get(decider, ledger))) === undefined;
 }
 
 /**

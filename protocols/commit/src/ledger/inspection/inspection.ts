@@ -20,7 +20,8 @@ export interface BranchView {
 
 export interface TxView {
   readonly tx: TxId;
-  readonly state: TxState;
+  /** `undecidable` means that the database that decides the transaction is not among the participants. */
+  readonly state: TxState | "undecidable";
   /** Time of the decision; null if there is none, or its record was removed. */
   readonly decidedMs: number | null;
   readonly deadlineMs: number;

@@ -3,9 +3,9 @@
  * failed instance left behind.
  *
  * The instances need no agreement and keep no state. A prepared branch's name leads to the deciding database, and the
- * marker row there is the outcome. After the deadline, an instance inserts a row that refuses the transaction. The
- * primary key ensures that only one of the two succeeds: that insert or the client's commit. So a wrong clock can abort
- * a transaction early, but cannot break its atomicity.
+ * marker row there is the outcome. Once the deciding session has ended or the deadline has passed, an instance inserts
+ * a row that refuses the transaction. The primary key ensures that only one of the two succeeds: that insert or the
+ * client's commit. So a wrong clock can abort a transaction early, but cannot break its atomicity.
  */
 
 import type { TxId } from "../../outcome.ts";
@@ -17,6 +17,7 @@ import { MARKER_MS, mayNeedOldDecision, type PreparedList } from "./old-decision
 import type { RecoveryOptions } from "./options.ts";
 import { type ParticipantPoller, PollSchedule, type PollScheduleOptions } from "./poll-schedule.ts";
 import { settleAll } from "./settle.ts";
+import { UndecidableBranches } from "./undecidable-branches.ts";
 
 export interface DatabaseRecoveryOptions
   extends
@@ -29,7 +30,27 @@ export interface DatabaseRecoveryOptions
   readonly isUsed: (name: string) => boolean;
 }
 
+/** What recovery knows about one participant, for monitoring. */
+export interface ParticipantHealth {
+  /** Whether the last poll has succeeded. It is undefined until the first one ends. */
+  readonly isUp: boolean | undefined;
+  /** The number of branches that have stayed prepared for longer than a working client needs. */
+  readonly inDoubt: number;
+  /** How long the oldest of them has been prepared at least, or 0 if there is none. */
+  readonly oldestInDoubtMs: number;
+  /** The number of branches in doubt whose outcome recovery cannot find out. */
+  readonly undecidable: number;
+}
+
+/** The prepared branches at one participant. Successive pollers share this record. */
+interface Doubts {
+  /** For each branch in doubt, the earliest time at which it is known to have been prepared. */
+  sinceMs: ReadonlyMap<TxId, number>;
+  readonly undecidable: UndecidableBranches;
+}
+
 export class DatabaseRecovery {
+  private readonly doubts = new Map<string, Doubts>();
   private readonly options: DatabaseRecoveryOptions;
   private readonly schedule: PollSchedule;
 
@@ -37,7 +58,14 @@ export class DatabaseRecovery {
     this.options = options;
     this.schedule = new PollSchedule({
       ...options,
-      newPoller: (name) => new DatabasePoller(name, options),
+      newPoller: (name) => {
+        const doubts = {
+          sinceMs: new Map(),
+          undecidable: new UndecidableBranches(name, options.onEvent),
+        };
+        this.doubts.set(name, doubts);
+        return new DatabasePoller(name, options, doubts);
+      },
       maySweep: (name) => options.isUsed(name) && this.maySweep(name),
     });
   }
@@ -45,6 +73,19 @@ export class DatabaseRecovery {
   /** Whether the first poll of each participant has ended. */
   get hasPolled(): boolean {
     return this.options.participants.names.every((name) => this.schedule.isUp(name) !== undefined);
+  }
+
+  /** Describes a participant as of its last successful poll. */
+  healthOf(name: string): ParticipantHealth {
+    const doubts = this.doubts.get(name);
+    const nowMs = this.options.timers.wallMs();
+    const times = [...(doubts?.sinceMs.values() ?? [])];
+    return {
+      isUp: this.schedule.isUp(name),
+      inDoubt: times.length,
+      oldestInDoubtMs: times.reduce((oldestMs, atMs) => Math.max(oldestMs, nowMs - atMs), 0),
+      undecidable: doubts?.undecidable.size ?? 0,
+    };
   }
 
   /** Starts the polls that are due. The driver calls it several times in each polling interval. */
@@ -63,19 +104,22 @@ export class DatabaseRecovery {
 
 class DatabasePoller implements ParticipantPoller {
   private listing: PreparedList | undefined;
-  private readonly deciders = new DeciderQueries();
+  private readonly doubts: Doubts;
+  private readonly deciders: DeciderQueries;
   private readonly name: string;
   private readonly options: DatabaseRecoveryOptions;
   private readonly clock: LedgerClock;
 
-  constructor(name: string, options: DatabaseRecoveryOptions) {
+  constructor(name: string, options: DatabaseRecoveryOptions, doubts: Doubts) {
+    this.doubts = doubts;
+    this.deciders = new DeciderQueries(doubts.undecidable);
     this.name = name;
     this.options = options;
     this.clock = ownClock(options.timers);
   }
 
   successor(): DatabasePoller {
-    return Object.assign(new DatabasePoller(this.name, this.options), this);
+    return Object.assign(new DatabasePoller(this.name, this.options, this.doubts), this);
   }
 
   mayNeedOldDecision(decider: string): boolean {
@@ -89,6 +133,7 @@ class DatabasePoller implements ParticipantPoller {
     const atMs = clock.nowMs;
     const txs = new Set(yield* wait(participant.inDoubt(DATABASE_LEDGERS)));
     this.listing = { txs, atMs };
+    this.noteDoubts(this.listing, earlier);
     // Leave a newly prepared branch to its client, which is probably about to finish it. A branch is handled once a
     // second poll sees it, or once its deadline has passed. The very first poll handles all branches, since it cannot
     // tell which are new.
@@ -99,6 +144,21 @@ class DatabasePoller implements ParticipantPoller {
     const outcomes = yield* this.deciders.outcomes({ ...options, clock }, due);
     const failure = yield* settleAll(options, this.name, participant, outcomes);
     if (failure !== undefined) throw failure;
+  }
+
+  /** A branch is in doubt once two polls have listed it, or its deadline has passed. */
+  private noteDoubts({ txs, atMs }: PreparedList, earlier: PreparedList | undefined): void {
+    const { doubts } = this;
+    const sinceMs = new Map<TxId, number>();
+    for (const tx of txs) {
+      const seenMs =
+        doubts.sinceMs.get(tx) ?? (earlier?.txs.has(tx) === true ? earlier.atMs : atMs);
+      // A branch is prepared before its deadline, so the deadline gives its age even to an instance that just started.
+      const firstMs = Math.min(seenMs, parseTxId(tx)!.deadlineMs);
+      if (firstMs < atMs) sinceMs.set(tx, firstMs);
+    }
+    doubts.sinceMs = sinceMs;
+    doubts.undecidable.retain(txs);
   }
 
   *sweep(isSafe: () => boolean): Task<void> {

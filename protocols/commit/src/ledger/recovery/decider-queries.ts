@@ -6,28 +6,42 @@
 
 import type { Outcome, TxId } from "../../outcome.ts";
 import { outcomeAt } from "../decider.ts";
-import { parseTxId } from "../names.ts";
-import { orElse, type Task, together } from "../task.ts";
+import { mayBeForgotten, parseBranchId, parseTxId } from "../names.ts";
+import { messageOf, orElse, type Task, together, wait } from "../task.ts";
 import { type LedgerClock, withDeadline } from "../timers.ts";
 import type { RecoveryOptions } from "./options.ts";
+import { FORGOTTEN, type UndecidableBranches, unknownDecider } from "./undecidable-branches.ts";
 
 type Options = Pick<RecoveryOptions, "participants" | "intervalMs" | "pollMs"> & {
   readonly clock: LedgerClock;
+  /** Receives the errors of the deciding databases. */
+  readonly onFailure?: (error: unknown, name: string) => void;
 };
+
+/** A branch counts as undecidable if its deciding database still fails this long after the transaction's deadline. */
+const OUTAGE_MS = 10_000;
 
 export class DeciderQueries {
   /** Databases with a running query. */
   private readonly busy = new Set<string>();
   /** Outcomes that have arrived, but that `outcomes` has not returned yet. */
   private received = new Map<TxId, Outcome>();
+  /** Transactions whose deciding database was not among the participants when we last looked. */
+  private readonly strangers = new Set<TxId>();
+  private readonly undecidable: UndecidableBranches;
+
+  constructor(undecidable: UndecidableBranches) {
+    this.undecidable = undecidable;
+  }
 
   /**
    * Asks the deciding databases for the outcomes of `txs`. It waits at most a quarter of the polling interval, and
-   * outcomes that arrive after that are returned by a later call. Transactions past their deadline are aborted unless
-   * they have committed.
+   * outcomes that arrive after that are returned by a later call. A transaction that has not committed is aborted if
+   * its deadline has passed or its deciding session has ended.
    */
   *outcomes(options: Options, txs: readonly TxId[]): Task<ReadonlyMap<TxId, Outcome>> {
     const { timers } = options.clock;
+    for (const tx of this.strangers) if (!txs.includes(tx)) this.strangers.delete(tx);
     const open = txs.filter((tx) => !this.received.has(tx));
     const deciders = new Set(open.map((tx) => parseTxId(tx)!.decider!));
     const queries = Array.from(deciders, (decider) => this.query(options, decider, open));
@@ -39,16 +53,40 @@ export class DeciderQueries {
   }
 
   private *query(options: Options, decider: string, txs: readonly TxId[]): Task<void> {
-    const { clock, participants, pollMs } = options;
+    const { clock, pollMs } = options;
     const { timers } = clock;
     if (this.busy.has(decider)) return;
     this.busy.add(decider);
     for (const tx of txs.filter((each) => parseTxId(each)!.decider === decider)) {
-      const query = outcomeAt(participants, tx, clock);
-      // Ignore errors here: if the deciding database is unreachable, its own poll reports that.
-      const outcome = yield* orElse(withDeadline(timers, timers.now() + pollMs, query), undefined);
-      if (outcome !== undefined) this.received.set(tx, outcome);
+      try {
+        yield* withDeadline(timers, timers.now() + pollMs, this.ask(options, decider, tx));
+      } catch (error) {
+        options.onFailure?.(error, decider);
+        // A short outage needs no operator, and the database's own poll reports it.
+        if (parseTxId(tx)!.deadlineMs + OUTAGE_MS > clock.nowMs) continue;
+        this.undecidable.report(
+          tx,
+          `${decider}, which decides it, cannot be asked: ${messageOf(error)}`,
+        );
+      }
     }
     this.busy.delete(decider);
+  }
+
+  private *ask({ participants, clock }: Options, name: string, tx: TxId): Task<void> {
+    const { ledger, deadlineMs } = parseTxId(tx)!;
+    const isLate = deadlineMs < clock.nowMs;
+    const decider = yield* wait(participants.get(name, ledger));
+    if (decider === undefined) {
+      // Another application may share the participant and be about to finish this branch, so wait for one more poll.
+      if (isLate || this.strangers.has(tx)) this.undecidable.report(tx, unknownDecider(name));
+      return void this.strangers.add(tx);
+    }
+    // Once the deciding session has ended, the client can no longer commit. Waiting for the deadline would only keep
+    // the other branches' locks for longer.
+    const isOver = isLate || (yield* wait(decider.isClaimed?.(parseBranchId(tx)!.tx))) === false;
+    const outcome = yield* outcomeAt(participants, tx, clock, isOver);
+    if (outcome !== undefined) this.received.set(tx, outcome);
+    else if (mayBeForgotten(tx, clock.nowMs)) this.undecidable.report(tx, FORGOTTEN);
   }
 }

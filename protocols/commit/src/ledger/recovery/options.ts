@@ -53,6 +53,16 @@ export type RecoveryEvent =
       readonly outcome: Outcome;
     }
   | { readonly type: "heuristic"; readonly participant: string; readonly tx: TxId }
+  /**
+   * A prepared branch keeps its locks because recovery cannot find out its outcome. An operator must act, and `reason`
+   * says how. The event is sent once for each branch.
+   */
+  | {
+      readonly type: "undecidable";
+      readonly participant: string;
+      readonly tx: TxId;
+      readonly reason: string;
+    }
   | { readonly type: "unreachable"; readonly participant: string; readonly reason: string }
   | { readonly type: "reachable"; readonly participant: string }
   | { readonly type: "ahead"; readonly aheadMs: number };

@@ -18,6 +18,7 @@ import { MARKER_MS, mayNeedOldDecision, type PreparedList } from "./old-decision
 import type { RecoveryOptions } from "./options.ts";
 import type { ParticipantPoller } from "./poll-schedule.ts";
 import { settleAll } from "./settle.ts";
+import { FORGOTTEN, UndecidableBranches } from "./undecidable-branches.ts";
 
 /** Maximum number of branch reports in one command. */
 const BATCH = 1000;
@@ -35,13 +36,16 @@ export class Poller implements ParticipantPoller {
    * If the next poll cannot find one either, it is reported as lost (a heuristic outcome).
    */
   private missing: ReadonlySet<TxId> = new Set();
-  private readonly deciders = new DeciderQueries();
+  private readonly undecidable: UndecidableBranches;
+  private readonly deciders: DeciderQueries;
   private readonly name: string;
   private readonly options: RecoveryOptions;
 
   constructor(name: string, options: RecoveryOptions) {
     this.name = name;
     this.options = options;
+    this.undecidable = new UndecidableBranches(name, options.onEvent);
+    this.deciders = new DeciderQueries(this.undecidable);
   }
 
   successor(): Poller {
@@ -70,6 +74,7 @@ export class Poller implements ParticipantPoller {
     const decided = pendingAt(ledger, this.name, atMs - graceMs);
     const listed = new Set(yield* wait(participant.inDoubt(ledger.name)));
     this.listing = { txs: listed, atMs };
+    this.undecidable.retain(listed);
     const checkFailure = marked && (yield* this.reportLost(marked, listed));
     // Another node may have recorded a decision that this one has not applied yet.
     if (listed.size > 0 && !(yield* coordinator.refresh())) return;
@@ -157,7 +162,7 @@ export class Poller implements ParticipantPoller {
     const { coordinator, graceMs } = this.options;
     const { ledger } = coordinator;
     const state = ledger.state(tx);
-    if (state === "forgotten") return undefined;
+    if (state === "forgotten") return void this.undecidable.report(tx, FORGOTTEN);
     if (state === "aborted") return state;
     if (state === "committed") {
       // Leave a recent commit to its client, which is probably about to finish the branch.

@@ -1,0 +1,128 @@
+/**
+ * The tables that Quorate keeps in each database. They have a schema of their own, because migration tools drop the
+ * tables that they do not know from the application's schema, and commit decisions would be lost with them.
+ *
+ * - `branches` holds the marker rows, which record the branches that have committed. `state` is `follows` if the branch
+ *   followed a decision stored elsewhere, and `decides` if the row is the decision for all branches. A `refused` row
+ *   prevents a branch from ever committing.
+ * - `identity` holds the database's identity (see identity.ts). It is a separate table because recovery must be able to
+ *   connect while `branches` is locked. The first client inserts the row, so that two databases that ran the same
+ *   migration still have different identities.
+ * - `keys` holds the idempotency keys of transactions that run without a cluster.
+ */
+
+import { messageOf } from "@quorate/commit/ledger";
+
+import { typeOf } from "./open.ts";
+import { ParticipantError } from "./participant.ts";
+
+/** Our schema in PostgreSQL. It is not called `quorate`, because a role of that name would have it in its search path. */
+export const POSTGRES_SCHEMA = "quorate_tx";
+
+const KEY_COLUMNS = "digest varchar(64) PRIMARY KEY, tx varchar(64) NOT NULL";
+const PRIVILEGES = "SELECT, INSERT, UPDATE, DELETE";
+
+export interface SchemaOptions {
+  /**
+   * The application's role, which receives the privileges that it needs. In MariaDB and MySQL it is `user` or
+   * `user@host`. Default: no privileges are granted.
+   */
+  readonly grant?: string | undefined;
+}
+
+/**
+ * Returns the SQL statements that create Quorate's tables in a database, for use in a migration. They are the ones that
+ * `quorate tx schema` prints, and are safe to repeat.
+ * @param url - The database's address. Only its scheme and the database's name matter.
+ * @throws ParticipantError unless `url` is the address of a database
+ * @example
+ * for (const sql of schemaStatements("postgres://db1/shop", { grant: "app" })) await queryRunner.query(sql);
+ */
+export function schemaStatements(url: string, { grant }: SchemaOptions = {}): readonly string[] {
+  const type = typeOf("schema", url);
+  if (type === "postgres") return postgresStatements(grant);
+  if (type === "mariadb") return mariaDbStatements(mariaDbSchema("schema", url), grant);
+  throw new ParticipantError("schema", "only a postgres: or mysql: database has Quorate's tables");
+}
+
+/**
+ * Returns the quoted name of our schema in MariaDB or MySQL. A schema is a database there, so `shop` gets the neighbour
+ * `quorate_shop`.
+ * @throws ParticipantError if the address names no database
+ */
+export function mariaDbSchema(participant: string, url: string): string {
+  const database = decodeURIComponent(new URL(url).pathname.slice(1));
+  if (database !== "") return quoted("`", `quorate_${database}`);
+  throw new ParticipantError(
+    participant,
+    "its address must name a database, as in mysql://db2/shop",
+  );
+}
+
+/** Builds the error for a role that can neither use our tables nor create them. It names the command that helps. */
+export function schemaError(
+  participant: string,
+  address: string,
+  cause: unknown,
+): ParticipantError {
+  const { protocol, host, pathname, username } = new URL(address);
+  const role = decodeURIComponent(username) || "ROLE";
+  const command = `quorate tx schema ${protocol}//ADMIN@${host}${pathname} --grant ${role} --apply`;
+  const original = cause instanceof ParticipantError ? (cause.cause ?? cause) : cause;
+  const reason = `Quorate's tables are missing, or the user lacks a privilege on them: run ${command}, or leave out --apply to print the SQL for a migration (${messageOf(original)})`;
+  return new ParticipantError(participant, reason, cause);
+}
+
+function postgresStatements(role: string | undefined): readonly string[] {
+  const schema = POSTGRES_SCHEMA;
+  const tables = [
+    `CREATE SCHEMA IF NOT EXISTS ${schema}`,
+    `CREATE TABLE IF NOT EXISTS ${schema}.branches (
+  branch text COLLATE "C" CONSTRAINT quorate_branches_pkey PRIMARY KEY
+    CONSTRAINT quorate_in_transaction CHECK (branch <> ''),
+  state text NOT NULL,
+  at timestamptz NOT NULL DEFAULT now())`,
+    `CREATE TABLE IF NOT EXISTS ${schema}.identity (id text PRIMARY KEY)`,
+    // The index on `at` is declared as a constraint, because a repeated `CREATE INDEX IF NOT EXISTS` locks the table.
+    `CREATE TABLE IF NOT EXISTS ${schema}.keys (
+  ${KEY_COLUMNS},
+  at timestamptz NOT NULL DEFAULT now(), UNIQUE (at, digest))`,
+    `GRANT USAGE ON SCHEMA ${schema} TO PUBLIC`,
+    `GRANT SELECT ON ${schema}.identity TO PUBLIC`,
+  ];
+  if (role === undefined) return tables;
+  return [
+    ...tables,
+    `GRANT ${PRIVILEGES} ON ALL TABLES IN SCHEMA ${schema} TO ${quoted('"', role)}`,
+  ];
+}
+
+function mariaDbStatements(schema: string, user: string | undefined): readonly string[] {
+  const tables = [
+    `CREATE DATABASE IF NOT EXISTS ${schema}`,
+    `CREATE TABLE IF NOT EXISTS ${schema}.branches (
+  branch varchar(128) CHARACTER SET ascii COLLATE ascii_bin PRIMARY KEY,
+  state varchar(8) NOT NULL,
+  at timestamp NOT NULL DEFAULT current_timestamp) ENGINE=InnoDB`,
+    `CREATE TABLE IF NOT EXISTS ${schema}.identity (
+  one int PRIMARY KEY DEFAULT 1, id char(36) CHARACTER SET ascii NOT NULL) ENGINE=InnoDB`,
+    `CREATE TABLE IF NOT EXISTS ${schema}.keys (
+  ${KEY_COLUMNS},
+  at timestamp NOT NULL DEFAULT current_timestamp, INDEX (at)) ENGINE=InnoDB`,
+  ];
+  if (user === undefined) return tables;
+  const [, name = user, host = "%"] = /^(.+)@([^@]+)$/.exec(user) ?? [];
+  const account = `${quoted("`", name)}@${quoted("`", host)}`;
+  return [
+    ...tables,
+    ...["branches", "identity", "keys"].map(
+      (table) => `GRANT ${PRIVILEGES} ON ${schema}.${table} TO ${account}`,
+    ),
+    // Only MySQL has this privilege and executes the comment. MariaDB lets every user list prepared branches.
+    `/*!80000 GRANT XA_RECOVER_ADMIN ON *.* TO ${account} */`,
+  ];
+}
+
+function quoted(mark: string, name: string): string {
+  return mark + name.replaceAll(mark, mark + mark) + mark;
+}
