@@ -5,6 +5,7 @@
 
 export {
   type ClientTls,
+  deferCommitHooks,
   type HttpWork,
   type KeyspaceWork,
   type MariaDbWork,

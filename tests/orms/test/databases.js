@@ -7,6 +7,9 @@ import pg from "pg";
 import { Transactions } from "quorate/transactions";
 
 export const { ORDERS_URL, STOCK_URL } = process.env;
+/** The databases to test. The suite with MySQL leaves out PostgreSQL, which the suite with MariaDB has covered. */
+export const NAMES =
+  process.env.QUORATE_TEST_DATABASE === "mysql" ? ["stock"] : ["orders", "stock"];
 const admins = {
   orders: new pg.Pool({ connectionString: ORDERS_URL }),
   stock: mysql.createPool(STOCK_URL),
@@ -47,6 +50,6 @@ export async function ids(name) {
   return (await rows(name, "SELECT id FROM items ORDER BY id")).map(({ id }) => id);
 }
 
-async function clear() {
+export async function clear() {
   await Promise.all(["orders", "stock"].map((name) => rows(name, "DELETE FROM items")));
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 
 const GUIDE = readFileSync(
-  new URL("docs/guides/transactions.md", process.env.QUORATE_CLONE),
+  new URL("docs/guides/transactions-orms.md", process.env.QUORATE_CLONE),
   "utf8",
 );
 

@@ -1,13 +1,15 @@
 /**
  * The same operations in each ORM. `scope` has the names that the ORM's lines in the guide expect. `handle` is the ORM or
- * its transaction; `nested` is given only if it differs from `transaction`.
+ * its transaction; `nested` is given only if it differs from `transaction`. `at` runs a transaction at an isolation level,
+ * which is written in lower case. `lock` locks an item until its transaction ends.
  */
 
-import { EntitySchema as MikroSchema } from "@mikro-orm/core";
+import { EntitySchema as MikroSchema, LockMode } from "@mikro-orm/core";
 import { int4Column, timestamptzJsDateColumn } from "@prisma/orm-postgres/adapter/column-types";
 import { defineContract, postgres15, postgresDriver } from "@prisma/orm-postgres/contract-builder";
 import * as mysqlCore from "drizzle-orm/mysql-core";
 import * as pgCore from "drizzle-orm/pg-core";
+import { sql } from "drizzle-orm";
 import { DataTypes } from "sequelize";
 import { EntitySchema } from "typeorm";
 
@@ -50,7 +52,8 @@ export const ORMS = {
       insert: (handle, item) => handle.orm.public.Item.create(item),
       all: (handle) => handle.orm.public.Item.all(),
       transaction: (handle, work) => handle.transaction(work),
-      serializable: (work) => db.transaction(work, { isolationLevel: "Serializable" }),
+      at: (level, work) => db.transaction(work, { isolationLevel: pascalCase(level) }),
+      lock: (handle, id) => handle.orm.public.Item.where({ id }).updateAndCount({ at: new Date() }),
       close: () => db.close(),
     }),
   },
@@ -60,7 +63,8 @@ export const ORMS = {
       insert: (handle, item) => handle.item.create({ data: item }),
       all: (handle) => handle.item.findMany(),
       transaction: (handle, work) => handle.$transaction(work),
-      serializable: (work) => db.$transaction(work, { isolationLevel: "Serializable" }),
+      at: (level, work) => db.$transaction(work, { isolationLevel: pascalCase(level) }),
+      lock: (handle, id) => handle.$queryRawUnsafe(locking(id)),
       close: () => db.$disconnect(),
     }),
   },
@@ -70,7 +74,13 @@ export const ORMS = {
       insert: (handle, item) => handle.insert(drizzleTables[name]).values(item),
       all: (handle) => handle.select().from(drizzleTables[name]),
       transaction: (handle, work) => handle.transaction(work),
-      serializable: (work) => db.transaction(work, { isolationLevel: "serializable" }),
+      at: (isolationLevel, work) => db.transaction(work, { isolationLevel }),
+      lock: (handle, id) =>
+        handle
+          .select()
+          .from(drizzleTables[name])
+          .where(sql`id = ${id}`)
+          .for("update"),
       close: () => (name === "orders" ? db.$client : db.$client.promise()).end(),
     }),
   },
@@ -96,7 +106,9 @@ export const ORMS = {
           () => inner.rollbackToSavepoint(name).execute(),
         );
       },
-      serializable: (work) => db.transaction().setIsolationLevel("serializable").execute(work),
+      at: (level, work) => db.transaction().setIsolationLevel(level).execute(work),
+      lock: (handle, id) =>
+        handle.selectFrom("items").select("id").where("id", "=", id).forUpdate().execute(),
       close: () => db.destroy(),
     }),
   },
@@ -106,7 +118,8 @@ export const ORMS = {
       insert: (handle, item) => handle("items").insert(item),
       all: (handle) => handle("items"),
       transaction: (handle, work) => handle.transaction(work),
-      serializable: (work) => db.transaction(work, { isolationLevel: "serializable" }),
+      at: (isolationLevel, work) => db.transaction(work, { isolationLevel }),
+      lock: (handle, id) => handle("items").where({ id }).forUpdate(),
       close: () => {
         const pool = db.client.config.connectionPool;
         return (name === "orders" ? pool : pool.promise()).end();
@@ -118,9 +131,13 @@ export const ORMS = {
     use: (db) => ({
       root: () => db.manager,
       insert: (handle, item) => handle.save(typeOrmItem, { ...item }),
+      // Unlike `save`, this does not read before it writes.
+      blindInsert: (handle, item) => handle.insert(typeOrmItem, item),
       all: (handle) => handle.find(typeOrmItem),
       transaction: (handle, work) => handle.transaction(work),
-      serializable: (work) => db.transaction("SERIALIZABLE", work),
+      at: (level, work) => db.transaction(level.toUpperCase(), work),
+      lock: (handle, id) =>
+        handle.find(typeOrmItem, { where: { id }, lock: { mode: "pessimistic_write" } }),
       close: () => db.destroy(),
     }),
   },
@@ -135,7 +152,8 @@ export const ORMS = {
         insert: (transaction, item) => Item.create(item, { transaction }),
         all: (transaction) => Item.findAll({ transaction, raw: true }),
         transaction: (transaction, work) => db.transaction({ transaction }, work),
-        serializable: (work) => db.transaction({ isolationLevel: "SERIALIZABLE" }, work),
+        at: (level, work) => db.transaction({ isolationLevel: level.toUpperCase() }, work),
+        lock: (transaction, id) => Item.findByPk(id, { transaction, lock: true }),
         close: () => db.close(),
       };
     },
@@ -147,11 +165,20 @@ export const ORMS = {
       insert: (em, item) => em.persist(em.create(mikroItem, item)).flush(),
       all: async (em) => (await em.findAll(mikroItem)).map(({ id, at }) => ({ id, at })),
       transaction: (em, work) => em.transactional(work, { clear: true }),
-      serializable: (work) => db.em.fork().transactional(work, { isolationLevel: "serializable" }),
+      at: (isolationLevel, work) => db.em.fork().transactional(work, { isolationLevel }),
+      lock: (em, id) => em.findOne(mikroItem, id, { lockMode: LockMode.PESSIMISTIC_WRITE }),
       close: () => db.close(),
     }),
   },
 };
+
+function locking(id) {
+  return `SELECT id FROM items WHERE id = ${id} FOR UPDATE`;
+}
+
+function pascalCase(level) {
+  return level.replace(/(?:^| )(\w)/g, (_, letter) => letter.toUpperCase());
+}
 
 async function settle(work, commit, rollback) {
   try {

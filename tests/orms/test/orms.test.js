@@ -4,14 +4,12 @@ import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 
-import { connect, ids, open, rows } from "./databases.js";
+import { connect, ids, NAMES, open, rows } from "./databases.js";
 import { runGuide } from "./guide.js";
 import { ORMS } from "./orms.js";
 
 const FAILURE = new Error("the application has failed");
 const OPTIONS = { timeoutMs: 60_000 };
-/** The suite with MariaDB has covered PostgreSQL. */
-const NAMES = process.env.QUORATE_TEST_DATABASE === "mysql" ? ["stock"] : ["orders", "stock"];
 const setUps = {};
 
 for (const [title, { scope, parameters }] of Object.entries(ORMS)) {
@@ -203,16 +201,19 @@ function conflicts({ orm, name, run, insert, transaction }) {
 
   test("a transaction gets the isolation level that it asks for", async () => {
     await rows(name, "INSERT INTO items (id) VALUES (1)");
-    await run(async (tx) => {
-      await orm.serializable((trx) => orm.all(trx));
-      if (name === "stock") {
-        // At this level a plain read locks its rows.
-        await assert.rejects(rows(name, "SELECT id FROM items FOR UPDATE NOWAIT"));
-      } else {
-        const shown = await tx.postgres(name).query("SHOW transaction_isolation");
-        assert.equal(shown.rows[0].transaction_isolation, "serializable");
-      }
-    });
+    await run(() =>
+      orm.at("serializable", async (trx) => {
+        await orm.all(trx);
+        // At this level a plain read locks its rows, though in PostgreSQL the lock blocks nobody.
+        if (name === "stock") {
+          await assert.rejects(rows(name, "SELECT id FROM items FOR UPDATE NOWAIT"));
+        } else {
+          assert.ok(
+            (await rows(name, "SELECT FROM pg_locks WHERE mode = 'SIReadLock'")).length > 0,
+          );
+        }
+      }),
+    );
   });
 }
 

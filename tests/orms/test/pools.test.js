@@ -102,7 +102,9 @@ function savepoints(name, { pool, connect }) {
 
   test("its rollback would undo that query, and fails the run", async () => {
     await assert.rejects(
-      run(() => within(() => pool.query(insert(1)), "ROLLBACK")),
+      run(() =>
+        within((own) => own.query(insert(2)).then(() => pool.query(insert(1))), "ROLLBACK"),
+      ),
       /would undo/,
     );
     assert.deepEqual(await ids(name), []);

@@ -52,6 +52,7 @@ async function work(transactions: Transactions, isStopping: () => boolean): Prom
         },
         decidedBy === undefined ? {} : { decidedBy },
       );
+      if (outcome === "joined") throw new Error("a transfer is never nested");
       process.stdout.write(
         `${JSON.stringify({ tx, outcome, places } satisfies ReportedTransfer)}\n`,
       );

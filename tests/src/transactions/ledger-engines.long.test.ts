@@ -62,7 +62,8 @@ async function transferWithKills(cluster: Cluster, transactions: Transactions): 
     while (!state.isStopping) {
       // If `run` rejects, the transaction has committed nothing. The audit of the receipts verifies that.
       const result = await transactions.run(transfer).catch(() => undefined);
-      if (result !== undefined) reported[result.outcome].push(result.tx);
+      if (result !== undefined && result.outcome !== "joined")
+        reported[result.outcome].push(result.tx);
     }
   });
   const progress = (): Promise<unknown> => {

@@ -13,6 +13,8 @@ const DEADLINE_MS = 280_000;
 const FILES = {
   pools: "the pools send the queries of a run to its branch",
   orms: "seven ORMs commit, abort, nest and retry within a run",
+  differential: "concurrent programs have the same outcomes inside and outside a run",
+  semantics: "hooks, nested runs, timeouts and replicas work within a run",
   queues: "job queues enqueue atomically with a write to another database",
 };
 

@@ -1,4 +1,5 @@
 export { TransactionAborted } from "./aborted.ts";
+export { deferCommitHooks } from "./commit-hooks.ts";
 export type { KeyspaceWork, PutOptions } from "./keyspace-work.ts";
 export type { ParticipantAddress } from "../participants/directory.ts";
 export type { ParticipantHealth, RecoveryEvent } from "@quorate/commit/ledger";

@@ -5,7 +5,7 @@
 
 import { pause } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
-import { Commit, type Ending, MAX_TIMEOUT_MS } from "@quorate/commit/ledger";
+import { Commit, type Ending, MAX_TIMEOUT_MS, messageOf } from "@quorate/commit/ledger";
 
 import { isDatabaseBranch } from "../participants/database-branch.ts";
 import { type Branch, CannotPrepare, ParticipantError } from "../participants/participant.ts";
@@ -24,8 +24,13 @@ import { Transaction } from "./transaction.ts";
 import { Waits } from "./waits.ts";
 
 export interface RunOptions {
-  /** Timeout for all attempts together, at most an hour. `run` returns at most 5 s after it expires. Default 10 s. */
+  /** Timeout for all attempts together, at most an hour. When it expires, running statements are cancelled. `run` returns at most 5 s later, even if a database does not answer. Default 10 s. */
   readonly timeoutMs?: number;
+  /**
+   * Aborts the transaction and cancels its running statements; `run` then rejects with the signal's reason. The signal has
+   * no effect once the work has returned and the commit has begun.
+   */
+  readonly signal?: AbortSignal | undefined;
   /**
    * Idempotency key: of all runs with the same key within a day, at most one commits. Without a cluster, the first
    * database in `participants` stores the keys.
@@ -52,6 +57,15 @@ export type RunResult<T> =
       readonly value: T | undefined;
       /** Participants that have not yet confirmed the commit. Recovery will commit their branches. */
       readonly pending: readonly string[];
+      /** The errors of `afterCommit` hooks, if there were any. Each is also emitted as a process warning. */
+      readonly hookErrors?: readonly unknown[];
+    }
+  /** The call was nested in another `run`. Its work has succeeded, and commits if the outer run does. */
+  | {
+      readonly outcome: "joined";
+      readonly tx: TxId;
+      readonly value: T;
+      readonly pending: readonly [];
     }
   /** The deciding database or cluster does not answer. `Transactions.outcome` returns the outcome later. */
   | { readonly outcome: "unknown"; readonly tx: TxId };
@@ -86,6 +100,9 @@ export class Run<T> {
   private plan: Plan;
   /** The error that made us choose another database to store this transaction's commit decision. */
   private obstacle: unknown;
+  private readonly signal: AbortSignal | undefined;
+  /** The `afterCommit` hooks of the attempt that has committed. */
+  private hooks: readonly (() => unknown)[] = [];
 
   /** @throws Error for invalid options */
   constructor(
@@ -96,13 +113,8 @@ export class Run<T> {
     counts: RunCounts,
   ) {
     const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
-    checkOptions(options, ["timeoutMs", "key", "decidedBy", "isolation"]);
-    if (!(Number.isFinite(timeoutMs) && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
-      throw new RangeError(
-        `timeoutMs is ${timeoutMs}, but must be a number of milliseconds between 1 and one hour`,
-      );
-    }
-    if (typeof key !== "string") throw new TypeError("key must be a string");
+    checkRunOptions(options);
+    this.signal = options.signal;
     this.work = work;
     this.coordination = this.configured = coordination;
     this.counts = counts;
@@ -115,6 +127,13 @@ export class Run<T> {
    * @throws the last attempt's error
    */
   async result(): Promise<RunResult<T>> {
+    const result = await this.countedResult();
+    if (this.hooks.length === 0 || result.outcome !== "committed") return result;
+    const hookErrors = await callHooks(this.hooks);
+    return hookErrors.length === 0 ? result : { ...result, hookErrors };
+  }
+
+  private async countedResult(): Promise<RunResult<T>> {
     let outcome: Exclude<keyof RunCounts, "retries"> = "aborted";
     try {
       const result = await this.retry();
@@ -131,8 +150,10 @@ export class Run<T> {
     for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
       const progress: Progress = {};
       try {
+        this.signal?.throwIfAborted();
         return (await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
       } catch (error) {
+        this.signal?.throwIfAborted();
         // A concurrent call with the same idempotency key may have committed first, and its changes may have caused
         // this error. If so, return that call's result.
         const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
@@ -172,8 +193,12 @@ export class Run<T> {
     const tx = (progress.tx = new Transaction({ ...begun, participants, limits, needs, waits }));
     let value: T;
     let readOnly: readonly Branch[] = [];
+    const stopListening = tx.interruptOn(this.signal);
     try {
-      value = await within(deadlineMs, Promise.race([this.allWork(tx), waits.yielded]));
+      this.signal?.throwIfAborted();
+      const work = Promise.race([this.allWork(tx), waits.yielded, tx.interrupted]);
+      value = await within(deadlineMs, work);
+      this.signal?.throwIfAborted();
       tx.endWork();
       readOnly = await removeReadOnly(tx.branches, tx.decider, deadlineMs);
       if (standIn !== undefined) await this.checkSingleDatabase(tx);
@@ -182,13 +207,19 @@ export class Run<T> {
     } catch (error) {
       progress.awaited = tx.awaited;
       tx.close();
+      // An attempt that gives way in a deadlock waits only for a lock, which its own rollback elsewhere helps to free.
+      // Deadlocks come in series, and cancelling would cost two new connections for each.
+      if (!(error instanceof Yielded)) tx.cancelQueries();
       endReadOnly(readOnly, "aborted");
       await perform((progress.commit ?? this.newCommit(tx)).abort());
       throw error;
+    } finally {
+      stopListening();
     }
     let ending: Ending | undefined;
     try {
       ending = await perform(progress.commit.decide());
+      if (ending.type === "committed") this.hooks = tx.hooks;
       return resultOf(ending, value);
     } finally {
       endReadOnly(readOnly, ending?.type === "committed" ? "committed" : "aborted");
@@ -265,6 +296,39 @@ export class Run<T> {
       progress.awaited ?? this.coordination.participants.names,
     );
   }
+}
+
+/** @throws TypeError or RangeError for an invalid option */
+export function checkRunOptions(options: RunOptions): void {
+  const { timeoutMs = TIMEOUT_MS, key = "", signal } = options;
+  checkOptions(options, ["timeoutMs", "signal", "key", "decidedBy", "isolation"]);
+  if (!(Number.isFinite(timeoutMs) && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
+    throw new RangeError(
+      `timeoutMs is ${timeoutMs}, but must be a number of milliseconds between 1 and one hour`,
+    );
+  }
+  if (typeof key !== "string") throw new TypeError("key must be a string");
+  if (signal !== undefined && typeof signal?.throwIfAborted !== "function") {
+    throw new TypeError("signal must be an AbortSignal");
+  }
+}
+
+/**
+ * Calls the hooks in order, and resolves to their errors. It does not reject, because a caller must be able to conclude
+ * from a rejected `run` that nothing was committed.
+ */
+async function callHooks(hooks: readonly (() => unknown)[]): Promise<readonly unknown[]> {
+  const errors: unknown[] = [];
+  for (const hook of hooks) {
+    try {
+      await hook();
+    } catch (cause) {
+      errors.push(cause);
+      const message = `a transaction has committed, but its afterCommit hook has failed: ${messageOf(cause)}`;
+      process.emitWarning(Object.assign(new Error(message, { cause }), { name: "Quorate" }));
+    }
+  }
+  return errors;
 }
 
 /** Returns the participant that caused an error, or undefined if the application or one of its statements caused it. */

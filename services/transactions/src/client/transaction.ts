@@ -2,10 +2,12 @@
 
 import { randomInt } from "node:crypto";
 
+import { pause, QuorateError } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
 import { nameAt, txIdOf } from "@quorate/commit/ledger";
 import type { RowDataPacket } from "mysql2";
 
+import { isDatabaseBranch } from "../participants/database-branch.ts";
 import type { Connections } from "../participants/directory.ts";
 import type { MariaDbBranch } from "../participants/mariadb-branch.ts";
 import type { OpenParticipant } from "../participants/open.ts";
@@ -13,7 +15,9 @@ import { type Branch, type BranchLimits, ParticipantError } from "../participant
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
 import { isTemporary } from "../participants/temporary.ts";
 import { type Needs, Restart, Savepoints } from "../pools/savepoints.ts";
+import type { Database } from "../pools/session.ts";
 import type { DatabaseType } from "../pools/statements.ts";
+import { TimeLimit } from "../time.ts";
 import { bareWork } from "./bare-work.ts";
 import { KeyspaceWork, type ReadKeys } from "./keyspace-work.ts";
 import type { KeyWorkRequest } from "./ledger-client.ts";
@@ -58,6 +62,9 @@ export interface TransactionOptions {
   readonly waits: Waits;
 }
 
+/** The pauses after which a statement that is still running is cancelled again. A request that overtakes it has no effect. */
+const CANCEL_PAUSES_MS = [100, 400, 1500];
+
 export class Transaction {
   private readonly name: TransactionOptions["name"];
   private naming: Naming | undefined;
@@ -84,6 +91,26 @@ export class Transaction {
    */
   failedAt: string | undefined;
   private hasReturned = false;
+  /** The statements that the work has sent straight to each database, until it first uses a pool there. */
+  private readonly direct = new Map<string, string[]>();
+  /**
+   * The functions to call after the commit, in order.
+   * @internal
+   */
+  readonly hooks: (() => unknown)[] = [];
+  /**
+   * Number of nested calls of `run` that are in progress.
+   * @internal
+   */
+  joinedRuns = 0;
+  /** The error of a nested call of `run`. It keeps this attempt from committing, even if the work catches it. */
+  private joinedFailure: { readonly cause: unknown } | undefined;
+  /**
+   * Rejects when the work must stop at once, as after an abort signal. It never resolves.
+   * @internal
+   */
+  readonly interrupted: Promise<never>;
+  private interrupt!: (reason: unknown) => void;
 
   /** @internal */
   constructor({ name, participants, limits, readKeys, needs, waits }: TransactionOptions) {
@@ -93,6 +120,8 @@ export class Transaction {
     this.readKeys = readKeys;
     this.needs = needs;
     this.waits = waits;
+    this.interrupted = new Promise((_, reject) => (this.interrupt = reject));
+    this.interrupted.catch(() => {});
   }
 
   /**
@@ -155,6 +184,22 @@ export class Transaction {
     if (this.isClosed) work.close();
     (this.participants.isKeyspace(name) ? this.remoteSpaces : this.spaces).set(name, work);
     return work;
+  }
+
+  /**
+   * Calls `hook` once this transaction has committed, before `run` resolves. Hooks run in order, outside any transaction.
+   * A hook runs at most once: not if this attempt aborts, if its outcome is `unknown`, or if the process dies first. Its
+   * error does not make `run` reject; see `hookErrors` in the result.
+   * @throws QuorateError `refused` if the transaction's work has ended
+   * @example
+   * tx.afterCommit(() => cache.delete("orders"));
+   */
+  afterCommit(hook: () => unknown): void {
+    if (typeof hook !== "function") throw new TypeError("afterCommit needs a function");
+    if (!this.isWorking) {
+      throw new QuorateError("refused", "the transaction has ended: call afterCommit within run()");
+    }
+    this.hooks.push(hook);
   }
 
   /** Names of the participants in which this transaction has a branch. */
@@ -230,24 +275,95 @@ export class Transaction {
    * @internal
    */
   async perform<T>(work: (tx: Transaction) => Promise<T>): Promise<T> {
-    const value = await work(this);
+    let value: T;
+    try {
+      value = await work(this);
+    } catch (error) {
+      for (const savepoints of this.savepoints.values()) savepoints.checkLoss(error);
+      throw error;
+    }
     this.hasReturned = true;
     for (const savepoints of this.savepoints.values()) await savepoints.end();
-    return value;
+    if (this.joinedFailure !== undefined) {
+      const reason =
+        "nothing was committed: a nested run has failed, and its error was caught; if the outer run should go on without it, use a transaction of your ORM or transactions.outside()";
+      throw new QuorateError("aborted", reason, "never", this.joinedFailure);
+    }
+    if (this.joinedRuns === 0) return value;
+    throw new QuorateError("aborted", "nothing was committed: await each nested run");
+  }
+
+  /**
+   * Whether the run has `isolation: "serializable"`.
+   * @internal
+   */
+  get isSerializable(): boolean {
+    return this.limits.level !== undefined;
+  }
+
+  /**
+   * Notes that a nested call of `run` has failed.
+   * @internal
+   */
+  failJoinedRun(cause: unknown): void {
+    this.joinedFailure ??= { cause };
+    // After a timeout the nested work is still running, and only the end of the attempt stops it.
+    if (cause instanceof TimeLimit) this.interrupt(cause);
+  }
+
+  /**
+   * Interrupts the work when `signal` aborts. Returns a function that stops listening.
+   * @internal
+   */
+  interruptOn(signal: AbortSignal | undefined): () => void {
+    const interrupt = (): void => this.interrupt(signal?.reason);
+    signal?.addEventListener("abort", interrupt);
+    return () => signal?.removeEventListener("abort", interrupt);
+  }
+
+  /**
+   * Cancels the statements that are running, so that the rollback need not wait for them.
+   * @internal
+   */
+  cancelQueries(): void {
+    for (const name of this.queries.keys()) this.cancelQuery(name).catch(() => {});
+  }
+
+  private async cancelQuery(name: string): Promise<void> {
+    const [query, branch] = [this.queries.get(name), await this.branches.get(name)];
+    if (branch === undefined || !isDatabaseBranch(branch)) return;
+    for (const pauseMs of CANCEL_PAUSES_MS) {
+      if (!this.queries.has(name)) return;
+      await branch.cancel();
+      await Promise.race([query, pause(pauseMs)]);
+    }
   }
 
   /**
    * Returns the savepoints that the pools keep for this transaction in one database.
    * @internal
    */
-  savepointsOf(name: string, type: DatabaseType): Savepoints {
+  savepointsOf(database: Database): Savepoints {
+    const { name, type } = database;
     const known = this.savepoints.get(name);
     if (known !== undefined) return known;
-    const execute = async (sql: string) =>
-      type === "postgres"
-        ? (await this.query(name, type, (branch) => branch.query(sql))).rows
-        : (await this.query(name, type, (branch) => branch.query<RowDataPacket[]>(sql)))[0];
-    const savepoints = new Savepoints({ name, type, needs: this.needs, execute });
+    const savepoints = new Savepoints({
+      database,
+      needs: this.needs,
+      isSerializable: this.isSerializable,
+      direct: this.direct.get(name) ?? [],
+      hasBegun: () => this.branches.has(name),
+      execute: async (sql) =>
+        type === "postgres"
+          ? (await this.query(name, type, (branch) => branch.query(sql))).rows
+          : (await this.query(name, type, (branch) => branch.query<RowDataPacket[]>(sql)))[0],
+      renew: async (level) => {
+        const vote = await this.query(name, type, (branch) => branch.vote());
+        // This is a query of its own, so that it is not sent if the attempt has been rolled back in the meantime.
+        if (vote !== "written") await this.query(name, type, (branch) => branch.renew(level));
+        return vote !== "written";
+      },
+    });
     this.savepoints.set(name, savepoints);
     return savepoints;
   }
@@ -318,7 +434,10 @@ export class Transaction {
   ): Promise<Result> {
     const query = () => this.query(name, type, send);
     const text = typeof sql === "string" ? sql : "text" in sql ? sql.text : sql.sql;
-    return this.savepoints.get(name)?.query(undefined, text, query) ?? query();
+    const savepoints = this.savepoints.get(name);
+    if (savepoints !== undefined) return savepoints.direct(text, query);
+    if (this.direct.get(name)?.push(text) === undefined) this.direct.set(name, [text]);
+    return query();
   }
 
   /**
@@ -360,7 +479,8 @@ export class Transaction {
       );
     }
     const { id, decider } = (this.naming ??= this.name(name));
-    const limits = { level: this.needs.levels.get(name), ...this.limits };
+    const level = this.savepoints.get(name)?.level ?? this.needs.levels.get(name);
+    const limits = { level, ...this.limits };
     const begun = participant.begin(nameAt(name, id, decider), limits);
     const isDatabase = participant.type === "postgres" || participant.type === "mariadb";
     return isDatabase ? this.waits.connection(name, begun) : begun;

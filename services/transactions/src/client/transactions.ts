@@ -18,6 +18,7 @@ import { candidatesOf, type ParticipantAddress } from "../participants/directory
 import type { Candidate } from "../participants/open.ts";
 import { Contention } from "./contender.ts";
 import type { Coordination } from "./coordination.ts";
+import { joinRun } from "./joined-run.ts";
 import { checkOptions } from "./options.ts";
 import { Run, type RunOptions, type RunResult, TIMEOUT_MS } from "./run.ts";
 import { prometheusText, type RunCounts, type TransactionStats } from "./stats.ts";
@@ -105,6 +106,19 @@ export class Transactions {
   }
 
   /**
+   * Calls `hook` after the {@link current} transaction has committed, as `tx.afterCommit` does. Outside {@link run} there
+   * is no commit to wait for, so it calls `hook` at once and awaits it.
+   * @throws QuorateError `refused` if the current transaction has ended, or outside `run` the error of `hook`
+   * @example
+   * await transactions.afterCommit(() => mailer.send(confirmation));
+   */
+  async afterCommit(hook: () => unknown): Promise<void> {
+    const tx = this.current;
+    if (tx === undefined) await hook();
+    else tx.afterCommit(hook);
+  }
+
+  /**
    * The address that `participants` has for a name.
    * @internal
    */
@@ -114,12 +128,13 @@ export class Transactions {
 
   /**
    * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a conflict or a lost connection
-   * `work` runs again, so it should have no other side effects.
+   * `work` runs again, so put other side effects into {@link afterCommit}. A call within another `run` joins that transaction, and
+   * resolves to `outcome: "joined"`. If it fails, the outer run cannot commit either.
    *
    * @returns `outcome: "committed"` with the `value` of `work`, or `outcome: "unknown"` if the deciding database or cluster
    *   stopped answering during the commit. Then the transaction may have committed: ask {@link outcome} before you repeat it,
    *   or use the `key` option.
-   * @throws the error of `work` or of a participant, `TransactionAborted`, or QuorateError `unavailable` after `timeoutMs`.
+   * @throws the error of `work` or of a participant, `TransactionAborted`, the reason of `signal`, or QuorateError `unavailable` after `timeoutMs`.
    *   Whenever `run` throws, nothing was committed at any participant.
    * @example
    * const result = await transactions.run(async (tx) => {
@@ -128,6 +143,9 @@ export class Transactions {
    * });
    */
   run<T>(work: (tx: Transaction) => Promise<T>, options: RunOptions = {}): Promise<RunResult<T>> {
+    const outer = this.current;
+    // A nested call is accepted even during `close`, which waits for the outer run.
+    if (outer !== undefined) return joinRun(outer, work, options);
     const asCurrent = (tx: Transaction) => this.running.run(tx, () => tx.perform(work));
     return this.whileOpen(() =>
       new Run(

@@ -17,6 +17,14 @@ export interface DatabaseBranch extends Branch {
    */
   takeTicket?(): Promise<void>;
   /**
+   * Asks the server to cancel the running statement, and resolves when the server has the request or cannot be reached.
+   * This takes a second connection, because a server reads nothing from the first while it works. Closing the first would
+   * not do either: the server would finish the statement, and hold its locks until then.
+   */
+  cancel(): Promise<void>;
+  /** Ends a branch that has only read, and begins it again on the same connection at this isolation level. */
+  renew(level: string): Promise<void>;
+  /**
    * Returns other sessions' statements that wait, or may be waiting, for this branch's locks. Call it only while the
    * branch is idle.
    */

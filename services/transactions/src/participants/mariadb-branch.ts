@@ -49,6 +49,9 @@ export class MariaDbBranch implements DatabaseBranch {
    * after an error that may have made the server roll the branch back, because the prepare then fails and tells us so.
    */
   private mustPrepare = false;
+  /** Whether a statement was cancelled. The request may arrive late, so the connection is not reused. */
+  private isCancelled = false;
+  private readonly cancelSession: (threadId: number) => Promise<void>;
   private readonly isSerializable: boolean;
   private readonly tx: TxId;
   private readonly participant: string;
@@ -65,7 +68,9 @@ export class MariaDbBranch implements DatabaseBranch {
     resetMs: number,
     explain: (error: unknown) => Error,
     isSerializable = false,
+    cancelSession: (threadId: number) => Promise<void> = async () => {},
   ) {
+    this.cancelSession = cancelSession;
     this.held = connection;
     this.tx = tx;
     this.participant = participant.name;
@@ -151,6 +156,16 @@ export class MariaDbBranch implements DatabaseBranch {
     }
   }
 
+  async cancel(): Promise<void> {
+    if (this.held === undefined) return;
+    this.isCancelled = true;
+    await this.cancelSession(this.held.threadId).catch(() => {});
+  }
+
+  async renew(level: string): Promise<void> {
+    await this.restart(`ISOLATION LEVEL ${level}`);
+  }
+
   async blocked(): Promise<readonly BlockedStatement[]> {
     return blockedStatements(this.connection());
   }
@@ -189,8 +204,7 @@ export class MariaDbBranch implements DatabaseBranch {
       if (code.startsWith("ER_") && !INTERRUPTED.has(code)) throw error;
       return "unknown";
     }
-    this.held = undefined;
-    void giveBack(connection, this.resetMs);
+    this.release(connection);
     return "committed";
   }
 
@@ -231,7 +245,11 @@ export class MariaDbBranch implements DatabaseBranch {
       this.abandon();
       throw this.explain(error);
     }
-    if (this.isReadOnly) return this.abandon();
+    this.release(connection);
+  }
+
+  private release(connection: PoolConnection): void {
+    if (this.isReadOnly || this.isCancelled) return this.abandon();
     this.held = undefined;
     void giveBack(connection, this.resetMs);
   }

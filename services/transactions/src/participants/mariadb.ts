@@ -21,6 +21,7 @@ import { createPool, type Pool, type PoolConnection, type RowDataPacket } from "
 import { MARIADB_VARIABLES, mariaDbWarnings } from "./durability.ts";
 import { checkIdentity } from "./identity.ts";
 import { endOf, giveBack, MariaDbBranch, socketOf, xid } from "./mariadb-branch.ts";
+import { cancelInMariaDb } from "./mariadb-cancel.ts";
 import {
   type BranchLimits,
   codeOf,
@@ -106,6 +107,7 @@ export class MariaDbParticipant implements Participant {
   private readonly identified = new WeakSet<object>();
   private readonly queryMs: number;
   private readonly pool: Pool;
+  private readonly cancelSession: (threadId: number) => Promise<void>;
   /**
    * The open sockets, kept so that `destroy` can close them. The driver only half-closes a socket and then waits for
    * the server.
@@ -119,6 +121,7 @@ export class MariaDbParticipant implements Participant {
     this.name = name;
     this.identity = options.identity;
     this.queryMs = queryMs;
+    this.cancelSession = (threadId) => cancelInMariaDb(options, threadId);
     this.url = new URL(withPassword(url, password));
     this.hasPassword = this.url.password !== "" || options.newPassword !== undefined;
     this.schema = mariaDbSchema(name, url);
@@ -377,6 +380,7 @@ export class MariaDbParticipant implements Participant {
       this.queryMs,
       explain,
       level === "SERIALIZABLE",
+      this.cancelSession,
     );
   }
 

@@ -105,6 +105,8 @@ export const ENABLE_PREPARED =
  * server keeps a waiting session even after its connection is closed, so a short timeout would pile up sessions.
  */
 export const QUERY_MS = 30_000;
+/** Timeout for delivering a request to cancel a statement. */
+export const CANCEL_MS = 2000;
 /** How long a shutdown waits for running calls before it destroys the connections. */
 const CLOSE_MS = 1000;
 

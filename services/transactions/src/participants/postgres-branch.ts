@@ -7,6 +7,7 @@ import pg from "pg";
 import type { BlockedStatement, DatabaseBranch, Vote } from "./database-branch.ts";
 import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
 import { destroyAfter, ENABLE_PREPARED, ParticipantError } from "./participant.ts";
+import { cancelInPostgres } from "./postgres-cancel.ts";
 import { afterRollback, blockedStatements, claimKey, TAKE_TICKET } from "./postgres-locks.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 import { postgresVote, showsWrite } from "./votes.ts";
@@ -47,17 +48,25 @@ export class PostgresBranch implements DatabaseBranch {
   private hasCursor = false;
   /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
   private isOnlyLocal = false;
+  /** Whether a statement was cancelled. The request may arrive late, so the connection is not reused. */
+  private isCancelled = false;
+  private readonly beginAt: (level: string) => string;
   private readonly branch: string;
   private readonly resetMs: number;
   private readonly explain: (error: unknown) => Error;
 
-  /** @param resetMs - Timeout for resetting the connection after the branch has ended. */
+  /**
+   * @param resetMs - Timeout for resetting the connection after the branch has ended.
+   * @param beginAt - Returns the SQL that begins this branch at an isolation level.
+   */
   constructor(
     client: pg.PoolClient,
     branch: string,
     resetMs: number,
     explain: (error: unknown) => Error,
+    beginAt: (level: string) => string,
   ) {
+    this.beginAt = beginAt;
     this.client = client;
     this.branch = branch;
     this.resetMs = resetMs;
@@ -102,6 +111,18 @@ export class PostgresBranch implements DatabaseBranch {
 
   async takeTicket(): Promise<void> {
     await this.explained(this.query(TAKE_TICKET));
+  }
+
+  async cancel(): Promise<void> {
+    if (this.client === undefined) return;
+    this.isCancelled = true;
+    await cancelInPostgres(this.client).catch(() => {});
+  }
+
+  async renew(level: string): Promise<void> {
+    // There are no rows to commit, but a rollback would undo the session's settings.
+    await this.explained(this.connection().query(`COMMIT; ${this.beginAt(level)}`));
+    this.mayHoldLocks = false;
   }
 
   async blocked(): Promise<readonly BlockedStatement[]> {
@@ -166,8 +187,7 @@ export class PostgresBranch implements DatabaseBranch {
       return "unknown";
     }
     if (this.isOnlyLocal) return "unknown";
-    this.client = undefined;
-    void giveBack(client, this.resetMs);
+    this.release(client);
     return "committed";
   }
 
@@ -219,6 +239,11 @@ export class PostgresBranch implements DatabaseBranch {
       this.abandon();
       throw this.explain(error);
     }
+    this.release(client);
+  }
+
+  private release(client: pg.PoolClient): void {
+    if (this.isCancelled) return this.abandon();
     this.client = undefined;
     void giveBack(client, this.resetMs);
   }

@@ -272,18 +272,25 @@ export class PostgresParticipant implements Participant {
       tcp_keepalives_interval: 1,
     };
     const set = Object.entries(settings).map(([name, value]) => `SET LOCAL ${name} = '${value}'`);
+    const beginAt = (own: string | undefined): string =>
+      [own === undefined ? "BEGIN" : `BEGIN ISOLATION LEVEL ${own}`, ...set].join("; ");
     let client: pg.PoolClient | undefined;
     try {
       client = await this.connect();
       // TCP sends no keepalives while data is unacknowledged, so that case needs its own timeout.
       if (this.withUserTimeout.has(client)) set.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
-      const begin = level === undefined ? "BEGIN" : `BEGIN ISOLATION LEVEL ${level}`;
-      await resultWithin(client, [begin, ...set].join("; "), idleMs);
+      await resultWithin(client, beginAt(level), idleMs);
     } catch (error) {
       client?.release(true);
       throw this.explain(error);
     }
-    return new PostgresBranch(client, branch, this.queryMs, (error) => this.explain(error));
+    return new PostgresBranch(
+      client,
+      branch,
+      this.queryMs,
+      (error) => this.explain(error),
+      beginAt,
+    );
   }
 
   /**

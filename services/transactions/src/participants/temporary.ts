@@ -17,6 +17,8 @@ const CODES = new Set([
   "57P03",
   "53300",
   "ER_LOCK_DEADLOCK",
+  // MariaDB from 11.6 on: a row has changed since the transaction's snapshot.
+  "ER_CHECKREAD",
   "ER_LOCK_WAIT_TIMEOUT",
   "ER_XA_RBDEADLOCK",
   "ER_XA_RBTIMEOUT",

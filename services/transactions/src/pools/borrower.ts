@@ -22,20 +22,24 @@ export interface Lender<Connection extends object> {
 /** For each real connection, the `SET` statements that were sent on it, by setting name. */
 const applied = new WeakMap<object, Map<string, string>>();
 
-/** Shares one pool of real connections among virtual connections, and closes the pool when the last of them closes. */
-export class SharedLender<Connection extends object> {
-  private lender: Lender<Connection> | undefined;
-  private count = 0;
+/**
+ * Shares one pool of real connections for each server among virtual connections, and closes a pool when the last of its
+ * virtual connections closes.
+ */
+export class SharedLenders<Pool extends Lender<object>> {
+  private readonly pools = new Map<string | undefined, { readonly pool: Pool; count: number }>();
 
-  join(create: () => Lender<Connection>): Lender<Connection> {
-    const lender = (this.lender ??= create());
-    this.count++;
+  /** @param replica - The address of a read replica, or undefined for the primary. */
+  join(replica: string | undefined, create: () => Pool): Pool {
+    const shared = this.pools.get(replica) ?? { pool: create(), count: 0 };
+    this.pools.set(replica, shared);
+    shared.count++;
     const end = async (): Promise<void> => {
-      if (--this.count > 0) return;
-      this.lender = undefined;
-      await lender.end();
+      if (--shared.count > 0) return;
+      this.pools.delete(replica);
+      await shared.pool.end();
     };
-    return { ...lender, end };
+    return { ...shared.pool, end };
   }
 }
 

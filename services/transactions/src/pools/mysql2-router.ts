@@ -9,7 +9,7 @@ import { EventEmitter } from "node:events";
 import mysql from "mysql2";
 
 import type { Transaction } from "../client/transaction.ts";
-import { ParticipantError } from "../participants/participant.ts";
+import { codeOf, ParticipantError } from "../participants/participant.ts";
 import type { Borrower } from "./borrower.ts";
 import { type Database, Session } from "./session.ts";
 import { classify } from "./statements.ts";
@@ -116,9 +116,14 @@ export class Router {
     if (tx !== undefined) {
       const inBranch = () =>
         tx.query(database.name, "mariadb", (branch) =>
-          branch.lend(sql, ({ connection }, labelled) =>
-            send(connection as unknown as Core, labelled),
-          ),
+          branch
+            .lend(sql, ({ connection }, labelled) => send(connection as unknown as Core, labelled))
+            .catch(async (error: unknown) => {
+              // After the query's `timeout` the driver only stops waiting. The statement would keep the branch's one
+              // connection busy.
+              if (codeOf(error) === "PROTOCOL_SEQUENCE_TIMEOUT") await branch.cancel();
+              throw error;
+            }),
         );
       return answer(query, session.run(tx, statement, inBranch));
     }

@@ -11,10 +11,11 @@ import mysql from "mysql2";
 import type { Transactions } from "../client/transactions.ts";
 import { withPassword } from "../participants/participant.ts";
 import { useMysqlPassword } from "../participants/passwords.ts";
-import { Borrower, type Lender, SharedLender } from "./borrower.ts";
+import { Borrower, type Lender, SharedLenders } from "./borrower.ts";
 import { Checkouts } from "./checkouts.ts";
 import { VirtualConnection } from "./mysql2-connection.ts";
 import { type Config, type Core, isInTransaction, Router } from "./mysql2-router.ts";
+import { placeOf } from "./replicas.ts";
 import { type Database, databaseOf, missingParameter } from "./session.ts";
 
 /**
@@ -23,10 +24,11 @@ import { type Database, databaseOf, missingParameter } from "./session.ts";
  */
 export interface MysqlDriver {
   readonly createPool: typeof mysql.createPool;
+  readonly createPoolCluster: typeof mysql.createPoolCluster;
   readonly createConnection: typeof mysql.createConnection;
 }
 
-/** Pool options that are ignored, because the participant's address takes their place. */
+/** The pool options that the participant's address replaces, unless they describe a read replica. */
 const ADDRESS = new Set(["uri", "host", "port", "socketPath", "user", "password", "database"]);
 /**
  * The login flags that change query results, each with the URL parameter that sets it. A transaction's connections are
@@ -41,7 +43,8 @@ const LOGIN_FLAGS = new Map([
  * Creates a `mysql2` pool for a participant; `promise()` returns the `mysql2/promise` version. Within
  * `transactions.run`, its queries run in the transaction's branch, and `BEGIN`, `COMMIT` and `ROLLBACK` become
  * savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
- * @param options - The options of `createPool`. The address is always the participant's.
+ * @param options - The options of `createPool`. Leave out the address to use the participant's. Any other address is that of
+ *   a read replica, which serves the pool's queries outside `run`.
  * @throws ParticipantError if `transactions` has no address of MariaDB or MySQL for `name`, or the address lacks an option
  * that takes effect at the login
  * @example
@@ -53,7 +56,7 @@ export function mysqlPool(
   name: string,
   options: mysql.PoolOptions = {},
 ): mysql.Pool {
-  const database = databaseOf(transactions, name, "mariadb");
+  const database = placeOf(databaseOf(transactions, name, "mariadb"), options);
   const pool = plainPool(database, options);
   const routing = { database, pool, config: configOf(pool) };
   const checkouts = new Checkouts<VirtualConnection>();
@@ -93,15 +96,18 @@ export function mysqlDriver(
   name: string,
   options: mysql.PoolOptions = {},
 ): MysqlDriver {
-  const database = databaseOf(transactions, name, "mariadb");
-  const shared = new SharedLender<Core>();
-  const merged = (config?: string | object) => ({
-    ...(typeof config === "object" && config),
+  const participant = databaseOf(transactions, name, "mariadb");
+  const shared = new SharedLenders<Lender<Core> & { readonly pool: mysql.Pool }>();
+  const merged = (config?: string | object): mysql.PoolOptions => ({
+    ...(typeof config === "string" ? { uri: config } : config),
     ...options,
   });
-  let pool: mysql.Pool;
   const createConnection = (config?: string | mysql.ConnectionOptions): mysql.Connection => {
-    const lender = shared.join(() => lenderOf((pool = plainPool(database, merged(config)))));
+    const database = placeOf(participant, merged(config));
+    const lender = shared.join(database.replica, () =>
+      lenderOf(plainPool(database, merged(config))),
+    );
+    const { pool } = lender;
     const borrower = new Borrower(lender);
     const connection = new VirtualConnection({ database, pool, config: configOf(pool), borrower });
     process.nextTick(() => connection.emit("connect"));
@@ -110,15 +116,39 @@ export function mysqlDriver(
   };
   const createPool = (config?: string | mysql.PoolOptions) =>
     mysqlPool(transactions, name, merged(config));
-  return { ...mysql, createPool, createConnection };
+  const createPoolCluster = (config?: mysql.PoolClusterOptions) => clusterOf(config, createPool);
+  return { ...mysql, createPool, createPoolCluster, createConnection };
+}
+
+/** Creates a cluster of our pools. TypeORM uses a cluster for a primary with read replicas. */
+function clusterOf(
+  options: mysql.PoolClusterOptions | undefined,
+  createPool: (config?: string | mysql.PoolOptions) => mysql.Pool,
+): mysql.PoolCluster {
+  const cluster = mysql.createPoolCluster(options);
+  const add = cluster.add.bind(cluster) as (...args: unknown[]) => void;
+  // The cluster has no option for creating its pools, so we replace each one before it has connected. The driver's types
+  // omit the member that holds them.
+  const { _nodes: nodes } = cluster as unknown as { _nodes: Record<string, { pool: mysql.Pool }> };
+  cluster.add = (...args: (string | mysql.PoolOptions)[]) => {
+    const known = new Set(Object.values(nodes));
+    add(...args);
+    for (const node of Object.values(nodes))
+      if (!known.has(node)) node.pool = createPool(args.at(-1));
+  };
+  return cluster;
 }
 
 function plainPool(database: Database, options: mysql.PoolOptions): mysql.Pool {
   const { url, password } = database;
   const uri = withPassword(url, password());
   const own = Object.entries(options).filter(([option]) => !ADDRESS.has(option));
-  const pool = mysql.createPool({ ...Object.fromEntries(own), uri });
+  const isReplica = database.replica !== undefined;
+  const pool = mysql.createPool(isReplica ? options : { ...Object.fromEntries(own), uri });
   const config = configOf(pool);
+  useMysqlPassword(pool, database.newPassword);
+  // The checks below are left to the primary's pool, because a replica may well log in differently.
+  if (isReplica) return pool;
   // This pool never connects. We create it only to see which options the driver derives from the URL alone, because a
   // transaction's own connections get no other options.
   const branches = configOf(mysql.createPool({ uri }));
@@ -131,12 +161,12 @@ function plainPool(database: Database, options: mysql.PoolOptions): mysql.Pool {
   }
   // The driver accepts no function for the password, so a getter supplies the current one.
   if (password() !== undefined) Object.defineProperty(config, "password", { get: password });
-  useMysqlPassword(pool, database.newPassword);
   return pool;
 }
 
-function lenderOf(pool: mysql.Pool): Lender<Core> {
+function lenderOf(pool: mysql.Pool): Lender<Core> & { readonly pool: mysql.Pool } {
   return {
+    pool,
     acquire: async () => coreOf(await promisify(pool.getConnection.bind(pool))()),
     release: (core, isBroken) => (isBroken ? core.destroy() : core.release()),
     execute: (core, sql) => (core as unknown as mysql.Connection).promise().query(sql),

@@ -40,6 +40,8 @@ export class RoutedClient extends pg.Client {
   readonly session: Session;
   private readonly participant: string;
   private readonly outside: Outside;
+  /** The `query_timeout` option. The branch's connection does not have it, so it is passed with each query. */
+  private readonly timeout: { readonly query_timeout?: number };
   private readonly parsers: pg.CustomTypesConfig = {
     getTypeParser: (oid, format) => this.getTypeParser(oid, format),
   };
@@ -48,6 +50,7 @@ export class RoutedClient extends pg.Client {
     super(config);
     this.participant = database.name;
     this.outside = outside;
+    this.timeout = config.query_timeout ? { query_timeout: config.query_timeout } : {};
     this.session = new Session(database, outside.type === "nowhere" ? outside.owner : undefined);
     // A pool calls `ref` and `unref`, which would wait for a socket that this client never opens. The driver's types
     // omit both.
@@ -105,7 +108,14 @@ export class RoutedClient extends pg.Client {
         callback,
       );
     const send = () =>
-      tx.query(this.participant, "postgres", (branch) => branch.query({ ...options, text: inner }));
+      tx.query(this.participant, "postgres", (branch) =>
+        branch.query({ ...this.timeout, ...options, text: inner }).catch(async (error: unknown) => {
+          // The driver only stops waiting. The statement would keep the branch's one connection busy.
+          if (error instanceof Error && error.message === "Query read timeout")
+            await branch.cancel();
+          throw error;
+        }),
+      );
     return deliver(session.run(tx, statement, send).then(resultOf), callback);
   }
 

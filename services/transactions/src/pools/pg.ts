@@ -12,9 +12,10 @@ import type { Transaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { ParticipantError, withPassword } from "../participants/participant.ts";
 import { usePgPassword } from "../participants/passwords.ts";
-import { Borrower, type Lender, SharedLender } from "./borrower.ts";
+import { Borrower, type Lender, SharedLenders } from "./borrower.ts";
 import { Checkouts } from "./checkouts.ts";
 import { deliver, RoutedClient } from "./pg-client.ts";
+import { placeOf } from "./replicas.ts";
 import { type Database, databaseOf, missingParameter } from "./session.ts";
 
 /** The members of the `pg` module that {@link pgDriver} replaces. The returned object has all its other members too. */
@@ -39,7 +40,8 @@ const TWO_COPIES =
 /**
  * Creates a `pg.Pool` for a participant. Within `transactions.run`, its queries run in the transaction's branch, and
  * `BEGIN`, `COMMIT` and `ROLLBACK` become savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
- * @param options - The options of `pg.Pool`. The address is always the participant's.
+ * @param options - The options of `pg.Pool`. Leave out the address to use the participant's. Any other address is that of
+ *   a read replica, which serves the pool's queries outside `run`.
  * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
  * @example
  * const pool = pgPool(transactions, "orders");
@@ -50,7 +52,7 @@ export function pgPool(
   name: string,
   options: pg.PoolConfig = {},
 ): pg.Pool {
-  return new RoutedPool(databaseOf(transactions, name, "postgres"), options);
+  return new RoutedPool(placeOf(databaseOf(transactions, name, "postgres"), options), options);
 }
 
 /**
@@ -68,21 +70,20 @@ export function pgDriver(
   options: pg.PoolConfig = {},
 ): PgDriver {
   const database = databaseOf(transactions, name, "postgres");
-  const shared = new SharedLender<pg.PoolClient>();
+  const shared = new SharedLenders<Lender<pg.PoolClient>>();
   class Pool extends RoutedPool {
     constructor(config: pg.PoolConfig = {}) {
-      super(database, { ...config, ...options });
+      super(placeOf(database, { ...config, ...options }), { ...config, ...options });
     }
   }
   class Client extends RoutedClient {
     constructor(given: string | pg.ClientConfig = {}) {
-      const config = typeof given === "string" ? {} : given;
-      const lender = shared.join(() => lenderOf(database, { ...config, max: 10, ...options }));
-      super(
-        database,
-        { ...config, ...options },
-        { type: "borrowed", borrower: new Borrower(lender) },
+      const config = typeof given === "string" ? { connectionString: given } : given;
+      const place = placeOf(database, { ...config, ...options });
+      const lender = shared.join(place.replica, () =>
+        lenderOf(place, { ...config, max: 10, ...options }),
       );
+      super(place, { ...config, ...options }, { type: "borrowed", borrower: new Borrower(lender) });
     }
   }
   return { ...pg, Pool, Client };
@@ -196,6 +197,10 @@ function checkTls(database: Database, { ssl }: pg.PoolConfig): void {
   }
 }
 
-function withAddress({ url, password }: Database, config: pg.ClientConfig): pg.ClientConfig {
+function withAddress(
+  { url, password, replica }: Database,
+  config: pg.ClientConfig,
+): pg.ClientConfig {
+  if (replica !== undefined) return config;
   return { ...config, connectionString: withPassword(url, password()) };
 }

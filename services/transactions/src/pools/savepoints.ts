@@ -1,73 +1,85 @@
 /**
  * An application or its ORM may begin transactions of its own inside `Transactions.run`. This file emulates them as
- * savepoints in the database's branch.
+ * savepoints in the database's branch. Only one of them is open at a time (see turns.ts), and each gets the isolation
+ * that it asks for (see isolation.ts).
  *
- * The application sees many connections, but the branch has only one, and a rollback to a savepoint undoes all later
- * statements. So while a savepoint is open, statements from the other connections wait.
- *
- * But the savepoint's transaction may itself be waiting for one of those statements, for example when its callback uses
- * the ORM's outer handle. We cannot detect that, so after some idle time the other statements go ahead, and the
- * savepoint becomes _shared_. A shared savepoint can still commit, but rolling it back fails the attempt.
+ * If another connection's statement runs while a savepoint is open, the savepoint becomes _shared_. A shared savepoint
+ * can still commit, but rolling it back would undo that statement too, and so fails the attempt.
  */
 
 import { setImmediate } from "node:timers/promises";
 
-import { mariaDbKeyword } from "../participants/keywords.ts";
 import { ParticipantError } from "../participants/participant.ts";
+import { type Effects, effectsOf, localSettingsOf } from "./effects.ts";
+import { Isolation, type Unit } from "./isolation.ts";
+import type { Database } from "./session.ts";
 import type { Settings } from "./settings.ts";
-import { type DatabaseType, LEVELS, type Modes } from "./statements.ts";
+import { classify, type DatabaseType, type Level, levelIn, type Modes } from "./statements.ts";
+import { Turns, type Urgency } from "./turns.ts";
 
 /** Settings for the next attempt at a transaction, learned from the failures of earlier attempts. */
 export interface Needs {
-  /** Isolation levels by participant, if the default is too weak. */
-  readonly levels: Map<string, NonNullable<Modes["level"]>>;
-  /**
-   * Whether other connections' statements wait longer for an idle savepoint to end: {@link PATIENT_MS} instead of
-   * {@link IDLE_MS}.
-   */
+  /** The isolation levels that suit all of the application's transactions, by participant. */
+  readonly levels: Map<string, Level>;
+  /** Whether other connections' statements wait longer for an idle savepoint to end. */
   isPatient: boolean;
 }
 
 /** Fails the current attempt, so that the transaction starts again with the settings in {@link Needs} updated. */
 export class Restart extends ParticipantError {}
 
+/** A transaction that the application has begun on one of its connections. */
 export class Savepoint {
-  name = "";
+  modes: Modes;
+  readonly settings: Settings;
+  /** Is set by the first statement. Until then, the database knows nothing of this savepoint. */
+  unit: Unit | undefined;
   isShared = false;
-  isReadOnly = false;
+  /** Whether one of the other connections' statements was a write. */
+  hasForeignWrite = false;
+  hasFailed = false;
+  /** The tables that the transaction has written. */
+  readonly written: Set<string> = new Set();
+  /** The settings that it has changed with `SET LOCAL`. */
+  readonly locals: Set<string> = new Set();
+
+  constructor(modes: Modes, settings: Settings) {
+    this.modes = modes;
+    this.settings = settings;
+  }
 }
 
+/** What the savepoints need of their branch. */
 export interface SavepointsOptions {
-  readonly name: string;
-  readonly type: DatabaseType;
+  readonly database: Database;
   readonly needs: Needs;
+  /** Whether the run has `isolation: "serializable"`. That level then holds for all of the application's transactions. */
+  readonly isSerializable: boolean;
+  /** The statements that the application has sent straight to the branch before it first used a pool. */
+  readonly direct: Iterable<string>;
+  readonly hasBegun: () => boolean;
   /** Runs a statement in the branch, and resolves to its rows. */
   readonly execute: (sql: string) => Promise<readonly Record<string, unknown>[]>;
+  /** Begins the branch again at a level. Resolves to false, and changes nothing, if the branch has written. */
+  readonly renew: (level: Level) => Promise<boolean>;
 }
 
-interface Waiter {
-  readonly owner: Savepoint | undefined;
-  readonly start: () => void;
-}
-
-/**
- * While one connection has a savepoint open, other connections' statements wait. They go ahead once the savepoint has
- * been idle for this long. If that has made an attempt fail, the retry uses `PATIENT_MS` instead.
- */
-const IDLE_MS = 20;
-const PATIENT_MS = 1000;
-/**
- * A savepoint that is put around a single statement, so that the statement's failure does not abort the whole branch.
- */
+const TRANSACTION = "SAVEPOINT quorate_transaction";
+/** A savepoint that is put around a single statement, so that the statement's failure does not abort the whole branch. */
 const GUARD = "SAVEPOINT quorate_statement";
-const ISOLATION: Readonly<Record<DatabaseType, string>> = {
-  postgres: "SHOW transaction_isolation",
-  mariadb: "SHOW VARIABLES WHERE Variable_name IN ('transaction_isolation', 'tx_isolation')",
+const DEFAULT_LEVEL: Readonly<Record<DatabaseType, string>> = {
+  postgres: "SHOW default_transaction_isolation",
+  mariadb: "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('transaction_isolation', 'tx_isolation')",
 };
-const WRITES = /^(INSERT|UPDATE|DELETE|REPLACE|LOAD)$/;
 const ROLLS_BACK = /^\s*ROLLBACK\b/i;
 const OVERLAP =
-  "a transaction of the ORM was rolled back after it had waited for a query outside it, which the rollback would undo: send that query through the transaction, or after it";
+  "a transaction of the ORM was rolled back after it had waited for a query outside it, which the rollback would undo: send that query through the transaction, or after it; if it must stay, use transactions.outside()";
+const INDEPENDENT =
+  "a second transaction of the ORM cannot begin while the first is open, because both share one connection within run(): if it must commit independently (REQUIRES_NEW), use transactions.outside(); otherwise make it part of the first, or begin it afterwards";
+const UNCOMMITTED =
+  "a query outside the ORM's open transaction would see that transaction's uncommitted rows, because both share one connection within run(): send it through the transaction, or use transactions.outside()";
+const ONE_SNAPSHOT =
+  'put the run\'s queries to this database into one transaction, or pass isolation: "serializable" to run()';
 
 export class Savepoints {
   /**
@@ -77,72 +89,95 @@ export class Savepoints {
   reported: Error | undefined;
   /** Why the attempt must not commit. */
   private error: Error | undefined;
+  /** Whether a rollback has undone a write that would have stayed outside `run`. */
+  private hasLostWrite = false;
   private readonly options: SavepointsOptions;
-  /** The open savepoints, oldest first. */
-  private readonly open: Savepoint[] = [];
-  private count = 0;
-  private readonly waiters: Waiter[] = [];
-  private isRunning = false;
+  private readonly name: string;
+  private readonly type: DatabaseType;
+  private readonly isolation: Isolation;
+  private readonly turns = new Turns();
+  private open: Savepoint | undefined;
+  /** The unit of all statements that the application sends straight to the branch. */
+  private directUnit: Unit | undefined;
+  /** The database's default isolation level. It is known from the first statement on. */
+  private defaultLevel: Level | undefined;
   private rollbacks: Promise<unknown> | undefined;
-  private timer: NodeJS.Timeout | undefined;
-  /**
-   * Whether the {@link GUARD} savepoint around the previous statement is still open. It is released together with the
-   * next statement, which saves a round trip.
-   */
-  private isGuarded = false;
+  /** A finished savepoint in PostgreSQL. It is released together with the next one, which saves a round trip. */
+  private unreleased: string | undefined;
   /** The `SET` statements that were sent on the branch's connection, by setting name. */
   private readonly applied = new Map<string, string>();
 
   constructor(options: SavepointsOptions) {
     this.options = options;
+    this.name = options.database.name;
+    this.type = options.database.type;
+    this.isolation = new Isolation(this.type, options.needs.levels.get(this.name));
   }
 
-  begin(savepoint: Savepoint, modes: Modes, settings: Settings): Promise<void> {
-    return this.inTurn(undefined, async () => {
-      await settings.apply(this.applied, this.options.execute);
-      await this.demand(modes);
-      savepoint.name = `SAVEPOINT quorate_${++this.count}`;
-      await this.options.execute(`${this.takeGuard()}${savepoint.name}`);
-      this.open.push(savepoint);
-      await this.restrict(savepoint, modes);
-    });
+  /** The isolation level at which the branch must begin, or undefined for the database's default. */
+  get level(): Level | undefined {
+    return this.isolation.level;
+  }
+
+  begin(savepoint: Savepoint): Promise<void> {
+    return this.inTurn(
+      () => "late",
+      async () => {
+        if (this.open !== undefined) throw this.fail(INDEPENDENT);
+        this.open = savepoint;
+      },
+    );
   }
 
   setModes(savepoint: Savepoint, modes: Modes): Promise<void> {
-    return this.inTurn(savepoint, async () => {
-      await this.demand(modes);
-      await this.restrict(savepoint, modes);
+    return this.inTurnOf(savepoint, async () => {
+      const { unit } = savepoint;
+      if (unit !== undefined && (modes.level ?? unit.level) !== unit.level) {
+        const reason = "the isolation level must be set before a transaction's first statement";
+        throw new ParticipantError(this.name, reason);
+      }
+      savepoint.modes = { ...savepoint.modes, ...modes };
+      if (unit !== undefined) await this.restrict(savepoint);
     });
   }
 
-  /** Runs a query in a savepoint, or with no `owner` directly in the branch. */
-  query<Result>(
-    owner: Savepoint | undefined,
-    sql: string,
-    send: () => Promise<Result>,
-  ): Promise<Result> {
-    return this.inTurn(owner, async () => {
-      if (owner?.isReadOnly === true && WRITES.test(mariaDbKeyword(sql))) {
-        throw new ParticipantError(this.options.name, "the transaction is read-only");
+  /** Runs a query in one of the application's transactions. */
+  query<Result>(owner: Savepoint, sql: string, send: () => Promise<Result>): Promise<Result> {
+    const effects = effectsOf(sql);
+    return this.inTurnOf(owner, async () => {
+      // MariaDB cannot change the access mode within a transaction, so we refuse the write ourselves.
+      if (this.type === "mariadb" && owner.modes.isReadOnly && effects.written !== undefined) {
+        throw new ParticipantError(this.name, "the transaction is read-only");
       }
-      // The application rolls back to a savepoint of its own.
-      if (ROLLS_BACK.test(sql)) {
-        if (owner?.isShared === true) throw this.overlap();
-        this.applied.clear();
-      }
-      if (this.isGuarded) await this.options.execute(this.takeGuard());
-      return send();
+      this.admit(owner.unit ?? (await this.start(owner)), effects);
+      if (effects.written !== undefined) owner.written.add(effects.written);
+      if (this.type === "postgres") for (const name of localSettingsOf(sql)) owner.locals.add(name);
+      return this.sendInBranch(sql, send);
+    });
+  }
+
+  /** Runs a query that the application sends straight to the branch, without a pool. */
+  direct<Result>(sql: string, send: () => Promise<Result>): Promise<Result> {
+    const effects = effectsOf(sql);
+    return this.inForeignTurn(sql, effects, async () => {
+      this.directUnit ??= await this.newUnit(undefined, false);
+      this.admit(this.directUnit, effects);
+      // These queries form one transaction that lasts until the end of the run, so the branch cannot begin again.
+      this.isolation.isClean = false;
+      return this.sendInBranch(sql, send);
     });
   }
 
   /** Runs a query of a connection without a transaction. As with autocommit, its failure does not affect other queries. */
-  alone<Result>(settings: Settings, send: () => Promise<Result>): Promise<Result> {
-    const { execute, type } = this.options;
-    return this.inTurn(undefined, async () => {
+  alone<Result>(settings: Settings, sql: string, send: () => Promise<Result>): Promise<Result> {
+    const { execute } = this.options;
+    const effects = effectsOf(sql);
+    return this.inForeignTurn(sql, effects, async () => {
+      this.admit(await this.newUnit(settings.level, true), effects);
       await settings.apply(this.applied, execute);
-      if (type === "mariadb") return send();
-      await execute(`${this.takeGuard()}${GUARD}`);
-      this.isGuarded = true;
+      if (this.type === "mariadb") return send();
+      await execute(`${this.takeRelease()}${GUARD}`);
+      this.unreleased = GUARD;
       try {
         return await send();
       } catch (error) {
@@ -157,12 +192,11 @@ export class Savepoints {
    * does with such a transaction.
    */
   commit(savepoint: Savepoint): Promise<"COMMIT" | "ROLLBACK"> {
-    return this.inTurn(savepoint, async () => {
-      // If newer savepoints are open, send no `RELEASE`, because it would end them too.
-      if (this.open.at(-1) !== savepoint) return this.remove(savepoint, "COMMIT");
+    return this.inTurnOf(savepoint, async () => {
       try {
-        await this.release(savepoint);
-        return this.remove(savepoint, "COMMIT");
+        if (savepoint.unit !== undefined) await this.release(savepoint);
+        this.open = undefined;
+        return "COMMIT";
       } catch (error) {
         await this.undo(savepoint);
         if (this.error !== undefined || (error as { code?: string }).code !== "25P02") throw error;
@@ -178,7 +212,7 @@ export class Savepoints {
   async rollback(savepoint: Savepoint): Promise<void> {
     this.rollbacks = Promise.allSettled([
       this.rollbacks,
-      this.inTurn(savepoint, () => this.undo(savepoint)),
+      this.inTurnOf(savepoint, () => this.undo(savepoint)),
     ]);
     await this.rollbacks;
   }
@@ -191,127 +225,213 @@ export class Savepoints {
     // Let pending statements finish first. An application can release a connection or end a stream without waiting for
     // the statement that this sends.
     await this.rollbacks;
-    if (this.isRunning) await setImmediate();
+    if (this.turns.isRunning) await setImmediate();
     if (this.error !== undefined) throw (this.reported = this.error);
-    if (!this.isRunning && this.open.length + this.waiters.length === 0) return;
+    if (this.turns.isEmpty && this.open === undefined) return;
     const reason =
       "the work has returned before its queries and transactions have ended: await each of them";
-    throw new ParticipantError(this.options.name, reason);
+    throw new ParticipantError(this.name, reason);
+  }
+
+  /**
+   * Is called when the work has thrown. If a rollback has undone a write that the application expects to stay, such as
+   * the record of a failed attempt, the application's own error would hide that loss.
+   * @throws ParticipantError about the lost write, with `cause` as its cause
+   */
+  checkLoss(cause: unknown): void {
+    if (!this.hasLostWrite || this.error === undefined || this.error === cause) return;
+    throw (this.reported = Object.assign(this.error, { cause }));
+  }
+
+  /** Creates a savepoint in the database. That waits for its first statement, because only then are its modes known. */
+  private async start(savepoint: Savepoint): Promise<Unit> {
+    const { modes, settings } = savepoint;
+    const { execute } = this.options;
+    const unit = await this.newUnit(modes.level ?? settings.level, false);
+    await settings.apply(this.applied, execute);
+    await execute(`${this.takeRelease()}${TRANSACTION}`);
+    savepoint.unit = unit;
+    await this.restrict(savepoint);
+    return unit;
+  }
+
+  /** Begins a unit, and if possible gives it a branch at its own level and with a new snapshot. */
+  private async newUnit(level: Level | undefined, isSingle: boolean): Promise<Unit> {
+    const { isolation, options } = this;
+    if (options.isSerializable) return { level: "SERIALIZABLE", isSingle, reads: 0 };
+    const defaultLevel = this.defaultLevel ?? (await this.learnDefaultLevel());
+    const unit = { level: level ?? defaultLevel, isSingle, reads: 0 };
+    if (!isolation.isClean || this.open?.unit !== undefined) return unit;
+    const wanted = isolation.levelFor(unit);
+    if (options.hasBegun() && isolation.needsRenewal(unit, isolation.level ?? defaultLevel)) {
+      // A `SELECT` may have called a function that writes. Only the database can tell.
+      isolation.isClean = await options.renew(wanted);
+      if (!isolation.isClean) return unit;
+      this.unreleased = undefined;
+      this.applied.clear();
+    }
+    isolation.level = wanted === defaultLevel ? undefined : wanted;
+    isolation.forget();
+    return unit;
+  }
+
+  /** Finds the database's default level, and catches up on the statements that were sent without a pool. */
+  private async learnDefaultLevel(): Promise<Level> {
+    const { database, direct, execute } = this.options;
+    const { isolation, type } = this;
+    database.defaultLevel ??= levelIn(
+      Object.values((await execute(DEFAULT_LEVEL[type]))[0]!).join(),
+    )!;
+    const level = (this.defaultLevel = database.defaultLevel);
+    for (const sql of direct) {
+      const statement = classify(type, sql);
+      if (statement.type === "modes") isolation.level = statement.modes.level ?? isolation.level;
+      const current = isolation.level ?? level;
+      if (this.directUnit?.level !== current) {
+        this.directUnit = { level: current, isSingle: false, reads: 0 };
+      }
+      isolation.admit(this.directUnit, effectsOf(sql), current);
+      isolation.isClean = false;
+    }
+    return level;
+  }
+
+  /** @throws Restart or ParticipantError if the branch cannot give the statement the isolation that its unit asks for */
+  private admit(unit: Unit, effects: Effects): void {
+    const { isolation, options } = this;
+    if (options.isSerializable) return;
+    const conflict = isolation.admit(unit, effects, isolation.level ?? this.defaultLevel!);
+    if (conflict === undefined) return;
+    if (conflict.type === "refuse") throw this.fail(`${conflict.reason}: ${ONE_SNAPSHOT}`);
+    options.needs.levels.set(this.name, conflict.level);
+    const reason = `the work runs again at the isolation level ${conflict.level}`;
+    throw (this.error = new Restart(this.name, reason));
+  }
+
+  /** Makes a savepoint in PostgreSQL read-only if its modes ask for that. The restriction ends with the savepoint. */
+  private async restrict({ modes }: Savepoint): Promise<void> {
+    if (modes.isReadOnly !== true || this.type === "mariadb") return;
+    await this.options.execute(`${this.takeRelease()}SET TRANSACTION READ ONLY`);
+  }
+
+  private async sendInBranch<Result>(sql: string, send: () => Promise<Result>): Promise<Result> {
+    const { open } = this;
+    // The application rolls back to a savepoint of its own.
+    if (ROLLS_BACK.test(sql)) {
+      if (open?.isShared === true) throw this.overlap(open);
+      this.applied.clear();
+    }
+    if (this.unreleased !== undefined) await this.options.execute(this.takeRelease());
+    try {
+      return await send();
+    } catch (error) {
+      if (open !== undefined) open.hasFailed = true;
+      throw error;
+    }
+  }
+
+  /** Ends a savepoint and keeps its changes. Usually that needs no round trip. */
+  private async release({ hasFailed, modes, locals }: Savepoint): Promise<void> {
+    const isPostgres = this.type === "postgres";
+    // MariaDB needs no release, because the next savepoint of the same name replaces this one.
+    this.unreleased = isPostgres ? TRANSACTION : undefined;
+    // After a failure, only the answer to `RELEASE` tells whether the transaction is still intact.
+    if (!hasFailed && locals.size === 0 && !(isPostgres && modes.isReadOnly)) return;
+    this.unreleased = undefined;
+    // `SET LOCAL` would last until the end of the branch, so a role or a tenant would leak into later queries.
+    const resets = [...locals].map((name) => `; SET LOCAL ${name} TO DEFAULT`);
+    if (resets.length > 0) this.applied.clear();
+    await this.options.execute(`RELEASE ${TRANSACTION}${resets.join("")}`);
   }
 
   private async undo(savepoint: Savepoint): Promise<void> {
-    this.remove(savepoint, "ROLLBACK");
+    this.open = undefined;
+    if (savepoint.unit === undefined) return;
     this.applied.clear();
     try {
-      if (savepoint.isShared) throw this.overlap();
-      await this.options.execute(`ROLLBACK TO ${savepoint.name}`);
-      await this.release(savepoint);
+      if (savepoint.isShared) throw this.overlap(savepoint);
+      await this.options.execute(`ROLLBACK TO ${TRANSACTION}`);
+      if (this.type === "postgres") this.unreleased = TRANSACTION;
     } catch (error) {
       // The cast is safe because drivers and branches throw only `Error` objects.
       this.error ??= error as Error;
     }
   }
 
-  private async release(savepoint: Savepoint): Promise<void> {
-    this.isGuarded = false;
-    await this.options.execute(`RELEASE ${savepoint.name}`);
-  }
-
-  private remove<Command>(savepoint: Savepoint, command: Command): Command {
-    this.open.splice(this.open.indexOf(savepoint), 1);
-    return command;
-  }
-
-  /** Returns the SQL that releases the {@link GUARD} savepoint, or "" if it is not open. The caller must send it. */
-  private takeGuard(): string {
-    const statement = this.isGuarded ? `RELEASE ${GUARD};` : "";
-    this.isGuarded = false;
+  /** Returns the SQL that releases the last finished savepoint, or "" if there is none. The caller must send it. */
+  private takeRelease(): string {
+    const statement = this.unreleased === undefined ? "" : `RELEASE ${this.unreleased};`;
+    this.unreleased = undefined;
     return statement;
   }
 
   /**
-   * Checks that the branch has at least the requested isolation level. If not, the whole transaction must start again,
-   * because a branch's level cannot be changed.
-   * @throws Restart if the level is too weak
+   * Fails the attempt because a shared savepoint was rolled back. The statements may have overlapped only by chance, so
+   * the work gets one more attempt, in which they wait longer.
    */
-  private async demand({ level }: Modes): Promise<void> {
-    const { name, type, needs, execute } = this.options;
-    if (level === undefined) return;
-    const shown = async () => Object.values((await execute(ISOLATION[type]))[0]!).at(-1);
-    const current = String(await shown())
-      .replace("-", " ")
-      .toUpperCase();
-    if (LEVELS.slice(LEVELS.indexOf(level)).some((each) => each === current)) return;
-    needs.levels.set(name, level);
-    throw (this.error = new Restart(name, `the work runs again at the isolation level ${level}`));
-  }
-
-  /**
-   * Makes a savepoint read-only if `Modes` asks for it. In PostgreSQL the restriction ends with the savepoint. MariaDB
-   * cannot change the access mode within a transaction, so `query` refuses writes instead.
-   */
-  private async restrict(savepoint: Savepoint, { isReadOnly }: Modes): Promise<void> {
-    if (isReadOnly !== true) return;
-    if (this.options.type === "mariadb") savepoint.isReadOnly = true;
-    else await this.options.execute(`${this.takeGuard()}SET TRANSACTION READ ONLY`);
-  }
-
-  private overlap(): Error {
-    const { name, needs } = this.options;
-    this.error ??= needs.isPatient
-      ? new ParticipantError(name, OVERLAP)
-      : new Restart(name, OVERLAP);
+  private overlap(savepoint: Savepoint): Error {
+    const { needs } = this.options;
+    this.hasLostWrite ||= savepoint.hasForeignWrite && this.error === undefined;
+    this.error ??= new (needs.isPatient ? ParticipantError : Restart)(this.name, OVERLAP);
     needs.isPatient = true;
     return this.error;
   }
 
-  private async inTurn<Result>(
-    owner: Savepoint | undefined,
-    action: () => Promise<Result>,
-  ): Promise<Result> {
-    await new Promise<void>((start) => {
-      this.waiters.push({ owner, start });
-      this.next();
-    });
-    try {
-      if (this.error !== undefined) throw this.error;
-      if (owner !== undefined && !this.open.includes(owner)) {
-        throw new ParticipantError(
-          this.options.name,
-          "the transaction of this query has failed to begin",
-        );
-      }
-      for (const each of this.open) each.isShared ||= each !== owner;
-      return await action();
-    } catch (error) {
-      if (error === this.error) this.reported = this.error;
-      throw error;
-    } finally {
-      this.isRunning = false;
-      this.next();
-    }
+  private fail(reason: string): Error {
+    return (this.error ??= new ParticipantError(this.name, reason));
   }
 
-  /**
-   * Starts the next waiting statement. Statements of the newest savepoint go first. Other statements run oldest first,
-   * but only once that savepoint has been idle long enough, or is already shared with them.
-   */
-  private next(): void {
-    if (this.isRunning || this.waiters.length === 0) return;
-    const newest = this.error === undefined ? this.open.at(-1) : undefined;
-    const index =
-      newest === undefined ? 0 : this.waiters.findIndex(({ owner }) => owner === newest);
-    if (index >= 0 || newest?.isShared === true) return this.start(Math.max(0, index));
-    this.timer ??= setTimeout(
-      () => this.start(0),
-      this.options.needs.isPatient ? PATIENT_MS : IDLE_MS,
+  private inTurnOf<Result>(owner: Savepoint, action: () => Promise<Result>): Promise<Result> {
+    return this.inTurn(
+      (open) => (open === owner ? "now" : "late"),
+      () => {
+        if (this.open === owner) return action();
+        throw new ParticipantError(this.name, "the transaction of this query has failed to begin");
+      },
     );
   }
 
-  private start(index: number): void {
-    clearTimeout(this.timer);
-    this.timer = undefined;
-    this.isRunning = true;
-    this.waiters.splice(index, 1)[0]!.start();
+  /** Takes a turn for a statement that belongs to no savepoint. */
+  private inForeignTurn<Result>(
+    sql: string,
+    effects: Effects,
+    action: () => Promise<Result>,
+  ): Promise<Result> {
+    const seesWritesOf = ({ written }: Savepoint): boolean =>
+      effects.written === undefined &&
+      written.size > 0 &&
+      (sql.toLowerCase().match(/[\w$]+/g) ?? []).some((word) => written.has(word));
+    const urgency = (open: Savepoint): Urgency => {
+      if (seesWritesOf(open)) return "late";
+      return open.isShared ? "now" : this.options.needs.isPatient ? "late" : "soon";
+    };
+    return this.inTurn(urgency, () => {
+      const { open } = this;
+      if (open?.unit !== undefined) {
+        if (seesWritesOf(open)) throw this.fail(UNCOMMITTED);
+        open.isShared = true;
+        open.hasForeignWrite ||= effects.written !== undefined;
+      }
+      return action();
+    });
+  }
+
+  /** @param urgency - How soon the action may run while the given savepoint is open. */
+  private inTurn<Result>(
+    urgency: (open: Savepoint) => Urgency,
+    action: () => Promise<Result>,
+  ): Promise<Result> {
+    return this.turns.take(
+      () => (this.open === undefined || this.error !== undefined ? "now" : urgency(this.open)),
+      async () => {
+        try {
+          if (this.error !== undefined) throw this.error;
+          return await action();
+        } catch (error) {
+          if (error === this.error) this.reported = this.error;
+          throw error;
+        }
+      },
+    );
   }
 }

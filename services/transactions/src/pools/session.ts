@@ -13,9 +13,10 @@ import type { Transactions } from "../client/transactions.ts";
 import { followSecret } from "../participants/open.ts";
 import { ParticipantError } from "../participants/participant.ts";
 import type { PasswordFunction } from "../participants/passwords.ts";
+import { effectsOf } from "./effects.ts";
 import { Savepoint } from "./savepoints.ts";
 import { Settings } from "./settings.ts";
-import type { DatabaseType, Modes, Statement } from "./statements.ts";
+import type { DatabaseType, Level, Modes, Statement } from "./statements.ts";
 
 /** The database that a pool connects to. */
 export interface Database {
@@ -26,6 +27,10 @@ export interface Database {
   readonly password: () => string | undefined;
   /** The participant's `secret`, if that is a function. */
   readonly newPassword: PasswordFunction | undefined;
+  /** The pool's own address, without its password, if that differs from the participant's; see replicas.ts. */
+  readonly replica?: string;
+  /** The server's default isolation level. The pool's first transaction asks for it, and later ones reuse the answer. */
+  defaultLevel?: Level;
 }
 
 /** The command tag to return for a statement that we emulate instead of sending it to the database. */
@@ -38,7 +43,7 @@ const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = {
 const LATE =
   "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
 const UNSUPPORTED =
-  "within run(), a transaction must begin with BEGIN or START TRANSACTION in a query of its own";
+  "within run(), a transaction must begin with BEGIN or START TRANSACTION in a query of its own, and without WITH CONSISTENT SNAPSHOT";
 
 /**
  * Looks up a pool's database among the client's participants.
@@ -123,7 +128,7 @@ export class Session {
     // statements, so nobody would handle an error here.
     if (statement.type === "setting" && savepoint === undefined) return "SET";
     if (!tx.isWorking && statement.type !== "rollback") throw new ParticipantError(name, LATE);
-    const savepoints = tx.savepointsOf(name, type);
+    const savepoints = tx.savepointsOf(this.database);
     switch (statement.type) {
       case "begin":
         if (savepoint === undefined) await this.begin(tx, statement.modes);
@@ -140,8 +145,9 @@ export class Session {
         return "ROLLBACK";
       case "setting":
       case "query":
+        this.refuseWriteToReplica(statement.sql);
         if (savepoint !== undefined) return savepoints.query(savepoint, statement.sql, send);
-        return savepoints.alone(this.settings, send);
+        return savepoints.alone(this.settings, statement.sql, send);
       case "unsupported":
         throw new ParticipantError(name, UNSUPPORTED);
       default:
@@ -153,17 +159,26 @@ export class Session {
   async reset(): Promise<void> {
     const { open, database } = this;
     this.open = undefined;
-    await open?.tx.savepointsOf(database.name, database.type).rollback(open.savepoint);
+    await open?.tx.savepointsOf(database).rollback(open.savepoint);
+  }
+
+  /** The pool's address may lead to an unrelated database, so its writes must not end up in the participant. */
+  private refuseWriteToReplica(sql: string): void {
+    const { name, replica } = this.database;
+    if (replica === undefined || effectsOf(sql).written === undefined) return;
+    throw new ParticipantError(
+      name,
+      `within run(), a pool for ${replica} cannot write, because that is not the participant's address, so it counts as a read replica: give the ORM the participant's address for its primary, or none`,
+    );
   }
 
   private async begin(tx: Transaction, own: Modes): Promise<void> {
-    const { name, type } = this.database;
     const modes = { ...this.nextModes, ...own };
     this.nextModes = {};
     // Set `open` before awaiting, so that statements sent without waiting for `BEGIN` also belong to the savepoint.
-    const open = (this.open = { tx, savepoint: new Savepoint() });
+    const open = (this.open = { tx, savepoint: new Savepoint(modes, this.settings) });
     try {
-      await tx.savepointsOf(name, type).begin(open.savepoint, modes, this.settings);
+      await tx.savepointsOf(this.database).begin(open.savepoint);
     } catch (error) {
       if (this.open === open) this.open = undefined;
       throw error;

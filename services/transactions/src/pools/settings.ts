@@ -3,7 +3,11 @@
  * run its queries.
  */
 
+import { type Level, levelIn } from "./statements.ts";
+
 export class Settings {
+  /** The connection's default isolation level, if one of the settings has changed it. */
+  level: Level | undefined;
   /** The last statement for each setting, in the order of their execution. */
   private readonly statements = new Map<string, string>();
 
@@ -11,6 +15,8 @@ export class Settings {
     this.statements.delete(name);
     if (name === "ALL") this.statements.clear();
     else this.statements.set(name, sql);
+    const isolation = [...this.statements.values()].findLast((each) => /isolation/i.test(each));
+    this.level = levelIn(isolation ?? "");
   }
 
   /**

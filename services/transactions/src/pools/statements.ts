@@ -12,8 +12,10 @@ export const LEVELS = [
   "SERIALIZABLE",
 ] as const;
 
+export type Level = (typeof LEVELS)[number];
+
 export interface Modes {
-  readonly level?: (typeof LEVELS)[number];
+  readonly level?: Level;
   readonly isReadOnly?: boolean;
 }
 
@@ -29,9 +31,9 @@ export type Statement =
   | { readonly type: "query"; readonly sql: string };
 
 /** Matches SQL strings and comments. */
-const QUOTED = /'(?:[^'\\]|\\.)*'|--.*|\/\*(?!M?!)[^]*?\*\//g;
+export const QUOTED: RegExp = /'(?:[^'\\]|\\.)*'|--.*|\/\*(?!M?!)[^]*?\*\//g;
 const FIRST_WORDS = /^(BEGIN|START|COMMIT|END|ROLLBACK|ABORT|SET|RESET|DISCARD)$/;
-const MODE = `(?:ISOLATION LEVEL (?:${LEVELS.join("|")})|READ ONLY|READ WRITE|(?:NOT )?DEFERRABLE|WITH CONSISTENT SNAPSHOT)`;
+const MODE = `(?:ISOLATION LEVEL (?:${LEVELS.join("|")})|READ ONLY|READ WRITE|(?:NOT )?DEFERRABLE)`;
 const BEGIN = new RegExp(`^(BEGIN( WORK| TRANSACTION)?|START TRANSACTION)( ${MODE})*$`);
 const MODES = new RegExp(`^SET TRANSACTION( ${MODE})+$`);
 const SETTING =
@@ -50,6 +52,8 @@ export function classify(type: DatabaseType, sql: string): Statement {
     if (type === "mariadb" && /^ ?SET .*\bAUTOCOMMIT ?= ?(0|OFF|FALSE)\b/.test(words)) {
       return { type: "unsupported" };
     }
+    if (/^ ?START TRANSACTION .*WITH CONSISTENT SNAPSHOT/.test(words))
+      return { type: "unsupported" };
     const names = parts.map((part) => SETTING.exec(part)?.[1]);
     if (!names.includes(undefined)) return { type: "setting", name: names.join(), sql };
   }
@@ -58,11 +62,17 @@ export function classify(type: DatabaseType, sql: string): Statement {
   return begins ? { type: "unsupported" } : { type: "query", sql };
 }
 
+/** Returns the isolation level that a text names, in SQL's spelling or in that of a server's variable. */
+export function levelIn(text: string): Level | undefined {
+  const words = text.toUpperCase().replaceAll("-", " ");
+  return LEVELS.find((each) => words.includes(each));
+}
+
 function controlOf(words: string): Statement | undefined {
   if (/^(COMMIT|END)( WORK| TRANSACTION)?$/.test(words)) return { type: "commit" };
   if (/^(ROLLBACK|ABORT)( WORK| TRANSACTION)?$/.test(words)) return { type: "rollback" };
   const type = BEGIN.test(words) ? "begin" : MODES.test(words) ? "modes" : undefined;
-  const level = LEVELS.find((each) => words.includes(each));
+  const level = levelIn(words);
   const isReadOnly = words.includes("READ ONLY");
   return type && { type, modes: { ...(level && { level }), ...(isReadOnly && { isReadOnly }) } };
 }

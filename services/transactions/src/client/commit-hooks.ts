@@ -1,0 +1,143 @@
+/**
+ * Within `Transactions.run`, an ORM's `COMMIT` only ends a savepoint, but the ORM cannot know that and calls its
+ * after-commit hooks. This file moves those hooks to the real commit. It recognises each ORM by its shape, so that none
+ * of them is a dependency.
+ */
+
+import type { Transaction } from "./transaction.ts";
+import type { Transactions } from "./transactions.ts";
+
+interface SequelizeTransaction {
+  afterCommit(hook: (transaction: SequelizeTransaction) => unknown): void;
+}
+
+interface Sequelize {
+  transaction(...args: unknown[]): Promise<unknown>;
+}
+
+interface QueryRunner {
+  readonly broadcaster: { broadcast(event: string, ...args: unknown[]): Promise<void> };
+  readonly isTransactionActive: boolean;
+  isReleased: boolean;
+  data: object;
+  release(): Promise<void>;
+}
+
+interface DataSource {
+  createQueryRunner(...args: unknown[]): QueryRunner;
+}
+
+interface MikroBroadcaster {
+  dispatchEvent(event: string, transaction: unknown): Promise<void>;
+}
+
+interface MikroConnection {
+  begin(options?: { readonly ctx?: object }): Promise<object>;
+  commit(ctx: object, broadcaster?: MikroBroadcaster, ...args: unknown[]): Promise<void>;
+}
+
+interface MikroOrm {
+  readonly em: { getConnection(type: "write"): MikroConnection };
+}
+
+/**
+ * Makes an ORM's after-commit hooks wait for the commit of the surrounding `transactions.run`. They do not run if it
+ * aborts. Outside `run` nothing changes. Call it once, when the application starts.
+ * @param orm - An instance of Sequelize (`transaction.afterCommit`), a `DataSource` of TypeORM or an instance of MikroORM
+ *   (`afterTransactionCommit` of their subscribers). The other ORMs have no such hooks.
+ * @returns `orm`
+ * @throws TypeError if `orm` is none of these
+ * @example
+ * const sequelize = deferCommitHooks(transactions, new Sequelize(options));
+ */
+export function deferCommitHooks<Orm extends object>(transactions: Transactions, orm: Orm): Orm {
+  // The casts are safe because each follows a check for a member that only this ORM has.
+  if ("getQueryInterface" in orm) inSequelize(transactions, orm as unknown as Sequelize);
+  else if ("createQueryRunner" in orm) inTypeOrm(transactions, orm as DataSource);
+  else if ("em" in orm) inMikroOrm(transactions, orm as MikroOrm);
+  else {
+    throw new TypeError(
+      "deferCommitHooks needs an instance of Sequelize or MikroORM, or a DataSource of TypeORM; with other libraries, use transactions.afterCommit()",
+    );
+  }
+  return orm;
+}
+
+function inSequelize(transactions: Transactions, sequelize: Sequelize): void {
+  const begin = sequelize.transaction.bind(sequelize);
+  sequelize.transaction = async (...args) => {
+    const tx = transactions.current;
+    if (tx === undefined) return begin(...args);
+    const adopt = (transaction: SequelizeTransaction): SequelizeTransaction => {
+      const register = transaction.afterCommit.bind(transaction);
+      // Sequelize still gets a hook, because only Sequelize knows whether its own transaction commits.
+      transaction.afterCommit = (hook) =>
+        register(() => tx.afterCommit(() => hook.call(transaction, transaction)));
+      return transaction;
+    };
+    const index = args.findIndex((each) => typeof each === "function");
+    if (index < 0) return adopt((await begin(...args)) as SequelizeTransaction);
+    const work = args[index] as (transaction: SequelizeTransaction) => unknown;
+    return begin(...args.slice(0, index), (each: SequelizeTransaction) => work(adopt(each)));
+  };
+}
+
+function inTypeOrm(transactions: Transactions, dataSource: DataSource): void {
+  const create = dataSource.createQueryRunner.bind(dataSource);
+  dataSource.createQueryRunner = (...options) => {
+    const runner = create(...options);
+    const broadcast = runner.broadcaster.broadcast.bind(runner.broadcaster);
+    /** The run in which the outermost transaction of this runner began. */
+    let tx: Transaction | undefined;
+    let isOpen = false;
+    runner.broadcaster.broadcast = async (event, ...args) => {
+      if (event === "AfterTransactionStart" && !isOpen) tx = transactions.current;
+      if (event.startsWith("AfterTransaction")) isOpen = runner.isTransactionActive;
+      if (event !== "AfterTransactionCommit" || tx === undefined) return broadcast(event, ...args);
+      const { data } = runner;
+      return tx.afterCommit(() => withRunner(runner, data, () => broadcast(event, ...args)));
+    };
+    return runner;
+  };
+}
+
+/**
+ * Makes a query runner of TypeORM usable again for the time of a hook. Subscribers may query through it, and often use it
+ * as the key of their own state, so it must be the same object as in the transaction.
+ */
+async function withRunner(
+  runner: QueryRunner,
+  data: object,
+  hook: () => Promise<void>,
+): Promise<void> {
+  await runner.release();
+  const unconnected = { databaseConnection: undefined, databaseConnectionPromise: undefined };
+  Object.assign(runner, unconnected, { isReleased: false, data });
+  try {
+    await hook();
+  } finally {
+    await runner.release();
+  }
+}
+
+function inMikroOrm(transactions: Transactions, { em }: MikroOrm): void {
+  const connection = em.getConnection("write");
+  const [begin, commit] = [connection.begin.bind(connection), connection.commit.bind(connection)];
+  /** For each transaction of MikroORM, the run in which it or its outermost transaction began. */
+  const runs = new WeakMap<object, Transaction | undefined>();
+  connection.begin = async (options) => {
+    const tx = options?.ctx === undefined ? transactions.current : runs.get(options.ctx);
+    const ctx = await begin(options);
+    runs.set(ctx, tx);
+    return ctx;
+  };
+  connection.commit = (ctx, broadcaster, ...args) => {
+    const tx = runs.get(ctx);
+    if (tx === undefined || broadcaster === undefined) return commit(ctx, broadcaster, ...args);
+    const dispatchEvent: MikroBroadcaster["dispatchEvent"] = async (event, transaction) => {
+      const dispatch = () => broadcaster.dispatchEvent(event, transaction);
+      return event === "afterTransactionCommit" ? tx.afterCommit(dispatch) : dispatch();
+    };
+    return commit(ctx, { dispatchEvent }, ...args);
+  };
+}

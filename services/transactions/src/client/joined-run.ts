@@ -1,0 +1,57 @@
+/**
+ * A call of `Transactions.run` inside another one. It joins the outer transaction, as with the propagation `REQUIRED` in
+ * JTA and Spring, so that two atomic functions make up an atomic one.
+ */
+
+import { QuorateError } from "@quorate/calls";
+
+import { within } from "../time.ts";
+import { checkRunOptions, type RunOptions, type RunResult } from "./run.ts";
+import type { Transaction } from "./transaction.ts";
+
+const SEPARATE = "for a separate transaction, use transactions.outside()";
+
+/**
+ * Runs `work` as a part of `tx`. If it fails, `tx` can no longer commit, because it may contain half of that work.
+ * @throws the error of `work`, or QuorateError `refused` if an option cannot take effect in `tx`
+ */
+export async function joinRun<T>(
+  tx: Transaction,
+  work: (tx: Transaction) => Promise<T>,
+  options: RunOptions,
+): Promise<RunResult<T>> {
+  checkRunOptions(options);
+  const { timeoutMs, signal } = options;
+  const obstacle = obstacleTo(tx, options);
+  if (obstacle !== undefined) throw new QuorateError("refused", `${obstacle}; ${SEPARATE}`);
+  signal?.throwIfAborted();
+  const stopListening = tx.interruptOn(signal);
+  tx.joinedRuns++;
+  try {
+    const result = Promise.race([work(tx), tx.interrupted]);
+    const value = await (timeoutMs === undefined
+      ? result
+      : within(performance.now() + timeoutMs, result));
+    return { outcome: "joined", tx: tx.id, value, pending: [] };
+  } catch (error) {
+    tx.failJoinedRun(error);
+    throw error;
+  } finally {
+    tx.joinedRuns--;
+    stopListening();
+  }
+}
+
+function obstacleTo(tx: Transaction, options: RunOptions): string | undefined {
+  const { key = "", decidedBy, isolation } = options;
+  if (!tx.isWorking) return "the run around this one has ended: await the inner run";
+  const joins = "this run joins the one around it, so";
+  if (key !== "") return `${joins} only the outer run can have a key`;
+  if (isolation !== undefined && !tx.isSerializable) {
+    return `${joins} the outer run needs isolation: "serializable" too`;
+  }
+  if (decidedBy !== undefined && decidedBy !== tx.decider) {
+    return `${joins} the outer run needs decidedBy: "${decidedBy}" too`;
+  }
+  return undefined;
+}

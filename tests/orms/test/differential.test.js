@@ -1,0 +1,221 @@
+/**
+ * Runs the same concurrent programs with each ORM, first without `run` and then with each caller in a `run`, and compares
+ * the outcomes. Barriers and awaited statements of a rival connection decide the interleavings, never the time.
+ *
+ * `run` may call a function again. So a barrier stays open once it has opened, and each attempt gets new rows from the
+ * rival.
+ */
+
+import assert from "node:assert/strict";
+import { after, describe, test } from "node:test";
+
+import { clear, connect, ids, NAMES, open, rows } from "./databases.js";
+import { runGuide } from "./guide.js";
+import { ORMS } from "./orms.js";
+
+const SHOW = 1;
+const CALLERS = [0, 1, 2, 3];
+const LEVELS = [undefined, "read committed", "repeatable read"];
+let lastId = 1000;
+
+/** What a caller does before the part that a program is about. Each leaves the branch in another state. */
+const PRELUDES = {
+  nothing: () => {},
+  "a read": ({ count }) => count(),
+  "a transaction that reads": ({ transaction, count }) => transaction(undefined, count),
+  "a write and a read": async ({ insert, count }) => {
+    await insert();
+    await count();
+  },
+};
+
+/**
+ * Each program resolves to its outcome. `expected` is the outcome without `run`, which shows that the program tests what it
+ * claims. `refusal` is the error with which `run` must fail instead, where the database cannot keep the behaviour.
+ */
+function* programs(name) {
+  const isPostgres = name === "orders";
+  for (const [before, prelude] of Object.entries(PRELUDES)) {
+    for (const level of LEVELS) {
+      const title = `after ${before}, at ${level ?? "the default level"}`;
+      const isRepeatable = level === "repeatable read" || (level === undefined && !isPostgres);
+      const hasWritten = before.includes("write");
+      const refusal =
+        isPostgres && isRepeatable && hasWritten ? /cannot change the level/ : undefined;
+      // In PostgreSQL this program is wrong at REPEATABLE READ even without `run`.
+      if (!(isPostgres && isRepeatable)) {
+        yield {
+          title: `one seat is sold once ${title}`,
+          expected: 1,
+          run: oneSeat(prelude, level),
+        };
+      }
+      // InnoDB can serve this only with locking reads, for which the rival would have to wait. The seats cover that.
+      if (!isPostgres && isRepeatable && hasWritten) continue;
+      const expected = isRepeatable ? [1, 0] : [1, 1];
+      yield { title: `snapshots ${title}`, expected, refusal, run: snapshots(prelude, level) };
+    }
+  }
+  for (const level of LEVELS) {
+    const title = `a read sees commits that follow a writing transaction at ${level ?? "the default level"}`;
+    const refusal = isPostgres && level === "repeatable read" ? /latest commits/ : undefined;
+    yield { title, expected: 1, refusal, run: readAfterWrite(level) };
+  }
+}
+
+/** Four callers lock a show, count its bookings, and book its only seat if that is free. */
+function oneSeat(prelude, level) {
+  return async (steps) => {
+    const { orm, name, caller, transaction, insert } = steps;
+    const isBooking = (id) => id > SHOW && id < 100;
+    const allAreReady = barrier(CALLERS);
+    const book = async (index) => {
+      await prelude(steps);
+      await allAreReady(index);
+      await transaction(level, async (trx) => {
+        await orm.lock(trx, SHOW);
+        if (!(await orm.all(trx)).some(({ id }) => isBooking(id))) await insert(trx, 10 + index);
+      });
+    };
+    await Promise.all(CALLERS.map((index) => caller(() => book(index))));
+    return (await ids(name)).filter(isBooking).length;
+  };
+}
+
+/** Observes whether a transaction sees a row that was committed just before it, and one that is committed during it. */
+function snapshots(prelude, level) {
+  return (steps) => {
+    const { caller, transaction, rival, orm } = steps;
+    return caller(async () => {
+      await prelude(steps);
+      const seen = [];
+      const earlier = await rival();
+      await transaction(level, async (trx) => {
+        const sees = async (id) => (await orm.all(trx)).filter((each) => each.id === id).length;
+        seen.push(await sees(earlier));
+        seen.push(await sees(await rival()));
+      });
+      return seen;
+    });
+  };
+}
+
+/**
+ * The transaction reads only once. After two reads InnoDB would need `SERIALIZABLE`, and the rival would have to wait until
+ * the run has ended.
+ */
+function readAfterWrite(level) {
+  return ({ orm, caller, transaction, count, rival }) =>
+    caller(async () => {
+      let before;
+      await transaction(level, async (trx) => {
+        await (orm.blindInsert ?? orm.insert)(trx, { id: ++lastId });
+        before = await count(trx);
+      });
+      await rival();
+      return (await count()) - before;
+    });
+}
+
+/** Observes whether the lock on a missing row keeps a rival from inserting it, as InnoDB's gap locks do. */
+function gapLock({ orm, name, caller, transaction, insert }) {
+  return caller(async () => {
+    await insert();
+    let outcome;
+    await transaction(undefined, async (trx) => {
+      await orm.lock(trx, 50);
+      const rival = await connect(name);
+      await rival.query("SET innodb_lock_wait_timeout = 0");
+      outcome = await rival.query("INSERT INTO items (id) VALUES (50)").catch(({ code }) => code);
+      rival.destroy();
+    });
+    return outcome;
+  });
+}
+
+/** Records an attempt in a second transaction, as `REQUIRES_NEW` does, and then fails in the first. */
+async function independent({ name, caller, transaction, insert }) {
+  const failure = new Error("the payment has failed");
+  const pay = async (trx) => {
+    await insert(trx, 2);
+    await transaction(undefined, (own) => insert(own, 3));
+    throw failure;
+  };
+  await caller(() => transaction(undefined, pay)).catch((error) => {
+    if (error !== failure) throw error;
+  });
+  return ids(name);
+}
+
+/** Returns a function that waits until each of the callers has called it at least once. */
+function barrier(callers) {
+  const missing = new Set(callers);
+  const { promise, resolve } = Promise.withResolvers();
+  return (index) => {
+    missing.delete(index);
+    if (missing.size === 0) resolve();
+    return promise;
+  };
+}
+
+function stepsOf(orm, name) {
+  return {
+    orm,
+    name,
+    insert: (handle = orm.root(), id = ++lastId) => orm.insert(handle, { id }),
+    count: async (handle = orm.root()) => (await orm.all(handle)).length,
+    transaction: (level, work) => (level ? orm.at(level, work) : orm.transaction(orm.root(), work)),
+    /** Commits a new row on another connection, and resolves to its id. */
+    rival: async () => {
+      const id = ++lastId;
+      await rows(name, `INSERT INTO items (id) VALUES (${id})`);
+      return id;
+    },
+  };
+}
+
+async function compare(transactions, steps, { run, expected, refusal }) {
+  const outcomeWith = async (caller) => {
+    await clear();
+    await rows(steps.name, `INSERT INTO items (id) VALUES (${SHOW})`);
+    return run({ ...steps, caller });
+  };
+  const outside = await outcomeWith((work) => work());
+  assert.deepEqual(outside, expected);
+  const inside = outcomeWith(
+    async (work) => (await transactions.run(work, { timeoutMs: 30_000 })).value,
+  );
+  if (refusal === undefined) assert.deepEqual(await inside, outside);
+  else
+    await assert.rejects(inside, (error) =>
+      refusal.test(`${error.message} ${error.cause?.message}`),
+    );
+}
+
+const setUps = {};
+for (const [title, { scope, parameters }] of Object.entries(ORMS)) {
+  const transactions = open(parameters);
+  setUps[title] = { transactions, ...(await runGuide(title, { transactions, ...scope })) };
+}
+
+for (const [title, { transactions, ...handles }] of Object.entries(setUps)) {
+  for (const name of NAMES.filter((each) => each in handles)) {
+    describe(`${title} on ${name}`, () => {
+      const orm = ORMS[title].use(handles[name], name);
+      const check = (program) =>
+        test(program.title, () => compare(transactions, stepsOf(orm, name), program));
+      after(() => orm.close());
+      for (const program of programs(name)) check(program);
+      // These two wait for a second each, so only one ORM runs them.
+      if (title !== "TypeORM") return;
+      check({
+        title: "an independent transaction",
+        run: independent,
+        expected: [SHOW, 3],
+        refusal: /outside\(\)/,
+      });
+      if (name === "stock")
+        check({ title: "a gap lock", run: gapLock, expected: "ER_LOCK_WAIT_TIMEOUT" });
+    });
+  }
+}
