@@ -11,15 +11,19 @@ export class TimeLimit extends QuorateError {
 }
 
 /** @throws TimeLimit if the promise is not settled at `deadlineMs`, by `performance.now` */
-export async function within<T>(deadlineMs: number, promise: Promise<T>): Promise<T> {
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    const reason = "the transaction has reached its time limit";
-    timer = setTimeout(() => reject(new TimeLimit(reason)), deadlineMs - performance.now());
+export function within<T>(deadlineMs: number, promise: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const onTimeout = () => reject(new TimeLimit("the transaction has reached its time limit"));
+    const timer = setTimeout(onTimeout, deadlineMs - performance.now());
+    promise.then(
+      (value) => {
+        clearTimeout(timer);
+        resolve(value);
+      },
+      (error: unknown) => {
+        clearTimeout(timer);
+        reject(error);
+      },
+    );
   });
-  try {
-    return await Promise.race([promise, late]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

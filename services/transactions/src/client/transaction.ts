@@ -353,10 +353,7 @@ export class Transaction {
       isSerializable: this.isSerializable,
       direct: this.direct.get(name) ?? [],
       hasBegun: () => this.branches.has(name),
-      execute: async (sql) =>
-        type === "postgres"
-          ? (await this.query(name, type, (branch) => branch.query(sql))).rows
-          : (await this.query(name, type, (branch) => branch.query<RowDataPacket[]>(sql)))[0],
+      execute: (sql) => this.execute(name, type, sql),
       renew: async (level) => {
         const vote = await this.query(name, type, (branch) => branch.vote());
         // This is a query of its own, so that it is not sent if the attempt has been rolled back in the meantime.
@@ -366,6 +363,28 @@ export class Transaction {
     });
     this.savepoints.set(name, savepoints);
     return savepoints;
+  }
+
+  /** Runs a statement of the savepoints, and resolves to its rows. */
+  private async execute(
+    name: string,
+    type: DatabaseType,
+    sql: string,
+  ): Promise<readonly Record<string, unknown>[]> {
+    // A first savepoint is sent together with the branch's beginning. That does not work in a serializable run, because
+    // its ticket must be taken first: a rollback to the savepoint would release it.
+    if (
+      !this.branches.has(name) &&
+      !this.isClosed &&
+      !this.isSerializable &&
+      sql.startsWith("SAVEPOINT")
+    ) {
+      this.branches.set(name, this.begin(name, type, sql));
+      return this.query(name, type, () => Promise.resolve([]));
+    }
+    if (type === "postgres")
+      return (await this.query(name, type, (branch) => branch.query(sql))).rows;
+    return (await this.query(name, type, (branch) => branch.query<RowDataPacket[]>(sql)))[0];
   }
 
   /**
@@ -401,25 +420,24 @@ export class Transaction {
    * driver's queue would send them even after a rollback.
    * @internal
    */
-  async query<T extends OpenParticipant["type"], Result>(
+  query<T extends OpenParticipant["type"], Result>(
     name: string,
     type: T,
     send: (branch: BranchOf<T>) => Promise<Result>,
   ): Promise<Result> {
-    const ready = Promise.allSettled([this.branch(name, type), this.queries.get(name)]);
-    const query = ready.then(async () => {
-      const branch = await this.branch(name, type);
-      return this.waits.statement(name, branch, () => send(branch));
-    });
+    const inBranch = () =>
+      this.branch(name, type).then((branch) =>
+        this.waits.statement(name, branch, () => send(branch)),
+      );
+    const query = this.queries.get(name)?.then(inBranch, inBranch) ?? inBranch();
     this.queries.set(name, query);
-    try {
-      return await query;
-    } catch (error) {
+    const onEnd = (): void => void (this.queries.get(name) === query && this.queries.delete(name));
+    // These handlers run before the caller's, because they are registered first.
+    query.then(onEnd, (error: unknown) => {
       if (isTemporary(error)) this.failedAt ??= name;
-      throw error;
-    } finally {
-      if (this.queries.get(name) === query) this.queries.delete(name);
-    }
+      onEnd();
+    });
+    return query;
   }
 
   /**
@@ -463,7 +481,7 @@ export class Transaction {
    * Begins a branch at a participant. If `type` is given, the participant must be of that type.
    * @internal
    */
-  async begin(name: string, type?: OpenParticipant["type"]): Promise<Branch> {
+  async begin(name: string, type?: OpenParticipant["type"], savepoint?: string): Promise<Branch> {
     const participant = await this.participants.get(name);
     if (participant === undefined) {
       this.missing = [...this.missing, name];
@@ -480,7 +498,7 @@ export class Transaction {
     }
     const { id, decider } = (this.naming ??= this.name(name));
     const level = this.savepoints.get(name)?.level ?? this.needs.levels.get(name);
-    const limits = { level, ...this.limits };
+    const limits = { level, savepoint, ...this.limits };
     const begun = participant.begin(nameAt(name, id, decider), limits);
     const isDatabase = participant.type === "postgres" || participant.type === "mariadb";
     return isDatabase ? this.waits.connection(name, begun) : begun;

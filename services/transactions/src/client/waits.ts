@@ -109,7 +109,7 @@ export class Waits {
     const wait = { name, isOver: false };
     const stop = repeatWithBackoff(this.patience.probeMs, () => this.probeIdleBranches(wait));
     try {
-      await this.probes.get(branch);
+      if (this.probes.has(branch)) await this.probes.get(branch);
       if (this.run.isSerializable && !this.used.has(branch)) {
         await this.unlessStopped(async () => branch.takeTicket?.());
       }

@@ -9,6 +9,7 @@ import type { PoolConnection, QueryOptions, QueryResult, RowDataPacket } from "m
 import type { BlockedStatement, DatabaseBranch, Vote } from "./database-branch.ts";
 import { mariaDbKeyword } from "./keywords.ts";
 import { blockedStatements } from "./mariadb-locks.ts";
+import { runAll } from "./mariadb-statements.ts";
 import { codeOf, destroyAfter } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 import { mariaDbVote } from "./votes.ts";
@@ -186,8 +187,8 @@ export class MariaDbBranch implements DatabaseBranch {
 
   async prepare(): Promise<void> {
     const connection = this.connection();
-    await this.end(connection, "follows", [branchId(this.tx, this.participant)]);
-    await connection.query(`XA PREPARE ${xid(this.tx, this.participant)}`);
+    const prepare = `XA PREPARE ${xid(this.tx, this.participant)}`;
+    await this.end(connection, "follows", [branchId(this.tx, this.participant)], prepare);
     this.isPrepared = true;
   }
 
@@ -197,8 +198,8 @@ export class MariaDbBranch implements DatabaseBranch {
   ): Promise<"committed" | "unknown"> {
     const connection = this.connection();
     try {
-      await this.end(connection, "decides", [branchId(tx, this.participant), ...markers]);
-      await connection.query(`XA COMMIT ${xid(this.tx, this.participant)} ONE PHASE`);
+      const commit = `XA COMMIT ${xid(this.tx, this.participant)} ONE PHASE`;
+      await this.end(connection, "decides", [branchId(tx, this.participant), ...markers], commit);
     } catch (error) {
       const code = codeOf(error);
       if (code.startsWith("ER_") && !INTERRUPTED.has(code)) throw error;
@@ -209,26 +210,28 @@ export class MariaDbBranch implements DatabaseBranch {
   }
 
   /**
-   * Inserts the marker rows, which later prove that the branch committed, and sends `XA END`.
+   * Inserts the marker rows, which later prove that the branch committed, and runs `statement`, which prepares or commits it.
    * @throws the driver's error
    */
   private async end(
     connection: PoolConnection,
     state: "follows" | "decides",
     markers: readonly string[],
+    statement: string,
   ): Promise<void> {
     const { tx, participant } = this;
     const rows = markers.map((name) => `('${name}', '${state}')`);
     try {
-      await this.query(`INSERT INTO ${this.branches} (branch, state) VALUES ${rows.join(", ")}`);
+      const insert = `INSERT INTO ${this.branches} (branch, state) VALUES ${rows.join(", ")}`;
+      await runAll(connection, [insert, `XA END ${xid(tx, participant)}`, statement]);
     } catch (error) {
+      this.isReadOnly ||= codeOf(error) === "ER_OPTION_PREVENTS_STATEMENT";
       // Change only the message. `commit` needs the error's code to recognise that nothing was committed.
       if (error instanceof Error && codeOf(error) === "ER_DUP_ENTRY") {
         error.message = `${participant}: a transaction of this name has already committed or aborted (${error.message})`;
       }
       throw error;
     }
-    await connection.query(`XA END ${xid(tx, participant)}`);
   }
 
   async settle(outcome: Outcome): Promise<void> {

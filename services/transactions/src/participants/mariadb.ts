@@ -21,6 +21,7 @@ import { createPool, type Pool, type PoolConnection, type RowDataPacket } from "
 import { MARIADB_VARIABLES, mariaDbWarnings } from "./durability.ts";
 import { checkIdentity } from "./identity.ts";
 import { endOf, giveBack, MariaDbBranch, socketOf, xid } from "./mariadb-branch.ts";
+import { branchSettings, runAll, seconds } from "./mariadb-statements.ts";
 import { cancelInMariaDb } from "./mariadb-cancel.ts";
 import {
   type BranchLimits,
@@ -346,7 +347,8 @@ export class MariaDbParticipant implements Participant {
   }
 
   /** Begins a branch. @throws ParticipantError */
-  async begin(tx: TxId, { lockMs, idleMs, level }: BranchLimits): Promise<MariaDbBranch> {
+  async begin(tx: TxId, limits: BranchLimits): Promise<MariaDbBranch> {
+    const { idleMs, level, savepoint } = limits;
     if (!this.isChecked) await this.checkEngines();
     this.isChecked = true;
     let connection: PoolConnection | undefined;
@@ -354,18 +356,8 @@ export class MariaDbParticipant implements Participant {
     try {
       connection = await this.connect();
       timer = destroyAfter(socketOf(connection.connection), idleMs);
-      // Set the character set again, because resetting a MySQL session changes it to the server's default. MariaDB does
-      // not need this, and skips the part that is marked for MySQL 8.
-      const charset = connection.config.charsetNumber;
-      // With `wait_timeout`, the server closes the session of a client that hangs, and rolls back its branch unless it
-      // is prepared.
-      await connection.query(
-        `SET SESSION autocommit = 1, wait_timeout = ${seconds(idleMs)}, innodb_lock_wait_timeout = ${seconds(lockMs)}
-          /*!80000 , character_set_client = ${charset}, character_set_results = ${charset}, collation_connection = ${charset} */`,
-      );
-      if (level !== undefined)
-        await connection.query(`SET SESSION TRANSACTION ISOLATION LEVEL ${level}`);
-      await connection.query(`XA START ${xid(tx, this.name)}`);
+      const start = [...branchSettings(connection, limits), `XA START ${xid(tx, this.name)}`];
+      await runAll(connection, savepoint === undefined ? start : [...start, savepoint]);
     } catch (error) {
       connection?.destroy();
       throw this.explain(error);
@@ -506,8 +498,4 @@ export class MariaDbParticipant implements Participant {
 /** @param rows - The result of {@link READ_ONLY}. */
 function isReadOnly([row]: readonly RowDataPacket[]): boolean {
   return !["0", "OFF"].includes(String(row?.["setting"]));
-}
-
-function seconds(ms: number): number {
-  return Math.max(1, Math.ceil(ms / 1000));
 }

@@ -49,6 +49,8 @@ export interface BranchLimits {
   readonly idleMs: number;
   /** The isolation level, as written in SQL. If undefined, the database's default applies. */
   readonly level?: string | undefined;
+  /** A `SAVEPOINT` statement to run as soon as the branch has begun. Sending both together saves a round trip. */
+  readonly savepoint?: string | undefined;
 }
 
 export interface ParticipantOptions {

@@ -33,6 +33,21 @@ const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
 /** Matches statements that would commit or prepare a branch independently of the others. */
 const COMMITS = /^(COMMIT|END|PREPARE TRANSACTION)\b/;
 const LOCK_FREE = new Set(["SET", "RESET", "SHOW", "SAVEPOINT", "RELEASE", "ROLLBACK"]);
+/** The commands that normally leave nothing in the session once their transaction has ended. */
+const TRANSIENT = new Set([
+  "SELECT",
+  "INSERT",
+  "UPDATE",
+  "DELETE",
+  "MERGE",
+  "SHOW",
+  "SAVEPOINT",
+  "RELEASE",
+  "ROLLBACK",
+]);
+/** Matches the signs that such a command changes the session all the same. The last one is a query that only calls a function. */
+const LASTING =
+  /set_config|advisory|\bTEMP(ORARY)?\b|pg_temp|^\s*SELECT\s+[\w."]+\((?![^]*\bFROM\b)/i;
 const ENDED = "the application has ended the transaction";
 
 /** A branch on its own connection, which runs the application's queries until the branch is prepared. */
@@ -44,6 +59,12 @@ export class PostgresBranch implements DatabaseBranch {
   /** Whether a result has shown a write. */
   private hasWritten = false;
   private mayHoldLocks = false;
+  /**
+   * Whether a statement has failed, or may have changed the session's role, settings or locks. Only then is the session
+   * reset, because a reset costs more than half as much as a whole small transaction. What a trigger or a nested function
+   * leaves in the session goes unnoticed, and stays there as it would in an ordinary pool.
+   */
+  private needsReset = false;
   /** Whether a cursor is open. The driver sends no statement until the application has read or closed it. */
   private hasCursor = false;
   /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
@@ -97,12 +118,16 @@ export class PostgresBranch implements DatabaseBranch {
     // The check above sees only the first statement of the text. So if a later one might end the transaction, use the
     // extended protocol, in which the server refuses a text with several statements.
     const checked = mayEnd ? { ...options, queryMode: "extended" } : options;
+    const neededReset = this.needsReset || LASTING.test(text);
+    this.needsReset = true;
     const result = await client.query<Row>(
       { ...checked, text, ...this.labelled(text) },
       values === undefined ? undefined : [...values],
     );
     // For several statements the driver returns an array, which its types do not declare.
-    for (const each of [result].flat()) {
+    const results: readonly pg.QueryResult[] = Array.isArray(result) ? result : [result];
+    this.needsReset = neededReset || results.some(({ command }) => !TRANSIENT.has(command));
+    for (const each of results) {
       this.hasWritten ||= showsWrite(each);
       this.mayHoldLocks ||= !LOCK_FREE.has(each.command);
     }
@@ -148,6 +173,7 @@ export class PostgresBranch implements DatabaseBranch {
     Object.assign(query.cursor ?? query, this.labelled(text));
     this.mayHoldLocks = true;
     this.hasCursor = true;
+    this.needsReset = true;
     client.once("drain", () => (this.hasCursor = false)).query(query);
   }
 
@@ -206,7 +232,10 @@ export class PostgresBranch implements DatabaseBranch {
       `CASE current_setting('quorate.branch') WHEN '' THEN '' ELSE '${name}' END`;
     const rows = markers.map((name) => `(${guarded(name)}, '${state}')`).join(", ");
     const insert = `INSERT INTO quorate_tx.branches (branch, state) VALUES ${rows}`;
-    const text = [RESTORE, insert, ...(state === "decides" ? [DURABLE] : []), statement].join("; ");
+    const restore = state === "follows" || this.needsReset ? `${RESTORE}; ` : "";
+    // If no other branch follows this commit, it is as durable as the application has configured its own commits to be.
+    const durable = state === "decides" && markers.length > 1 ? `${DURABLE}; ` : "";
+    const text = `${restore}${insert}; ${durable}${statement}`;
     const client = this.connection();
     // If the wait for a synchronous standby is cancelled, the server only sends a warning. Recognise that warning by
     // its `routine` field, because its text depends on the server's language.
@@ -217,6 +246,7 @@ export class PostgresBranch implements DatabaseBranch {
     try {
       results = await allResults(client.on("notice", onNotice), text);
     } catch (error) {
+      this.needsReset = true;
       const isEnded =
         error instanceof pg.DatabaseError && error.constraint === "quorate_in_transaction";
       throw isEnded ? this.explain(new Error(`${ENDED}, or has used RESET ALL`)) : error;
@@ -245,7 +275,8 @@ export class PostgresBranch implements DatabaseBranch {
   private release(client: pg.PoolClient): void {
     if (this.isCancelled) return this.abandon();
     this.client = undefined;
-    void giveBack(client, this.resetMs);
+    if (this.needsReset) void giveBack(client, this.resetMs);
+    else client.release();
   }
 
   abandon(): void {
@@ -320,7 +351,8 @@ async function allResults<Row extends pg.QueryResultRow>(
   statements: string,
 ): Promise<readonly pg.QueryResult<Row>[]> {
   // For several statements the driver returns an array, which its types do not declare.
-  return [await client.query<Row>(statements)].flat();
+  const result = await client.query<Row>(statements);
+  return Array.isArray(result) ? result : [result];
 }
 
 /**

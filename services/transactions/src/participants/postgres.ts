@@ -259,7 +259,10 @@ export class PostgresParticipant implements Participant {
   }
 
   /** Begins a branch. @throws ParticipantError */
-  async begin(tx: TxId, { lockMs, idleMs, level }: BranchLimits): Promise<PostgresBranch> {
+  async begin(
+    tx: TxId,
+    { lockMs, idleMs, level, savepoint = "" }: BranchLimits,
+  ): Promise<PostgresBranch> {
     const branch = branchId(tx, this.name);
     const settings = {
       // This setting disappears when the transaction ends, so the branch can tell if the application has ended it.
@@ -279,7 +282,7 @@ export class PostgresParticipant implements Participant {
       client = await this.connect();
       // TCP sends no keepalives while data is unacknowledged, so that case needs its own timeout.
       if (this.withUserTimeout.has(client)) set.push(`SET LOCAL tcp_user_timeout = ${idleMs}`);
-      await resultWithin(client, beginAt(level), idleMs);
+      await resultWithin(client, `${beginAt(level)}; ${savepoint}`, idleMs);
     } catch (error) {
       client?.release(true);
       throw this.explain(error);

@@ -3,7 +3,6 @@
  * transaction's branch in the database.
  */
 
-import { AsyncResource } from "node:async_hooks";
 import { EventEmitter } from "node:events";
 
 import mysql from "mysql2";
@@ -11,6 +10,7 @@ import mysql from "mysql2";
 import type { Transaction } from "../client/transaction.ts";
 import { codeOf, ParticipantError } from "../participants/participant.ts";
 import type { Borrower } from "./borrower.ts";
+import { inCallerContext } from "./context.ts";
 import { type Database, Session } from "./session.ts";
 import { classify } from "./statements.ts";
 
@@ -179,7 +179,7 @@ export function isInTransaction({ serverStatus }: Core): boolean {
  * without rows.
  */
 function answer(query: Query, result: Promise<unknown[] | string>): Query {
-  const end = AsyncResource.bind((error: unknown, results: unknown[]) => {
+  const end = inCallerContext((error: unknown, results: unknown[]) => {
     if (query.onResult !== undefined) query.onResult(error, ...results);
     else if (error !== null) query.emit("error", error);
     query.emit("end");

@@ -3,7 +3,6 @@
  * part of that transaction.
  */
 
-import { AsyncResource } from "node:async_hooks";
 import { promisify } from "node:util";
 
 import mysql from "mysql2";
@@ -13,6 +12,7 @@ import { withPassword } from "../participants/participant.ts";
 import { useMysqlPassword } from "../participants/passwords.ts";
 import { Borrower, type Lender, SharedLenders } from "./borrower.ts";
 import { Checkouts } from "./checkouts.ts";
+import { inCallerContext } from "./context.ts";
 import { VirtualConnection } from "./mysql2-connection.ts";
 import { type Config, type Core, isInTransaction, Router } from "./mysql2-router.ts";
 import { placeOf } from "./replicas.ts";
@@ -67,7 +67,7 @@ export function mysqlPool(
   pool.getConnection = (callback) => {
     // Bind the callback to this caller's async context. If it had to wait for a connection, the driver would call it in
     // another caller's context.
-    const bound = AsyncResource.bind(callback);
+    const bound = inCallerContext(callback);
     const owner = transactions.current;
     if (owner === undefined) return getConnection(bound);
     const known = checkouts.take(owner);

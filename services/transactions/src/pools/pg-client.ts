@@ -3,12 +3,11 @@
  * database.
  */
 
-import { AsyncResource } from "node:async_hooks";
-
 import pg from "pg";
 
 import type { Transaction } from "../client/transaction.ts";
 import type { Borrower } from "./borrower.ts";
+import { inCallerContext } from "./context.ts";
 import { type Database, Session } from "./session.ts";
 import { classify, type Statement, withoutTransaction } from "./statements.ts";
 
@@ -158,7 +157,7 @@ export class RoutedClient extends pg.Client {
 /** Returns the promise, or passes its result to the callback in the context of the caller. */
 export function deliver(result: Promise<unknown>, callback: unknown): never {
   if (typeof callback !== "function") return result as never;
-  const done = AsyncResource.bind(callback as Callback);
+  const done = inCallerContext(callback as Callback);
   // Call back through `nextTick`, so that an exception in the callback is uncaught, as it is with the driver.
   result.then(
     (value) => process.nextTick(done, null, value),

@@ -3,7 +3,6 @@
  * that transaction.
  */
 
-import { AsyncResource } from "node:async_hooks";
 import { setImmediate } from "node:timers/promises";
 
 import pg from "pg";
@@ -14,6 +13,7 @@ import { ParticipantError, withPassword } from "../participants/participant.ts";
 import { usePgPassword } from "../participants/passwords.ts";
 import { Borrower, type Lender, SharedLenders } from "./borrower.ts";
 import { Checkouts } from "./checkouts.ts";
+import { inCallerContext } from "./context.ts";
 import { deliver, RoutedClient } from "./pg-client.ts";
 import { placeOf } from "./replicas.ts";
 import { type Database, databaseOf, missingParameter } from "./session.ts";
@@ -140,7 +140,7 @@ class RoutedPool extends pg.Pool {
       // Bind the callback to this caller's async context. If it had to wait for a connection, the driver would call it
       // in another caller's context.
       const bound =
-        typeof callback === "function" ? AsyncResource.bind(callback as () => void) : undefined;
+        typeof callback === "function" ? inCallerContext(callback as () => void) : undefined;
       return super.connect(bound as never) as never;
     }
     const withRelease = (error: unknown, client?: { release: () => void }): void =>
