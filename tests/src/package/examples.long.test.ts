@@ -93,7 +93,7 @@ test("the first example of the guide to transactions works in an empty folder", 
   );
 
   const order = () =>
-    start("order.mjs", exampleOf("Transactions across databases", guide)).complete("", COMMAND_MS);
+    start("order.mjs", exampleOf("Without a framework", guide)).complete("", COMMAND_MS);
   assert.deepEqual(await order(), { status: 0, stdout: "committed\n", stderr: "" });
   assert.equal((await order()).status, 1);
   const [[counts], { rows }] = [

@@ -218,7 +218,7 @@ test("types and values are the same for every kind of module", async () => {
   const election = exampleOf("In a program", "docs/guides/chubby.md");
   const report = "declare function sendNextReport(sequencer: string): Promise<void>;";
   installed.write("election.mts", `${election}${report}`);
-  const transactions = exampleOf("Transactions across databases", "docs/guides/transactions.md");
+  const transactions = exampleOf("Without a framework", "docs/guides/transactions.md");
   installed.write("transactions.mts", transactions);
   const compiler = path.join(ROOT, "node_modules/typescript/bin/tsc");
   const types = path.join(ROOT, "node_modules/@types");

@@ -1,0 +1,46 @@
+import { Module } from "@nestjs/common";
+import { TypeOrmModule } from "@nestjs/typeorm";
+import { mysqlDriver } from "quorate/mysql2";
+import { pgDriver } from "quorate/pg";
+import { Transactions } from "quorate/transactions";
+
+import { Order, Stock } from "./entities.js";
+import { ShopController } from "./shop.controller.js";
+import { ShopService } from "./shop.service.js";
+import { TransactionsModule } from "./transactions.module.js";
+
+const { ORDERS_URL, ORDERS_REPLICA_URL = ORDERS_URL, STOCK_URL } = process.env;
+
+@Module({
+  imports: [
+    TransactionsModule,
+    // The `driver` option is all that TypeORM needs to take part in `run`.
+    TypeOrmModule.forRootAsync({
+      name: "orders",
+      inject: [Transactions],
+      useFactory: (transactions: Transactions) => ({
+        name: "orders",
+        type: "postgres",
+        driver: pgDriver(transactions, "orders"),
+        replication: { master: { url: ORDERS_URL }, slaves: [{ url: ORDERS_REPLICA_URL }] },
+        entities: [Order],
+      }),
+    }),
+    TypeOrmModule.forRootAsync({
+      name: "stock",
+      inject: [Transactions],
+      useFactory: (transactions: Transactions) => ({
+        name: "stock",
+        type: "mysql",
+        driver: mysqlDriver(transactions, "stock"),
+        url: STOCK_URL,
+        entities: [Stock],
+      }),
+    }),
+    TypeOrmModule.forFeature([Order], "orders"),
+    TypeOrmModule.forFeature([Stock], "stock"),
+  ],
+  controllers: [ShopController],
+  providers: [ShopService],
+})
+export class AppModule {}

@@ -1,0 +1,26 @@
+import { Global, Logger, Module, type OnApplicationShutdown } from "@nestjs/common";
+import { Transactions } from "quorate/transactions";
+
+/** Provides the one `Transactions` object of this process. It also runs recovery for instances that have crashed. */
+@Global()
+@Module({
+  providers: [
+    {
+      provide: Transactions,
+      useFactory: () =>
+        new Transactions({
+          participants: { orders: process.env.ORDERS_URL, stock: process.env.STOCK_URL },
+          onRecovery: (event) => Logger.warn(JSON.stringify(event), "Recovery"),
+        }),
+    },
+  ],
+  exports: [Transactions],
+})
+export class TransactionsModule implements OnApplicationShutdown {
+  constructor(private readonly transactions: Transactions) {}
+
+  // Nest calls this hook after the HTTP server has answered its last request. `close` waits for any run that is left.
+  onApplicationShutdown(): Promise<void> {
+    return this.transactions.close();
+  }
+}
