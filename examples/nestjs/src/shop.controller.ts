@@ -1,6 +1,16 @@
 import type { ServerResponse } from "node:http";
 
-import { BadRequestException, Body, Controller, Get, Header, Param, Put, Res, ServiceUnavailableException } from "@nestjs/common";
+import {
+  BadRequestException,
+  Body,
+  Controller,
+  Get,
+  Header,
+  Param,
+  Put,
+  Res,
+  ServiceUnavailableException,
+} from "@nestjs/common";
 import { Transactions } from "quorate/transactions";
 
 import { ShopService } from "./shop.service.js";
@@ -13,7 +23,11 @@ export class ShopController {
   ) {}
 
   @Put("orders/:id")
-  async place(@Param("id") id: string, @Body("item") item: unknown, @Res({ passthrough: true }) response: ServerResponse) {
+  async place(
+    @Param("id") id: string,
+    @Body("item") item: unknown,
+    @Res({ passthrough: true }) response: ServerResponse,
+  ) {
     if (typeof item !== "string") throw new BadRequestException("item must be a string");
     // If the client goes away, cancel the transaction and free its locks.
     const gone = new AbortController();

@@ -17,7 +17,11 @@ import pg from "pg";
 import { COMMAND_MS, InstalledPackage, ROOT } from "../package/installed-package.ts";
 import { addressOf } from "./sql.ts";
 
-const [postgres, mariadb, installed] = [new PostgresServer(), new MariaDbServer(), new InstalledPackage()];
+const [postgres, mariadb, installed] = [
+  new PostgresServer(),
+  new MariaDbServer(),
+  new InstalledPackage(),
+];
 const host = ownAddress();
 const ORDERS_ADMIN_URL = addressOf(postgres);
 const STOCK_ADMIN_URL = mariadb.adminUrl.replace("@", `:${mariadb.password}@`);
@@ -27,7 +31,9 @@ const programs: Program[] = [];
 const instances: Program[] = [];
 
 function node(file: string, variables: Variables = {}): Program {
-  const program = new Program(peerFile("node-24", "env/bin/node"), [file], variables, { cwd: installed.directory });
+  const program = new Program(peerFile("node-24", "env/bin/node"), [file], variables, {
+    cwd: installed.directory,
+  });
   programs.push(program);
   return program;
 }
@@ -40,11 +46,15 @@ async function succeeds(program: Program): Promise<void> {
 async function place(instance: number, id: string, item = "lamp"): Promise<number> {
   const headers = { "content-type": "application/json", connection: "close" };
   const body = JSON.stringify({ item });
-  return (await fetch(`http://${host}:${3000 + instance}/orders/${id}`, { method: "PUT", headers, body })).status;
+  return (
+    await fetch(`http://${host}:${3000 + instance}/orders/${id}`, { method: "PUT", headers, body })
+  ).status;
 }
 
 async function get(instance: number, route: string): Promise<string> {
-  return (await fetch(`http://${host}:${3000 + instance}/${route}`, { headers: { connection: "close" } })).text();
+  return (
+    await fetch(`http://${host}:${3000 + instance}/${route}`, { headers: { connection: "close" } })
+  ).text();
 }
 
 /** The number of orders, and the number of lamps that have left the stock. */
@@ -58,7 +68,11 @@ async function isWaitingForLock(): Promise<boolean> {
 }
 
 before(async () => {
-  await Promise.all([postgres.start(["max_prepared_transactions=0"]), mariadb.start(), installed.install()]);
+  await Promise.all([
+    postgres.start(["max_prepared_transactions=0"]),
+    mariadb.start(),
+    installed.install(),
+  ]);
   const filter = (file: string): boolean => !/nestjs\/(node_modules|dist)$/.test(file);
   fs.cpSync(path.join(ROOT, "examples/nestjs"), installed.directory, { recursive: true, filter });
   const modules = peerFile("nestjs", "node_modules");
@@ -74,14 +88,18 @@ before(async () => {
   // Another database stands in for the read replica. It has a row of its own, which shows where a query went.
   await orders.query("CREATE DATABASE replica");
   const replica = new pg.Pool({ connectionString: ORDERS_ADMIN_URL.replace(/bank$/, "replica") });
-  await replica.query("CREATE TABLE orders AS SELECT 'old' AS id, 'vase' AS item; GRANT SELECT ON orders TO app");
+  await replica.query(
+    "CREATE TABLE orders AS SELECT 'old' AS id, 'vase' AS item; GRANT SELECT ON orders TO app",
+  );
   await replica.end();
 
   const ORDERS_URL = ORDERS_ADMIN_URL.replace("//bank", "//app");
   const STOCK_URL = STOCK_ADMIN_URL.replace("//admin", "//app");
   const ORDERS_REPLICA_URL = ORDERS_URL.replace(/bank$/, "replica");
   for (const PORT of ["3000", "3001"]) {
-    instances.push(node("dist/main.js", { ORDERS_URL, ORDERS_REPLICA_URL, STOCK_URL, HOST: host, PORT }));
+    instances.push(
+      node("dist/main.js", { ORDERS_URL, ORDERS_REPLICA_URL, STOCK_URL, HOST: host, PORT }),
+    );
   }
   for (const instance of instances) await instance.prints(/listening at/, COMMAND_MS);
 });
@@ -94,7 +112,10 @@ after(async () => {
 });
 
 test("an order changes both databases once, or neither, and the list comes from the replica", async () => {
-  assert.deepEqual([await place(0, "1"), await place(1, "1"), await place(1, "2", "sofa")], [200, 200, 409]);
+  assert.deepEqual(
+    [await place(0, "1"), await place(1, "1"), await place(1, "2", "sofa")],
+    [200, 200, 409],
+  );
   assert.deepEqual(await sold(), [1, 1]);
   assert.equal(await get(0, "orders"), '[{"id":"old","item":"vase"}]');
   await instances[0]!.prints(/order 1 is placed/, COMMAND_MS);
@@ -110,7 +131,9 @@ test("the other instance finishes the order of one that is killed during its com
   await until("the commit waits", isWaitingForLock);
   await instances[0]!.killed();
   await lost;
-  await until("the branch is in doubt", async () => (await get(1, "metrics")).includes('in_doubt{participant="stock"} 1'));
+  await until("the branch is in doubt", async () =>
+    (await get(1, "metrics")).includes('in_doubt{participant="stock"} 1'),
+  );
   await orders.query("SELECT pg_advisory_unlock(1)");
   await until("recovery commits the stock", async () => (await sold()).join() === "2,2");
   assert.deepEqual([await place(1, "3"), await sold()], [200, [2, 2]]);
@@ -121,7 +144,12 @@ test("on SIGTERM an instance stops listening, finishes its running order, and ex
   const placing = place(1, "4");
   await until("the order waits", isWaitingForLock);
   const stopping = instances[1]!.terminate();
-  await until("the port is closed", () => get(1, "metrics").then(() => false, () => true));
+  await until("the port is closed", () =>
+    get(1, "metrics").then(
+      () => false,
+      () => true,
+    ),
+  );
   await orders.query("COMMIT");
   assert.deepEqual([await placing, await sold()], [200, [3, 3]]);
   await stopping;

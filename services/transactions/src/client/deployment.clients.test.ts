@@ -175,6 +175,26 @@ for (const [decider, follower] of [
   });
 }
 
+test("the next run finds none of the settings and session locks that a SELECT has left in PostgreSQL", async (t) => {
+  const transactions = open(t, { participants: { a }, connections: 1 });
+  const rows = (sql: string) => transactions.run((tx) => query(tx, "a", sql));
+  await rows(
+    "CREATE FUNCTION enter() RETURNS text LANGUAGE sql AS $$ SELECT set_config('app.tenant', '7', false) $$",
+  );
+  const left =
+    "SELECT 1 WHERE current_setting('app.tenant', true) = '7' UNION SELECT 2 FROM pg_locks WHERE objid = 77";
+  for (const sql of [
+    "SET app.tenant = 7",
+    "SELECT 1, set_config('app.tenant', '7', false)",
+    "SELECT enter()",
+    "SELECT 1, pg_advisory_lock(77)",
+  ]) {
+    await rows(sql);
+    const result = await rows(left);
+    assert.deepEqual(result.outcome === "committed" && result.value, [], sql);
+  }
+});
+
 test("the counters tell commits, aborts and retries apart", async (t) => {
   const transactions = open(t, { participants: { a, m } });
   let conflicts = 2;
