@@ -14,8 +14,7 @@ import type { OpenParticipant } from "../participants/open.ts";
 import { type Branch, type BranchLimits, ParticipantError } from "../participants/participant.ts";
 import type { PostgresBranch } from "../participants/postgres-branch.ts";
 import { isTemporary } from "../participants/temporary.ts";
-import { type Needs, Restart, Savepoints } from "../pools/savepoints.ts";
-import type { Database } from "../pools/session.ts";
+import { type Needs, type PooledDatabase, Restart, Savepoints } from "../pools/savepoints.ts";
 import type { DatabaseType } from "../pools/statements.ts";
 import { TimeLimit } from "../time.ts";
 import { bareWork } from "./bare-work.ts";
@@ -343,7 +342,7 @@ export class Transaction {
    * Returns the savepoints that the pools keep for this transaction in one database.
    * @internal
    */
-  savepointsOf(database: Database): Savepoints {
+  savepointsOf(database: PooledDatabase): Savepoints {
     const { name, type } = database;
     const known = this.savepoints.get(name);
     if (known !== undefined) return known;

@@ -12,7 +12,6 @@ import { setImmediate } from "node:timers/promises";
 import { ParticipantError } from "../participants/participant.ts";
 import { type Effects, effectsOf, localSettingsOf } from "./effects.ts";
 import { Isolation, type Unit } from "./isolation.ts";
-import type { Database } from "./session.ts";
 import type { Settings } from "./settings.ts";
 import { classify, type DatabaseType, type Level, levelIn, type Modes } from "./statements.ts";
 import { Turns, type Urgency } from "./turns.ts";
@@ -49,9 +48,17 @@ export class Savepoint {
   }
 }
 
+/** What a pool knows about its database. */
+export interface PooledDatabase {
+  readonly name: string;
+  readonly type: DatabaseType;
+  /** The server's default isolation level. The pool's first transaction asks for it, and later ones reuse the answer. */
+  defaultLevel?: Level;
+}
+
 /** What the savepoints need of their branch. */
 export interface SavepointsOptions {
-  readonly database: Database;
+  readonly database: PooledDatabase;
   readonly needs: Needs;
   /** Whether the run has `isolation: "serializable"`. That level then holds for all of the application's transactions. */
   readonly isSerializable: boolean;

@@ -14,23 +14,19 @@ import { followSecret } from "../participants/open.ts";
 import { ParticipantError } from "../participants/participant.ts";
 import type { PasswordFunction } from "../participants/passwords.ts";
 import { effectsOf } from "./effects.ts";
-import { Savepoint } from "./savepoints.ts";
+import { type PooledDatabase, Savepoint } from "./savepoints.ts";
 import { Settings } from "./settings.ts";
-import type { DatabaseType, Level, Modes, Statement } from "./statements.ts";
+import type { DatabaseType, Modes, Statement } from "./statements.ts";
 
 /** The database that a pool connects to. */
-export interface Database {
+export interface Database extends PooledDatabase {
   readonly transactions: Transactions;
-  readonly name: string;
-  readonly type: DatabaseType;
   readonly url: string;
   readonly password: () => string | undefined;
   /** The participant's `secret`, if that is a function. */
   readonly newPassword: PasswordFunction | undefined;
   /** The pool's own address, without its password, if that differs from the participant's; see replicas.ts. */
   readonly replica?: string;
-  /** The server's default isolation level. The pool's first transaction asks for it, and later ones reuse the answer. */
-  defaultLevel?: Level;
 }
 
 /** The command tag to return for a statement that we emulate instead of sending it to the database. */
