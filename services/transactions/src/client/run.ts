@@ -308,7 +308,7 @@ export function checkRunOptions(options: RunOptions): void {
     );
   }
   if (typeof key !== "string") throw new TypeError("key must be a string");
-  if (signal !== undefined && typeof signal?.throwIfAborted !== "function") {
+  if (signal !== undefined && typeof signal.throwIfAborted !== "function") {
     throw new TypeError("signal must be an AbortSignal");
   }
 }

@@ -275,9 +275,11 @@ test("a held lock and an early abort are reported with their participant", async
   await transactions.run(
     async (holder) => {
       await update(holder);
-      const waiter = transactions.run(async (tx) => [await insertInto("m")(tx), await update(tx)], {
-        timeoutMs: 1000,
-      });
+      const waiter = transactions.outside(() =>
+        transactions.run(async (tx) => [await insertInto("m")(tx), await update(tx)], {
+          timeoutMs: 1000,
+        }),
+      );
       await assert.rejects(
         waiter,
         /nothing was committed: (a: |.* at (a|m|a, m|m, a): ).*locks.* raise timeoutMs/,

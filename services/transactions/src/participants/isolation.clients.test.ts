@@ -58,7 +58,7 @@ async function sum(tx: Transaction, mode: Mode, ...names: readonly string[]): Pr
 async function interfere(name: string, work: (tx: Transaction) => Promise<unknown>): Promise<void> {
   const blocked = new Error("blocked");
   let isBlocked = false;
-  const run = transactions.run(async (tx) => {
+  const second = async (tx: Transaction): Promise<void> => {
     if (isBlocked) throw blocked;
     await query(
       tx,
@@ -69,7 +69,8 @@ async function interfere(name: string, work: (tx: Transaction) => Promise<unknow
       isBlocked = ["55P03", "ER_LOCK_WAIT_TIMEOUT"].includes(codeOf(error));
       throw error;
     });
-  }, PATIENT);
+  };
+  const run = transactions.outside(() => transactions.run(second, PATIENT));
   await run.catch((error: unknown) => assert.equal(error, blocked));
 }
 

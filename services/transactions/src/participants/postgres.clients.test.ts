@@ -384,7 +384,7 @@ test("a run that fails on the rows of another run with its key returns that comm
   let other: string | undefined;
   const { outcome, tx } = await transactions.run(
     async (tx) => {
-      other = (await transactions.run(work, { key: "a" })).tx;
+      other = (await transactions.outside(() => transactions.run(work, { key: "a" }))).tx;
       await work(tx);
     },
     { key: "a" },

@@ -76,7 +76,10 @@ const TRANSACTION = "SAVEPOINT quorate_transaction";
 const GUARD = "SAVEPOINT quorate_statement";
 const DEFAULT_LEVEL: Readonly<Record<DatabaseType, string>> = {
   postgres: "SHOW default_transaction_isolation",
-  mariadb: "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('transaction_isolation', 'tx_isolation')",
+  // The variable's name differs, so each server skips the other's comment. `SHOW VARIABLES` would work in both, but MySQL
+  // counts it as a write to a temporary table.
+  mariadb:
+    "SELECT /*!80000 @@global.transaction_isolation */ /*M! @@global.tx_isolation */ AS level",
 };
 const ROLLS_BACK = /^\s*ROLLBACK\b/i;
 const OVERLAP =
