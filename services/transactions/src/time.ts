@@ -15,15 +15,7 @@ export function within<T>(deadlineMs: number, promise: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const onTimeout = () => reject(new TimeLimit("the transaction has reached its time limit"));
     const timer = setTimeout(onTimeout, deadlineMs - performance.now());
-    promise.then(
-      (value) => {
-        clearTimeout(timer);
-        resolve(value);
-      },
-      (error: unknown) => {
-        clearTimeout(timer);
-        reject(error);
-      },
-    );
+    const stop = () => clearTimeout(timer);
+    promise.then(resolve, reject).then(stop, stop);
   });
 }

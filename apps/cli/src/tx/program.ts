@@ -48,16 +48,9 @@ Examples:
       "remove it from the list, after you have repaired its heuristic outcomes",
     )
     .action(async (id, flags) => onEnd(await (await load()).resolve(id, flags, terminal)));
-  tx.command("schema <url>")
-    .description("print the SQL that creates Quorate's tables in a database, or apply it")
-    .option(
-      "--grant <role>",
-      "the application's role, which may then use the tables (MySQL: USER or USER@HOST)",
-    )
-    .option("--apply", "run the SQL as the user in the address, instead of printing it")
-    .option("--password-env <variable>", "environment variable that holds that user's password")
-    .option("--password-file <file>", "file that holds that user's password")
-    .action(async (url, flags) => onEnd(await (await load()).schema(url, flags, terminal)));
+  schemaCommand(tx).action(async (url, flags) =>
+    onEnd(await (await load()).schema(url, flags, terminal)),
+  );
   overHttp(tx.command("participants").description("list the registered participants")).action(
     async (flags) => onEnd(await (await load()).participants(flags, terminal)),
   );
@@ -88,4 +81,17 @@ function inBothModes(command: Command): Command {
     "without a cluster: each participant, named as in the application (default: QUORATE_PARTICIPANTS)",
     (pair, earlier: readonly string[] | undefined) => [...(earlier ?? []), pair],
   );
+}
+
+function schemaCommand(tx: Command): Command {
+  return tx
+    .command("schema <url>")
+    .description("print the SQL that creates Quorate's tables in a database, or apply it")
+    .option(
+      "--grant <role>",
+      "the application's role, which may then use the tables (MySQL: USER or USER@HOST)",
+    )
+    .option("--apply", "run the SQL as the user in the address, instead of printing it")
+    .option("--password-env <variable>", "environment variable that holds that user's password")
+    .option("--password-file <file>", "file that holds that user's password");
 }

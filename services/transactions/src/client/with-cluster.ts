@@ -71,7 +71,8 @@ export class WithCluster implements Coordination {
   async standIn({ key, decidedBy, deadlineMs }: Plan): Promise<Coordination | undefined> {
     const hasDatabase = () =>
       [...this.own.values()].some(({ type }) => type === "postgres" || type === "mariadb");
-    if (this.fresh !== undefined || key !== "" || !hasDatabase()) return undefined;
+    const isKnown = () => this.fresh !== undefined;
+    if (isKnown() || key !== "" || !hasDatabase()) return undefined;
     if (decidedBy !== undefined && !this.own.has(decidedBy)) return undefined;
     this.probe ??= this.cluster(performance.now() + PATIENCE_MS)
       .catch(() => (this.isSilent = true))
@@ -79,7 +80,7 @@ export class WithCluster implements Coordination {
     // Leave half of the run's time for its work.
     const endMs = (performance.now() + deadlineMs) / 2;
     if (!this.isSilent) await within(endMs, this.probe).catch(() => {});
-    return this.fresh === undefined ? this.local() : undefined;
+    return isKnown() ? undefined : this.local();
   }
 
   async committedWith(key: string, deadlineMs: number): Promise<TxId | undefined> {

@@ -13,7 +13,6 @@
 
 import { messageOf } from "@quorate/commit/ledger";
 
-import { typeOf } from "./open.ts";
 import { ParticipantError } from "./participant.ts";
 
 /** Our schema in PostgreSQL. It is not called `quorate`, because a role of that name would have it in its search path. */
@@ -39,9 +38,8 @@ export interface SchemaOptions {
  * for (const sql of schemaStatements("postgres://db1/shop", { grant: "app" })) await queryRunner.query(sql);
  */
 export function schemaStatements(url: string, { grant }: SchemaOptions = {}): readonly string[] {
-  const type = typeOf("schema", url);
-  if (type === "postgres") return postgresStatements(grant);
-  if (type === "mariadb") return mariaDbStatements(mariaDbSchema("schema", url), grant);
+  if (/^postgres(ql)?:/.test(url)) return postgresStatements(grant);
+  if (/^(mysql|mariadb):/.test(url)) return mariaDbStatements(mariaDbSchema("schema", url), grant);
   throw new ParticipantError("schema", "only a postgres: or mysql: database has Quorate's tables");
 }
 

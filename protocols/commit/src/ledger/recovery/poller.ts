@@ -162,7 +162,10 @@ export class Poller implements ParticipantPoller {
     const { coordinator, graceMs } = this.options;
     const { ledger } = coordinator;
     const state = ledger.state(tx);
-    if (state === "forgotten") return void this.undecidable.report(tx, FORGOTTEN);
+    if (state === "forgotten") {
+      this.undecidable.report(tx, FORGOTTEN);
+      return undefined;
+    }
     if (state === "aborted") return state;
     if (state === "committed") {
       // Leave a recent commit to its client, which is probably about to finish the branch.
