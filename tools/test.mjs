@@ -119,7 +119,10 @@ const SUITES = {
       "/orms.",
     ],
     env: { QUORATE_TEST_DATABASE: "mysql" },
-    sample: { only: ["/mariadb.", "/orms."] },
+    sample: {
+      only: ["/mariadb.", "/orms."],
+      env: { ...FEW_SEEDS, QUORATE_TEST_DATABASE: "mysql" },
+    },
   },
   // These suites run the services on consensus engines other than their default.
   paxos: onEngine("paxos", [...ETCD_CLIENTS, ...ZOOKEEPER_CLIENTS], "etcd/etcdctl."),

@@ -194,6 +194,8 @@ async function compare(transactions, steps, { run, expected, refusal }) {
 
 const setUps = {};
 for (const [title, { scope, parameters }] of Object.entries(ORMS)) {
+  // The sample that CI runs has time for only two ORMs.
+  if (process.env.QUORATE_SEEDS && title !== "Drizzle" && title !== "TypeORM") continue;
   const transactions = open(parameters);
   setUps[title] = { transactions, ...(await runGuide(title, { transactions, ...scope })) };
 }
