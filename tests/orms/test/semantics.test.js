@@ -9,7 +9,7 @@ import { deferCommitHooks } from "quorate/transactions";
 import { Sequelize } from "sequelize";
 import { DataSource } from "typeorm";
 
-import { ids, NAMES, open, ORDERS_URL, rows, STOCK_URL } from "./databases.js";
+import { connect, ids, NAMES, open, ORDERS_URL, rows, STOCK_URL } from "./databases.js";
 import { runGuide } from "./guide.js";
 import { ORMS } from "./orms.js";
 
@@ -158,6 +158,7 @@ for (const name of NAMES) {
   describe(name, () => {
     cancellation(name, POOLS[name]);
     overlaps(name, POOLS[name]);
+    sessionState(name, POOLS[name]);
     replicas(name);
   });
 }
@@ -280,6 +281,73 @@ function overlaps(name, pool) {
       for (const sql of statements) await connection.query(sql);
     });
     assert.equal(attempts, 1);
+  });
+}
+
+function sessionState(name, pool) {
+  test("an advisory lock cannot be released before the commit, and ends with the run", async () => {
+    const [lock, unlock] =
+      name === "orders"
+        ? ["SELECT pg_advisory_lock(7)", "SELECT pg_advisory_unlock(7)"]
+        : ["SELECT GET_LOCK('seat', 50)", "SELECT RELEASE_LOCK('seat')"];
+    const write = () => pool.query(lock).then(() => pool.query(insert(1)));
+    const careless = () => write().finally(() => pool.query(unlock).catch(() => {}));
+    await assert.rejects(run(careless), /advisory lock cannot be released/);
+    await run(write);
+    assert.deepEqual(await ids(name), [1]);
+  });
+
+  if (name === "stock") {
+    test("a single INSERT … SELECT still locks what it reads, in one attempt", async () => {
+      let attempts = 0;
+      const rival = await connect(name);
+      await run(async () => {
+        attempts++;
+        await pool.query(
+          "INSERT INTO items (id) SELECT 1 FROM DUAL WHERE NOT EXISTS (SELECT id FROM items)",
+        );
+        await rival.query("SET innodb_lock_wait_timeout = 1");
+        await assert.rejects(rival.query(insert(2)), { code: "ER_LOCK_WAIT_TIMEOUT" });
+      }).finally(() => rival.destroy());
+      assert.deepEqual([attempts, await ids(name)], [1, [1]]);
+    });
+
+    // Without its lock, the session looks like a stranger that has the same ID on another server.
+    test("a cancellation does not trust the session's ID", async () => {
+      await run(async (tx) => {
+        await tx.mariadb(name).query("DO RELEASE_ALL_LOCKS()");
+        const slow = { sql: "INSERT INTO items (id) VALUES (1 + sleep(1))", timeout: 100 };
+        await pool.query(slow).catch(() => {});
+      });
+      assert.deepEqual(await ids(name), [1]);
+    });
+    return;
+  }
+
+  const read =
+    "SELECT coalesce(current_setting('app.tenant', true), '') AS tenant, current_setting('lock_timeout') AS wait, current_user";
+  const setTenant = ["SELECT set_config($1, $2, true)", ["app.tenant", "7"]];
+
+  test("local settings end with a single query, and the branch gets its own limits back", () =>
+    run(async () => {
+      const before = (await pool.query(read)).rows;
+      await pool.query(...setTenant);
+      await pool.query("BEGIN; SET LOCAL lock_timeout = 77; SET LOCAL ROLE NONE; SELECT 1; COMMIT");
+      assert.deepEqual((await pool.query(read)).rows, before);
+    }));
+
+  test("a transaction's local settings reach no other query", async () => {
+    const inTransaction = (during) => async () => {
+      const own = await pool.connect();
+      await own.query("BEGIN");
+      await own.query(...setTenant);
+      await during();
+      await own.query("COMMIT");
+      own.release();
+      return (await pool.query(read)).rows[0].tenant;
+    };
+    assert.equal((await run(inTransaction(() => {}))).value, "");
+    await assert.rejects(run(inTransaction(() => pool.query(read))), /SET LOCAL/);
   });
 }
 

@@ -52,7 +52,7 @@ export class MariaDbBranch implements DatabaseBranch {
   private mustPrepare = false;
   /** Whether a statement was cancelled. The request may arrive late, so the connection is not reused. */
   private isCancelled = false;
-  private readonly cancelSession: (threadId: number) => Promise<void>;
+  private readonly cancelSession: () => Promise<void>;
   private readonly isSerializable: boolean;
   private readonly tx: TxId;
   private readonly participant: string;
@@ -69,7 +69,7 @@ export class MariaDbBranch implements DatabaseBranch {
     resetMs: number,
     explain: (error: unknown) => Error,
     isSerializable = false,
-    cancelSession: (threadId: number) => Promise<void> = async () => {},
+    cancelSession: () => Promise<void> = async () => {},
   ) {
     this.cancelSession = cancelSession;
     this.held = connection;
@@ -160,7 +160,7 @@ export class MariaDbBranch implements DatabaseBranch {
   async cancel(): Promise<void> {
     if (this.held === undefined) return;
     this.isCancelled = true;
-    await this.cancelSession(this.held.threadId).catch(() => {});
+    await this.cancelSession().catch(() => {});
   }
 
   async renew(level: string): Promise<void> {

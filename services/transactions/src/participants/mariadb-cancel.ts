@@ -1,16 +1,20 @@
 /** Cancels a running statement in MariaDB or MySQL. */
 
-import { createConnection } from "mysql2/promise";
+import { createConnection, type RowDataPacket } from "mysql2/promise";
 
 import { CANCEL_MS, type ParticipantOptions, withPassword } from "./participant.ts";
 
 /**
  * Sends `KILL QUERY` for a session, which a user may do for their own sessions without any privilege. It opens a new
  * connection, because all of the pool's connections may be waiting for that session's locks.
+ *
+ * After a failover, or behind a load balancer, that connection may reach another server, where the session's ID belongs
+ * to somebody else. So we ask that server for the ID, and it knows one only if it has the session.
+ * @param sessionLock - The name of a user lock that only this session holds.
  */
 export async function cancelInMariaDb(
   options: ParticipantOptions,
-  threadId: number,
+  sessionLock: string,
 ): Promise<void> {
   const password = (await options.newPassword?.()) ?? options.password;
   const uri = withPassword(options.url, password);
@@ -18,7 +22,10 @@ export async function cancelInMariaDb(
   // The query below reports a lost connection.
   connection.on("error", () => {});
   try {
-    await connection.query({ sql: `KILL QUERY ${threadId}`, timeout: CANCEL_MS });
+    const holder = { sql: "SELECT IS_USED_LOCK(?) AS id", timeout: CANCEL_MS };
+    const [[row]] = await connection.query<RowDataPacket[]>(holder, [sessionLock]);
+    const id = Number(row?.["id"]);
+    if (id > 0) await connection.query({ sql: `KILL QUERY ${id}`, timeout: CANCEL_MS });
     await connection.end();
   } finally {
     connection.destroy();

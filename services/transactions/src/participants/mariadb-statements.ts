@@ -18,14 +18,18 @@ export async function runAll(
   else for (const statement of statements) await connection.query(statement);
 }
 
-/** Returns the statements that configure a session for a branch. */
+/**
+ * Returns the statements that configure a session for a branch.
+ * @param sessionLock - A unique name. The session takes a user lock of that name, by which mariadb-cancel.ts finds it.
+ */
 export function branchSettings(
   connection: PoolConnection,
   { lockMs, idleMs, level }: BranchLimits,
+  sessionLock: string,
 ): readonly string[] {
   // With `wait_timeout`, the server closes the session of a client that hangs, and rolls back its branch unless it is
   // prepared.
-  const limits = `SET SESSION autocommit = 1, wait_timeout = ${seconds(idleMs)}, innodb_lock_wait_timeout = ${seconds(lockMs)}`;
+  const limits = `SET SESSION autocommit = 1, wait_timeout = ${seconds(idleMs)}, innodb_lock_wait_timeout = ${seconds(lockMs)}, @quorate = GET_LOCK('${sessionLock}', 0)`;
   // Set the character set again, because resetting a MySQL session changes it to the server's default. MariaDB does not
   // need this, and skips the part that is marked for MySQL 8.
   const charset = connection.config.charsetNumber;

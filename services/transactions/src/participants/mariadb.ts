@@ -108,7 +108,7 @@ export class MariaDbParticipant implements Participant {
   private readonly identified = new WeakSet<object>();
   private readonly queryMs: number;
   private readonly pool: Pool;
-  private readonly cancelSession: (threadId: number) => Promise<void>;
+  private readonly cancelSession: (sessionLock: string) => Promise<void>;
   /**
    * The open sockets, kept so that `destroy` can close them. The driver only half-closes a socket and then waits for
    * the server.
@@ -122,7 +122,7 @@ export class MariaDbParticipant implements Participant {
     this.name = name;
     this.identity = options.identity;
     this.queryMs = queryMs;
-    this.cancelSession = (threadId) => cancelInMariaDb(options, threadId);
+    this.cancelSession = (sessionLock) => cancelInMariaDb(options, sessionLock);
     this.url = new URL(withPassword(url, password));
     this.hasPassword = this.url.password !== "" || options.newPassword !== undefined;
     this.schema = mariaDbSchema(name, url);
@@ -349,6 +349,7 @@ export class MariaDbParticipant implements Participant {
   /** Begins a branch. @throws ParticipantError */
   async begin(tx: TxId, limits: BranchLimits): Promise<MariaDbBranch> {
     const { idleMs, level, savepoint } = limits;
+    const sessionLock = randomUUID();
     if (!this.isChecked) await this.checkEngines();
     this.isChecked = true;
     let connection: PoolConnection | undefined;
@@ -356,7 +357,10 @@ export class MariaDbParticipant implements Participant {
     try {
       connection = await this.connect();
       timer = destroyAfter(socketOf(connection.connection), idleMs);
-      const start = [...branchSettings(connection, limits), `XA START ${xid(tx, this.name)}`];
+      const start = [
+        ...branchSettings(connection, limits, sessionLock),
+        `XA START ${xid(tx, this.name)}`,
+      ];
       await runAll(connection, savepoint === undefined ? start : [...start, savepoint]);
     } catch (error) {
       connection?.destroy();
@@ -372,7 +376,7 @@ export class MariaDbParticipant implements Participant {
       this.queryMs,
       explain,
       level === "SERIALIZABLE",
-      this.cancelSession,
+      () => this.cancelSession(sessionLock),
     );
   }
 

@@ -47,7 +47,7 @@ const TRANSIENT = new Set([
 ]);
 /** Matches the signs that such a command changes the session all the same. The last one is a query that only calls a function. */
 const LASTING =
-  /set_config|advisory|\bTEMP(ORARY)?\b|pg_temp|^\s*SELECT\s+[\w."]+\((?![^]*\bFROM\b)/i;
+  /set_config|advisory|\bTEMP(ORARY)?\b|pg_temp|^\s*SELECT\s+(\*\s+FROM\s+)?[\w."]+\((?![^]*\bFROM\b)/i;
 const ENDED = "the application has ended the transaction";
 
 /** A branch on its own connection, which runs the application's queries until the branch is prepared. */

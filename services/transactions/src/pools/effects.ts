@@ -30,6 +30,18 @@ const LASTING = /\bINTO\b|advisory|pg_notify|set_config/i;
 const HOUSEKEEPING = /^\s*(SELECT\s+(1|(set_config\([^()]*,\s*false\)[\s,]*)+))?[\s;]*$/i;
 const WRITE =
   /\b(?:(?:INSERT|REPLACE|MERGE)\s+(?:IGNORE\s+)?INTO|DELETE\s+FROM|(?<!(?:FOR|KEY|DO)\s+)UPDATE)\s+(?:ONLY\s+)?(?:[\w"`$]+\.)?["`]?([\w$]+)/i;
+const UNLOCK = /\b(pg_advisory_unlock\w*|RELEASE_LOCK|RELEASE_ALL_LOCKS)\s*\(/i;
+const SET_LOCAL = /(?:^|;)\s*SET\s+LOCAL\s+(TIME\s+ZONE|SESSION\s+AUTHORIZATION|[\w."]+)/gi;
+/** Matches a call of `set_config` whose last argument is true, and captures the setting's name. */
+const SET_CONFIG =
+  /\bset_config\(\s*'([\w.]+)'(?:::\w+)?\s*,(?:'[^']*'|\([^()]*\)|[^'()])*?,\s*(?:true|'t(?:rue)?')(?:::\w+)?\s*\)/gi;
+const WORD = /^[\w.]+$/;
+/** The settings for which `SET` has a syntax of its own. */
+const ALIASES: Readonly<Record<string, string>> = {
+  "time zone": "timezone",
+  "session authorization": "session_authorization",
+  schema: "search_path",
+};
 const NOTHING: Effects = {
   isPlainRead: false,
   isControl: false,
@@ -51,9 +63,10 @@ export function effectsOf(sql: string): Effects {
     return { ...NOTHING, isControl: true, isPlainRead: keyword === "SHOW" };
   }
   if (keyword === "INSERT" && selects === 0) return { ...NOTHING, ignoresSnapshot: true, written };
-  // InnoDB writes to the latest rows. Only a subquery may read from the snapshot.
+  // InnoDB writes to the latest rows. Only a subquery or a joined table may be read from the snapshot.
   if (/^(INSERT|REPLACE|UPDATE|DELETE)$/.test(keyword)) {
-    return { ...NOTHING, locksGaps: true, snapshotReads: selects > 0 ? 1 : 0, written };
+    const readsOthers = selects > 0 || /\bJOIN\b/i.test(code);
+    return { ...NOTHING, locksGaps: true, snapshotReads: readsOthers ? 1 : 0, written };
   }
   if (!QUERY.test(keyword) || written !== undefined) return unknown;
   // A locking clause does not extend to subqueries, which still read from the snapshot.
@@ -62,13 +75,26 @@ export function effectsOf(sql: string): Effects {
   return { ...NOTHING, isPlainRead: !LASTING.test(code), snapshotReads: 1 };
 }
 
-/** Returns the names of the settings that a PostgreSQL statement changes until the end of its transaction. */
-export function localSettingsOf(sql: string): readonly string[] {
-  const pattern =
-    /(?:^|;)\s*SET\s+LOCAL\s+(TIME\s+ZONE|SESSION\s+AUTHORIZATION|[\w."]+)|\bset_config\(\s*'([\w.]+)'\s*,(?:'[^']*'|\([^()]*\)|[^'()])*?,\s*true\s*\)/gi;
-  return [...sql.matchAll(pattern)].map(([, name, quoted]) =>
-    (name ?? quoted!.replace(/\w+/g, '"$&"'))
-      .replace(/^TIME\s+ZONE$/i, "timezone")
-      .replace(/^SESSION\s+AUTHORIZATION$/i, "session_authorization"),
-  );
+/** Whether a statement releases an advisory lock that belongs to the session. */
+export function releasesSessionLock(sql: string): boolean {
+  return UNLOCK.test(sql) && UNLOCK.test(sql.replace(QUOTED, " "));
+}
+
+/**
+ * Returns the names of the settings that a PostgreSQL statement changes until the end of its transaction.
+ * @param values - The statement's parameters. ORMs often pass the arguments of `set_config` that way.
+ */
+export function localSettingsOf(sql: string, values: readonly unknown[] = []): readonly string[] {
+  if (!/\bLOCAL\b|set_config/i.test(sql)) return [];
+  const inlined = sql.replace(/\$(\d+)/g, (parameter, number: string) => {
+    const value = values[Number(number) - 1];
+    const isWord = typeof value === "boolean" || (typeof value === "string" && WORD.test(value));
+    return isWord ? `'${value}'` : parameter;
+  });
+  const set = [...sql.replace(QUOTED, " ").matchAll(SET_LOCAL)].map(([, name]) => {
+    const words = name!.toLowerCase().replace(/\s+/, " ");
+    return ALIASES[words] ?? words;
+  });
+  const configured = [...inlined.matchAll(SET_CONFIG)].map(([, name]) => name!.toLowerCase());
+  return [...set, ...configured].map((name) => name.replaceAll('"', ""));
 }

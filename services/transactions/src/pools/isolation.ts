@@ -20,7 +20,7 @@ import { type DatabaseType, type Level, LEVELS } from "./statements.ts";
 /** A transaction of the application, or a statement that it sends without one. */
 export interface Unit {
   readonly level: Level;
-  /** Whether this is a single statement, which would commit by itself outside `run`. */
+  /** Whether this is a single statement that needs no repeatable reads. It would commit by itself outside `run`. */
   readonly isSingle: boolean;
   /** How many reads from a snapshot the unit has made so far. */
   reads: number;

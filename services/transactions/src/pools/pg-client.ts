@@ -115,7 +115,7 @@ export class RoutedClient extends pg.Client {
           throw error;
         }),
       );
-    return deliver(session.run(tx, statement, send).then(resultOf), callback);
+    return deliver(session.run(tx, statement, send, values).then(resultOf), callback);
   }
 
   private submit(

@@ -10,8 +10,9 @@
 import { setImmediate } from "node:timers/promises";
 
 import { ParticipantError } from "../participants/participant.ts";
-import { type Effects, effectsOf, localSettingsOf } from "./effects.ts";
+import { type Effects, effectsOf, localSettingsOf, releasesSessionLock } from "./effects.ts";
 import { Isolation, type Unit } from "./isolation.ts";
+import { LocalSettings } from "./local-settings.ts";
 import type { Settings } from "./settings.ts";
 import { classify, type DatabaseType, type Level, levelIn, type Modes } from "./statements.ts";
 import { Turns, type Urgency } from "./turns.ts";
@@ -40,7 +41,7 @@ export class Savepoint {
   /** The tables that the transaction has written. */
   readonly written: Set<string> = new Set();
   /** The settings that it has changed with `SET LOCAL`. */
-  readonly locals: Set<string> = new Set();
+  readonly locals: LocalSettings = new LocalSettings();
 
   constructor(modes: Modes, settings: Settings) {
     this.modes = modes;
@@ -88,6 +89,10 @@ const INDEPENDENT =
   "a second transaction of the ORM cannot begin while the first is open, because both share one connection within run(): if it must commit independently (REQUIRES_NEW), use transactions.outside(); otherwise make it part of the first, or begin it afterwards";
 const UNCOMMITTED =
   "a query outside the ORM's open transaction would see that transaction's uncommitted rows, because both share one connection within run(): send it through the transaction, or use transactions.outside()";
+const FOREIGN_SETTINGS =
+  "a query outside the ORM's open transaction would run with that transaction's SET LOCAL, because both share one connection within run(): send it through the transaction, or use transactions.outside()";
+const EARLY_UNLOCK =
+  "an advisory lock cannot be released within run(), because its next holder would not see the run's writes yet: leave out the release, since the lock ends with the run, or use a lock that ends with its transaction, such as SELECT … FOR UPDATE";
 const ONE_SNAPSHOT =
   'put the run\'s queries to this database into one transaction, or pass isolation: "serializable" to run()';
 
@@ -152,16 +157,23 @@ export class Savepoints {
   }
 
   /** Runs a query in one of the application's transactions. */
-  query<Result>(owner: Savepoint, sql: string, send: () => Promise<Result>): Promise<Result> {
+  query<Result>(
+    owner: Savepoint,
+    sql: string,
+    send: () => Promise<Result>,
+    values?: readonly unknown[],
+  ): Promise<Result> {
     const effects = effectsOf(sql);
     return this.inTurnOf(owner, async () => {
+      if (releasesSessionLock(sql)) throw this.fail(EARLY_UNLOCK);
       // MariaDB cannot change the access mode within a transaction, so we refuse the write ourselves.
       if (this.type === "mariadb" && owner.modes.isReadOnly && effects.written !== undefined) {
         throw new ParticipantError(this.name, "the transaction is read-only");
       }
       this.admit(owner.unit ?? (await this.start(owner)), effects);
       if (effects.written !== undefined) owner.written.add(effects.written);
-      if (this.type === "postgres") for (const name of localSettingsOf(sql)) owner.locals.add(name);
+      const names = this.type === "postgres" ? localSettingsOf(sql, values) : [];
+      if (names.length > 0) await owner.locals.add(names, this.options.execute);
       return this.sendInBranch(sql, send);
     });
   }
@@ -179,17 +191,27 @@ export class Savepoints {
   }
 
   /** Runs a query of a connection without a transaction. As with autocommit, its failure does not affect other queries. */
-  alone<Result>(settings: Settings, sql: string, send: () => Promise<Result>): Promise<Result> {
+  alone<Result>(
+    settings: Settings,
+    sql: string,
+    send: () => Promise<Result>,
+    values?: readonly unknown[],
+  ): Promise<Result> {
     const { execute } = this.options;
     const effects = effectsOf(sql);
     return this.inForeignTurn(sql, effects, async () => {
-      this.admit(await this.newUnit(settings.level, true), effects);
+      if (releasesSessionLock(sql)) throw this.fail(EARLY_UNLOCK);
+      // At `REPEATABLE READ`, InnoDB locks the rows that a write reads, as in `INSERT … SELECT … WHERE NOT EXISTS`. Such a
+      // statement depends on its level just as a transaction does, so it must not be relaxed to `READ COMMITTED`.
+      const isSingle = effects.written === undefined || effects.snapshotReads === 0;
+      this.admit(await this.newUnit(settings.level, isSingle), effects);
       await settings.apply(this.applied, execute);
       if (this.type === "mariadb") return send();
       await execute(`${this.takeRelease()}${GUARD}`);
       this.unreleased = GUARD;
       try {
-        return await send();
+        const names = localSettingsOf(sql, values);
+        return await (names.length === 0 ? send() : this.sendWithLocals(names, send));
       } catch (error) {
         await execute(`ROLLBACK TO ${GUARD}`).catch((failure: Error) => (this.error ??= failure));
         throw error;
@@ -340,18 +362,29 @@ export class Savepoints {
     }
   }
 
+  /** Sends a single query that changes local settings, and undoes them as the end of its own transaction would. */
+  private async sendWithLocals<Result>(
+    names: readonly string[],
+    send: () => Promise<Result>,
+  ): Promise<Result> {
+    const locals = new LocalSettings();
+    await locals.add(names, this.options.execute);
+    const result = await send();
+    this.applied.clear();
+    await this.options.execute(locals.resets.join("; "));
+    return result;
+  }
+
   /** Ends a savepoint and keeps its changes. Usually that needs no round trip. */
   private async release({ hasFailed, modes, locals }: Savepoint): Promise<void> {
     const isPostgres = this.type === "postgres";
     // MariaDB needs no release, because the next savepoint of the same name replaces this one.
     this.unreleased = isPostgres ? TRANSACTION : undefined;
     // After a failure, only the answer to `RELEASE` tells whether the transaction is still intact.
-    if (!hasFailed && locals.size === 0 && !(isPostgres && modes.isReadOnly)) return;
+    if (!hasFailed && locals.isEmpty && !(isPostgres && modes.isReadOnly)) return;
     this.unreleased = undefined;
-    // `SET LOCAL` would last until the end of the branch, so a role or a tenant would leak into later queries.
-    const resets = [...locals].map((name) => `; SET LOCAL ${name} TO DEFAULT`);
-    if (resets.length > 0) this.applied.clear();
-    await this.options.execute(`RELEASE ${TRANSACTION}${resets.join("")}`);
+    if (!locals.isEmpty) this.applied.clear();
+    await this.options.execute([`RELEASE ${TRANSACTION}`, ...locals.resets].join("; "));
   }
 
   private async undo(savepoint: Savepoint): Promise<void> {
@@ -412,13 +445,14 @@ export class Savepoints {
       written.size > 0 &&
       (sql.toLowerCase().match(/[\w$]+/g) ?? []).some((word) => written.has(word));
     const urgency = (open: Savepoint): Urgency => {
-      if (seesWritesOf(open)) return "late";
+      if (seesWritesOf(open) || !open.locals.isEmpty) return "late";
       return open.isShared ? "now" : this.options.needs.isPatient ? "late" : "soon";
     };
     return this.inTurn(urgency, () => {
       const { open } = this;
       if (open?.unit !== undefined) {
         if (seesWritesOf(open)) throw this.fail(UNCOMMITTED);
+        if (!open.locals.isEmpty) throw this.fail(FOREIGN_SETTINGS);
         open.isShared = true;
         open.hasForeignWrite ||= effects.written !== undefined;
       }

@@ -106,11 +106,13 @@ export class Session {
   /**
    * Runs a statement in a branch, and emulates transaction control with savepoints.
    * @param send - Sends the statement unchanged.
+   * @param values - The parameters of a statement for PostgreSQL.
    */
   async run<Result>(
     tx: Transaction,
     statement: Statement,
     send: () => Promise<Result>,
+    values?: readonly unknown[],
   ): Promise<Result | Command> {
     const { name, type } = this.database;
     const savepoint = this.open?.savepoint;
@@ -142,8 +144,9 @@ export class Session {
       case "setting":
       case "query":
         this.refuseWriteToReplica(statement.sql);
-        if (savepoint !== undefined) return savepoints.query(savepoint, statement.sql, send);
-        return savepoints.alone(this.settings, statement.sql, send);
+        if (savepoint !== undefined)
+          return savepoints.query(savepoint, statement.sql, send, values);
+        return savepoints.alone(this.settings, statement.sql, send, values);
       case "unsupported":
         throw new ParticipantError(name, UNSUPPORTED);
       default:
