@@ -187,6 +187,7 @@ test("the next run finds none of the settings and session locks that a SELECT ha
     "SET app.tenant = 7",
     "SELECT 1, set_config('app.tenant', '7', false)",
     "SELECT enter()",
+    "SELECT * FROM enter()",
     "SELECT 1, pg_advisory_lock(77)",
   ]) {
     await rows(sql);
