@@ -5,8 +5,9 @@
 
 import { pause } from "@quorate/calls";
 import type { TxId } from "@quorate/commit";
-import { Commit, type Ending, MAX_TIMEOUT_MS } from "@quorate/commit/ledger";
+import { Commit, type Ending, MAX_TIMEOUT_MS, messageOf } from "@quorate/commit/ledger";
 
+import { isDatabaseBranch } from "../participants/database-branch.ts";
 import { type Branch, CannotPrepare, ParticipantError } from "../participants/participant.ts";
 import { isTemporary, Yielded } from "../participants/temporary.ts";
 import type { Needs } from "../pools/savepoints.ts";
@@ -18,12 +19,18 @@ import type { Coordination, Plan } from "./coordination.ts";
 import { BadRequest } from "./ledger-client.ts";
 import { checkOptions } from "./options.ts";
 import { endReadOnly, removeReadOnly } from "./read-only.ts";
+import type { RunCounts } from "./stats.ts";
 import { Transaction } from "./transaction.ts";
 import { Waits } from "./waits.ts";
 
 export interface RunOptions {
-  /** Timeout for all attempts together, at most an hour. `run` returns at most 5 s after it expires. Default 10 s. */
+  /** Timeout for all attempts together, at most an hour. When it expires, running statements are cancelled. `run` returns at most 5 s later, even if a database does not answer. Default 10 s. */
   readonly timeoutMs?: number;
+  /**
+   * Aborts the transaction and cancels its running statements; `run` then rejects with the signal's reason. The signal has
+   * no effect once the work has returned and the commit has begun.
+   */
+  readonly signal?: AbortSignal | undefined;
   /**
    * Idempotency key: of all runs with the same key within a day, at most one commits. Without a cluster, the first
    * database in `participants` stores the keys.
@@ -50,6 +57,15 @@ export type RunResult<T> =
       readonly value: T | undefined;
       /** Participants that have not yet confirmed the commit. Recovery will commit their branches. */
       readonly pending: readonly string[];
+      /** The errors of `afterCommit` hooks, if there were any. Each is also emitted as a process warning. */
+      readonly hookErrors?: readonly unknown[];
+    }
+  /** The call was nested in another `run`. Its work has succeeded, and commits if the outer run does. */
+  | {
+      readonly outcome: "joined";
+      readonly tx: TxId;
+      readonly value: T;
+      readonly pending: readonly [];
     }
   /** The deciding database or cluster does not answer. `Transactions.outcome` returns the outcome later. */
   | { readonly outcome: "unknown"; readonly tx: TxId };
@@ -69,7 +85,12 @@ const LONGEST_PAUSE_MS = 500;
 
 export class Run<T> {
   private readonly work: (tx: Transaction) => Promise<T>;
-  private readonly coordination: Coordination;
+  private readonly configured: Coordination;
+  /** Coordinates the current attempt. It differs from `configured` while an attempt does without a silent cluster. */
+  private coordination: Coordination;
+  /** Whether an attempt has shown that the work cannot do without the cluster. */
+  private needsCluster = false;
+  private readonly counts: RunCounts;
   private readonly contender: Contender;
   /**
    * What the pools for ORMs found out in earlier attempts at this transaction, such as the isolation level that the
@@ -79,6 +100,9 @@ export class Run<T> {
   private plan: Plan;
   /** The error that made us choose another database to store this transaction's commit decision. */
   private obstacle: unknown;
+  private readonly signal: AbortSignal | undefined;
+  /** The `afterCommit` hooks of the attempt that has committed. */
+  private hooks: readonly (() => unknown)[] = [];
 
   /** @throws Error for invalid options */
   constructor(
@@ -86,17 +110,14 @@ export class Run<T> {
     options: RunOptions,
     coordination: Coordination,
     contention: Contention,
+    counts: RunCounts,
   ) {
     const { timeoutMs = TIMEOUT_MS, key = "", decidedBy, isolation } = options;
-    checkOptions(options, ["timeoutMs", "key", "decidedBy", "isolation"]);
-    if (!(Number.isFinite(timeoutMs) && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
-      throw new RangeError(
-        `timeoutMs is ${timeoutMs}, but must be a number of milliseconds between 1 and one hour`,
-      );
-    }
-    if (typeof key !== "string") throw new TypeError("key must be a string");
+    checkRunOptions(options);
+    this.signal = options.signal;
     this.work = work;
-    this.coordination = coordination;
+    this.coordination = this.configured = coordination;
+    this.counts = counts;
     this.contender = new Contender(contention, isolation);
     this.plan = { key, decidedBy, deadlineMs: performance.now() + timeoutMs };
   }
@@ -105,8 +126,23 @@ export class Run<T> {
    * Makes attempts until one has an outcome.
    * @throws the last attempt's error
    */
-  result(): Promise<RunResult<T>> {
-    return this.retry().finally(() => this.contender.end());
+  async result(): Promise<RunResult<T>> {
+    const result = await this.countedResult();
+    if (this.hooks.length === 0 || result.outcome !== "committed") return result;
+    const hookErrors = await callHooks(this.hooks);
+    return hookErrors.length === 0 ? result : { ...result, hookErrors };
+  }
+
+  private async countedResult(): Promise<RunResult<T>> {
+    let outcome: Exclude<keyof RunCounts, "retries"> = "aborted";
+    try {
+      const result = await this.retry();
+      outcome = result.outcome === "unknown" ? "unknown" : "committed";
+      return result;
+    } finally {
+      this.counts[outcome]++;
+      this.contender.end();
+    }
   }
 
   private async retry(): Promise<RunResult<T>> {
@@ -114,8 +150,10 @@ export class Run<T> {
     for (let pauseMs = 10; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs)) {
       const progress: Progress = {};
       try {
+        this.signal?.throwIfAborted();
         return (await this.earlierResult(deadlineMs)) ?? (await this.attempt(progress));
       } catch (error) {
+        this.signal?.throwIfAborted();
         // A concurrent call with the same idempotency key may have committed first, and its changes may have caused
         // this error. If so, return that call's result.
         const endMs = Math.min(deadlineMs, performance.now() + KEY_MS);
@@ -125,6 +163,7 @@ export class Run<T> {
         const waitMs = error === this.obstacle ? 0 : pauseMs * (0.5 + Math.random());
         if (!mayRetry || performance.now() + waitMs >= deadlineMs)
           throw this.finalError(error, progress);
+        this.counts.retries++;
         await pause(waitMs);
         if (error instanceof Yielded) await this.contender.takeTurn(deadlineMs);
       }
@@ -141,7 +180,9 @@ export class Run<T> {
   }
 
   private async attempt(progress: Progress): Promise<RunResult<T>> {
-    const { coordination, contender, needs, plan } = this;
+    const { configured, contender, needs, plan } = this;
+    const standIn = this.needsCluster ? undefined : await configured.standIn?.(plan);
+    const coordination = (this.coordination = standIn ?? configured);
     const { deadlineMs } = plan;
     const { participants } = coordination;
     const begun = await coordination.begin(plan);
@@ -152,22 +193,33 @@ export class Run<T> {
     const tx = (progress.tx = new Transaction({ ...begun, participants, limits, needs, waits }));
     let value: T;
     let readOnly: readonly Branch[] = [];
+    const stopListening = tx.interruptOn(this.signal);
     try {
-      value = await within(deadlineMs, Promise.race([this.allWork(tx), waits.yielded]));
+      this.signal?.throwIfAborted();
+      const work = Promise.race([this.allWork(tx), waits.yielded, tx.interrupted]);
+      value = await within(deadlineMs, work);
+      this.signal?.throwIfAborted();
       tx.endWork();
       readOnly = await removeReadOnly(tx.branches, tx.decider, deadlineMs);
+      if (standIn !== undefined) await this.checkSingleDatabase(tx);
       const preparing = (progress.commit = this.newCommit(tx)).prepare();
       await coordination.prepare(() => perform(preparing));
     } catch (error) {
       progress.awaited = tx.awaited;
       tx.close();
+      // An attempt that gives way in a deadlock waits only for a lock, which its own rollback elsewhere helps to free.
+      // Deadlocks come in series, and cancelling would cost two new connections for each.
+      if (!(error instanceof Yielded)) tx.cancelQueries();
       endReadOnly(readOnly, "aborted");
       await perform((progress.commit ?? this.newCommit(tx)).abort());
       throw error;
+    } finally {
+      stopListening();
     }
     let ending: Ending | undefined;
     try {
       ending = await perform(progress.commit.decide());
+      if (ending.type === "committed") this.hooks = tx.hooks;
       return resultOf(ending, value);
     } finally {
       endReadOnly(readOnly, ending?.type === "committed" ? "committed" : "aborted");
@@ -179,6 +231,17 @@ export class Run<T> {
     const value = await this.work(tx);
     await this.coordination.afterWork(tx, this.plan);
     return value;
+  }
+
+  /**
+   * Keeps an attempt that does without the cluster from committing in several places. That would be atomic, but the
+   * cluster could not recover it, and its recovery is the reason to have one.
+   */
+  private async checkSingleDatabase(tx: Transaction): Promise<void> {
+    const branches = await Promise.all(tx.branches.values());
+    if (branches.length <= 1 && branches.every(isDatabaseBranch) && !tx.hasUnknownName([])) return;
+    this.needsCluster = true;
+    throw new TransactionAborted(tx.id, "unavailable", "");
   }
 
   private newCommit(tx: Transaction): Commit {
@@ -203,6 +266,11 @@ export class Run<T> {
     const { coordination, plan } = this;
     const { tx } = progress;
     const isPassing = error instanceof TransactionAborted ? error.isTemporary : isTemporary(error);
+    // The attempt did without the cluster, and lacked a database, participant or key space that the cluster may know.
+    if (coordination !== this.configured && (tx?.hasUnknownName([]) ?? true)) {
+      this.needsCluster = true;
+      return true;
+    }
     if (tx === undefined) return isPassing;
     const decider =
       plan.decidedBy === undefined ? coordination.betterDecider(tx, error, plan) : undefined;
@@ -228,6 +296,39 @@ export class Run<T> {
       progress.awaited ?? this.coordination.participants.names,
     );
   }
+}
+
+/** @throws TypeError or RangeError for an invalid option */
+export function checkRunOptions(options: RunOptions): void {
+  const { timeoutMs = TIMEOUT_MS, key = "", signal } = options;
+  checkOptions(options, ["timeoutMs", "signal", "key", "decidedBy", "isolation"]);
+  if (!(Number.isFinite(timeoutMs) && timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS)) {
+    throw new RangeError(
+      `timeoutMs is ${timeoutMs}, but must be a number of milliseconds between 1 and one hour`,
+    );
+  }
+  if (typeof key !== "string") throw new TypeError("key must be a string");
+  if (signal !== undefined && typeof signal.throwIfAborted !== "function") {
+    throw new TypeError("signal must be an AbortSignal");
+  }
+}
+
+/**
+ * Calls the hooks in order, and resolves to their errors. It does not reject, because a caller must be able to conclude
+ * from a rejected `run` that nothing was committed.
+ */
+async function callHooks(hooks: readonly (() => unknown)[]): Promise<readonly unknown[]> {
+  const errors: unknown[] = [];
+  for (const hook of hooks) {
+    try {
+      await hook();
+    } catch (cause) {
+      errors.push(cause);
+      const message = `a transaction has committed, but its afterCommit hook has failed: ${messageOf(cause)}`;
+      process.emitWarning(Object.assign(new Error(message, { cause }), { name: "Quorate" }));
+    }
+  }
+  return errors;
 }
 
 /** Returns the participant that caused an error, or undefined if the application or one of its statements caused it. */

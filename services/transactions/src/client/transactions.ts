@@ -15,10 +15,13 @@ import {
 } from "@quorate/commit/ledger";
 
 import { candidatesOf, type ParticipantAddress } from "../participants/directory.ts";
+import type { Candidate } from "../participants/open.ts";
 import { Contention } from "./contender.ts";
 import type { Coordination } from "./coordination.ts";
+import { joinRun } from "./joined-run.ts";
 import { checkOptions } from "./options.ts";
 import { Run, type RunOptions, type RunResult, TIMEOUT_MS } from "./run.ts";
+import { prometheusText, type RunCounts, type TransactionStats } from "./stats.ts";
 import type { Transaction } from "./transaction.ts";
 import { WithCluster } from "./with-cluster.ts";
 import { WithoutCluster } from "./without-cluster.ts";
@@ -35,13 +38,13 @@ export interface TransactionsOptions {
   readonly tls?: ClientTls;
   /** Maximum number of connections to each database, not counting two for recovery. Default 20. */
   readonly connections?: number;
-  /** Receives the events of recovery in this process, for a log: a branch was ended, or a participant has failed. */
+  /** Receives the events of recovery in this process, for a log: a branch was ended or cannot be decided, or a participant has failed. */
   readonly onRecovery?: (event: RecoveryEvent) => void;
 }
 
 /** Runs transactions that commit in all of their participants or in none. */
 export class Transactions {
-  private readonly addresses: ReadonlyMap<string, ParticipantAddress>;
+  private readonly addresses: ReadonlyMap<string, Candidate>;
   private readonly withCluster: WithCluster | undefined;
   /**
    * Coordinates the transactions that a database decides. It exists even when a cluster is configured, because it also
@@ -52,6 +55,7 @@ export class Transactions {
   /** The calls in progress, which `close` waits for. */
   private readonly calls = new Set<Promise<unknown>>();
   private readonly contention = new Contention();
+  private readonly counts: RunCounts = { committed: 0, aborted: 0, unknown: 0, retries: 0 };
   private isClosed = false;
 
   /**
@@ -76,7 +80,8 @@ export class Transactions {
       );
     }
     this.addresses = new Map(own.map((each) => [each.name, each]));
-    this.withCluster = endpoints && new WithCluster(endpoints, tls, own, connections);
+    this.withCluster =
+      endpoints && new WithCluster(endpoints, tls, own, connections, () => this.withoutCluster);
     this.withoutCluster = new WithoutCluster(own, connections, onRecovery);
   }
 
@@ -101,21 +106,35 @@ export class Transactions {
   }
 
   /**
+   * Calls `hook` after the {@link current} transaction has committed, as `tx.afterCommit` does. Outside {@link run} there
+   * is no commit to wait for, so it calls `hook` at once and awaits it.
+   * @throws QuorateError `refused` if the current transaction has ended, or outside `run` the error of `hook`
+   * @example
+   * await transactions.afterCommit(() => mailer.send(confirmation));
+   */
+  async afterCommit(hook: () => unknown): Promise<void> {
+    const tx = this.current;
+    if (tx === undefined) await hook();
+    else tx.afterCommit(hook);
+  }
+
+  /**
    * The address that `participants` has for a name.
    * @internal
    */
-  addressOf(name: string): ParticipantAddress | undefined {
+  addressOf(name: string): Candidate | undefined {
     return this.addresses.get(name);
   }
 
   /**
    * Runs `work` and commits all changes that it makes through `tx` or our pools, or none. After a conflict or a lost connection
-   * `work` runs again, so it should have no other side effects.
+   * `work` runs again, so put other side effects into {@link afterCommit}. A call within another `run` joins that transaction, and
+   * resolves to `outcome: "joined"`. If it fails, the outer run cannot commit either.
    *
    * @returns `outcome: "committed"` with the `value` of `work`, or `outcome: "unknown"` if the deciding database or cluster
    *   stopped answering during the commit. Then the transaction may have committed: ask {@link outcome} before you repeat it,
    *   or use the `key` option.
-   * @throws the error of `work` or of a participant, `TransactionAborted`, or QuorateError `unavailable` after `timeoutMs`.
+   * @throws the error of `work` or of a participant, `TransactionAborted`, the reason of `signal`, or QuorateError `unavailable` after `timeoutMs`.
    *   Whenever `run` throws, nothing was committed at any participant.
    * @example
    * const result = await transactions.run(async (tx) => {
@@ -124,9 +143,18 @@ export class Transactions {
    * });
    */
   run<T>(work: (tx: Transaction) => Promise<T>, options: RunOptions = {}): Promise<RunResult<T>> {
+    const outer = this.current;
+    // A nested call is accepted even during `close`, which waits for the outer run.
+    if (outer !== undefined) return joinRun(outer, work, options);
     const asCurrent = (tx: Transaction) => this.running.run(tx, () => tx.perform(work));
     return this.whileOpen(() =>
-      new Run(asCurrent, options, this.coordinationFor(options), this.contention).result(),
+      new Run(
+        asCurrent,
+        options,
+        this.coordinationFor(options),
+        this.contention,
+        this.counts,
+      ).result(),
     );
   }
 
@@ -146,6 +174,24 @@ export class Transactions {
       const cluster = isOfLedger(tx, DATABASE_LEDGERS) ? undefined : this.withCluster;
       return (cluster ?? this.withoutCluster).outcome(tx, deadlineMs);
     });
+  }
+
+  /**
+   * Returns this object's counters, and the branches in doubt that its recovery saw at the last poll. It sends no query.
+   * @example
+   * if (transactions.stats().oldestInDoubtMs > 60_000) console.error("a branch has held its locks for a minute");
+   */
+  stats(): TransactionStats {
+    return { ...this.counts, ...this.withoutCluster.recoveryStats() };
+  }
+
+  /**
+   * Returns {@link stats} in Prometheus's text format. The names of the metrics begin with `quorate_tx_`.
+   * @example
+   * app.get("/metrics", (request, response) => response.type("text/plain").send(transactions.metrics()));
+   */
+  metrics(): string {
+    return prometheusText(this.stats());
   }
 
   /**

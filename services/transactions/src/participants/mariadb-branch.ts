@@ -9,6 +9,7 @@ import type { PoolConnection, QueryOptions, QueryResult, RowDataPacket } from "m
 import type { BlockedStatement, DatabaseBranch, Vote } from "./database-branch.ts";
 import { mariaDbKeyword } from "./keywords.ts";
 import { blockedStatements } from "./mariadb-locks.ts";
+import { runAll } from "./mariadb-statements.ts";
 import { codeOf, destroyAfter } from "./participant.ts";
 import { isTemporary } from "./temporary.ts";
 import { mariaDbVote } from "./votes.ts";
@@ -49,9 +50,14 @@ export class MariaDbBranch implements DatabaseBranch {
    * after an error that may have made the server roll the branch back, because the prepare then fails and tells us so.
    */
   private mustPrepare = false;
+  /** Whether a statement was cancelled. The request may arrive late, so the connection is not reused. */
+  private isCancelled = false;
+  private readonly cancelSession: () => Promise<void>;
   private readonly isSerializable: boolean;
   private readonly tx: TxId;
   private readonly participant: string;
+  /** The table of marker rows. */
+  private readonly branches: string;
   private readonly resetMs: number;
   private readonly explain: (error: unknown) => Error;
 
@@ -59,14 +65,17 @@ export class MariaDbBranch implements DatabaseBranch {
   constructor(
     connection: PoolConnection,
     tx: TxId,
-    participant: string,
+    participant: { readonly name: string; readonly branches: string },
     resetMs: number,
     explain: (error: unknown) => Error,
     isSerializable = false,
+    cancelSession: () => Promise<void> = async () => {},
   ) {
+    this.cancelSession = cancelSession;
     this.held = connection;
     this.tx = tx;
-    this.participant = participant;
+    this.participant = participant.name;
+    this.branches = participant.branches;
     this.resetMs = resetMs;
     this.isSerializable = isSerializable;
     this.explain = explain;
@@ -148,6 +157,16 @@ export class MariaDbBranch implements DatabaseBranch {
     }
   }
 
+  async cancel(): Promise<void> {
+    if (this.held === undefined) return;
+    this.isCancelled = true;
+    await this.cancelSession().catch(() => {});
+  }
+
+  async renew(level: string): Promise<void> {
+    await this.restart(`ISOLATION LEVEL ${level}`);
+  }
+
   async blocked(): Promise<readonly BlockedStatement[]> {
     return blockedStatements(this.connection());
   }
@@ -161,10 +180,15 @@ export class MariaDbBranch implements DatabaseBranch {
     }
   }
 
+  async claim(): Promise<void> {
+    // The lock is released when the session is reset or closed.
+    await this.connection().query(`DO GET_LOCK('${this.tx}', 0)`);
+  }
+
   async prepare(): Promise<void> {
     const connection = this.connection();
-    await this.end(connection, "follows", [branchId(this.tx, this.participant)]);
-    await connection.query(`XA PREPARE ${xid(this.tx, this.participant)}`);
+    const prepare = `XA PREPARE ${xid(this.tx, this.participant)}`;
+    await this.end(connection, "follows", [branchId(this.tx, this.participant)], prepare);
     this.isPrepared = true;
   }
 
@@ -174,39 +198,40 @@ export class MariaDbBranch implements DatabaseBranch {
   ): Promise<"committed" | "unknown"> {
     const connection = this.connection();
     try {
-      await this.end(connection, "decides", [branchId(tx, this.participant), ...markers]);
-      await connection.query(`XA COMMIT ${xid(this.tx, this.participant)} ONE PHASE`);
+      const commit = `XA COMMIT ${xid(this.tx, this.participant)} ONE PHASE`;
+      await this.end(connection, "decides", [branchId(tx, this.participant), ...markers], commit);
     } catch (error) {
       const code = codeOf(error);
       if (code.startsWith("ER_") && !INTERRUPTED.has(code)) throw error;
       return "unknown";
     }
-    this.held = undefined;
-    void giveBack(connection, this.resetMs);
+    this.release(connection);
     return "committed";
   }
 
   /**
-   * Inserts the marker rows, which later prove that the branch committed, and sends `XA END`.
+   * Inserts the marker rows, which later prove that the branch committed, and runs `statement`, which prepares or commits it.
    * @throws the driver's error
    */
   private async end(
     connection: PoolConnection,
     state: "follows" | "decides",
     markers: readonly string[],
+    statement: string,
   ): Promise<void> {
     const { tx, participant } = this;
     const rows = markers.map((name) => `('${name}', '${state}')`);
     try {
-      await this.query(`INSERT INTO quorate_branches (branch, state) VALUES ${rows.join(", ")}`);
+      const insert = `INSERT INTO ${this.branches} (branch, state) VALUES ${rows.join(", ")}`;
+      await runAll(connection, [insert, `XA END ${xid(tx, participant)}`, statement]);
     } catch (error) {
+      this.isReadOnly ||= codeOf(error) === "ER_OPTION_PREVENTS_STATEMENT";
       // Change only the message. `commit` needs the error's code to recognise that nothing was committed.
       if (error instanceof Error && codeOf(error) === "ER_DUP_ENTRY") {
         error.message = `${participant}: a transaction of this name has already committed or aborted (${error.message})`;
       }
       throw error;
     }
-    await connection.query(`XA END ${xid(tx, participant)}`);
   }
 
   async settle(outcome: Outcome): Promise<void> {
@@ -223,7 +248,11 @@ export class MariaDbBranch implements DatabaseBranch {
       this.abandon();
       throw this.explain(error);
     }
-    if (this.isReadOnly) return this.abandon();
+    this.release(connection);
+  }
+
+  private release(connection: PoolConnection): void {
+    if (this.isReadOnly || this.isCancelled) return this.abandon();
     this.held = undefined;
     void giveBack(connection, this.resetMs);
   }
@@ -239,7 +268,7 @@ export class MariaDbBranch implements DatabaseBranch {
    */
   private async verify(connection: PoolConnection): Promise<void> {
     const branch = branchId(this.tx, this.participant);
-    const query = "SELECT branch FROM quorate_branches WHERE branch = ?";
+    const query = `SELECT branch FROM ${this.branches} WHERE branch = ?`;
     const [rows] = await connection.query<RowDataPacket[]>(query, [branch]);
     if (rows.length === 0) throw new Error("the server answered OK and committed nothing");
   }

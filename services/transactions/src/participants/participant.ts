@@ -49,6 +49,8 @@ export interface BranchLimits {
   readonly idleMs: number;
   /** The isolation level, as written in SQL. If undefined, the database's default applies. */
   readonly level?: string | undefined;
+  /** A `SAVEPOINT` statement to run as soon as the branch has begun. Sending both together saves a round trip. */
+  readonly savepoint?: string | undefined;
 }
 
 export interface ParticipantOptions {
@@ -61,6 +63,8 @@ export interface ParticipantOptions {
   readonly identity?: string | undefined;
   /** The current password. It may change, so participants read it again for each new connection. */
   readonly password: string | undefined;
+  /** Returns the password for a new connection to a database. It takes precedence over `password`. */
+  readonly newPassword?: (() => string | Promise<string>) | undefined;
   /** Maximum number of connections. */
   readonly connections: number;
   /**
@@ -87,6 +91,14 @@ export class ParticipantError extends QuorateError {
  */
 export class CannotPrepare extends ParticipantError {}
 
+/** The error codes of PostgreSQL, MariaDB and MySQL for a missing table or schema. */
+export const NO_TABLE: readonly string[] = [
+  "42P01",
+  "3F000",
+  "ER_NO_SUCH_TABLE",
+  "ER_BAD_DB_ERROR",
+];
+
 export const ENABLE_PREPARED =
   "run ALTER SYSTEM SET max_prepared_transactions = 100; there and restart that server";
 
@@ -95,6 +107,8 @@ export const ENABLE_PREPARED =
  * server keeps a waiting session even after its connection is closed, so a short timeout would pile up sessions.
  */
 export const QUERY_MS = 30_000;
+/** Timeout for delivering a request to cancel a statement. */
+export const CANCEL_MS = 2000;
 /** How long a shutdown waits for running calls before it destroys the connections. */
 const CLOSE_MS = 1000;
 

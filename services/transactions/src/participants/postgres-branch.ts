@@ -7,7 +7,8 @@ import pg from "pg";
 import type { BlockedStatement, DatabaseBranch, Vote } from "./database-branch.ts";
 import { mayEndTransaction, postgresKeywords } from "./keywords.ts";
 import { destroyAfter, ENABLE_PREPARED, ParticipantError } from "./participant.ts";
-import { afterRollback, blockedStatements, TAKE_TICKET } from "./postgres-locks.ts";
+import { cancelInPostgres } from "./postgres-cancel.ts";
+import { afterRollback, blockedStatements, claimKey, TAKE_TICKET } from "./postgres-locks.ts";
 import { lacksPreparedSlot } from "./temporary.ts";
 import { postgresVote, showsWrite } from "./votes.ts";
 
@@ -32,6 +33,21 @@ const DURABLE = `SELECT set_config('synchronous_commit', 'local', true)
 /** Matches statements that would commit or prepare a branch independently of the others. */
 const COMMITS = /^(COMMIT|END|PREPARE TRANSACTION)\b/;
 const LOCK_FREE = new Set(["SET", "RESET", "SHOW", "SAVEPOINT", "RELEASE", "ROLLBACK"]);
+/** The commands that normally leave nothing in the session once their transaction has ended. */
+const TRANSIENT = new Set([
+  "SELECT",
+  "INSERT",
+  "UPDATE",
+  "DELETE",
+  "MERGE",
+  "SHOW",
+  "SAVEPOINT",
+  "RELEASE",
+  "ROLLBACK",
+]);
+/** Matches the signs that such a command changes the session all the same. The last one is a query that only calls a function. */
+const LASTING =
+  /set_config|advisory|\bTEMP(ORARY)?\b|pg_temp|^\s*SELECT\s+(\*\s+FROM\s+)?[\w."]+\((?![^]*\bFROM\b)/i;
 const ENDED = "the application has ended the transaction";
 
 /** A branch on its own connection, which runs the application's queries until the branch is prepared. */
@@ -43,21 +59,35 @@ export class PostgresBranch implements DatabaseBranch {
   /** Whether a result has shown a write. */
   private hasWritten = false;
   private mayHoldLocks = false;
+  /**
+   * Whether a statement has failed, or may have changed the session's role, settings or locks. Only then is the session
+   * reset, because a reset costs more than half as much as a whole small transaction. What a trigger or a nested function
+   * leaves in the session goes unnoticed, and stays there as it would in an ordinary pool.
+   */
+  private needsReset = false;
   /** Whether a cursor is open. The driver sends no statement until the application has read or closed it. */
   private hasCursor = false;
   /** Whether the prepare or commit has succeeded without the acknowledgement of a synchronous standby. */
   private isOnlyLocal = false;
+  /** Whether a statement was cancelled. The request may arrive late, so the connection is not reused. */
+  private isCancelled = false;
+  private readonly beginAt: (level: string) => string;
   private readonly branch: string;
   private readonly resetMs: number;
   private readonly explain: (error: unknown) => Error;
 
-  /** @param resetMs - Timeout for resetting the connection after the branch has ended. */
+  /**
+   * @param resetMs - Timeout for resetting the connection after the branch has ended.
+   * @param beginAt - Returns the SQL that begins this branch at an isolation level.
+   */
   constructor(
     client: pg.PoolClient,
     branch: string,
     resetMs: number,
     explain: (error: unknown) => Error,
+    beginAt: (level: string) => string,
   ) {
+    this.beginAt = beginAt;
     this.client = client;
     this.branch = branch;
     this.resetMs = resetMs;
@@ -88,12 +118,16 @@ export class PostgresBranch implements DatabaseBranch {
     // The check above sees only the first statement of the text. So if a later one might end the transaction, use the
     // extended protocol, in which the server refuses a text with several statements.
     const checked = mayEnd ? { ...options, queryMode: "extended" } : options;
+    const neededReset = this.needsReset || LASTING.test(text);
+    this.needsReset = true;
     const result = await client.query<Row>(
       { ...checked, text, ...this.labelled(text) },
       values === undefined ? undefined : [...values],
     );
     // For several statements the driver returns an array, which its types do not declare.
-    for (const each of [result].flat()) {
+    const results: readonly pg.QueryResult[] = Array.isArray(result) ? result : [result];
+    this.needsReset = neededReset || results.some(({ command }) => !TRANSIENT.has(command));
+    for (const each of results) {
       this.hasWritten ||= showsWrite(each);
       this.mayHoldLocks ||= !LOCK_FREE.has(each.command);
     }
@@ -102,6 +136,18 @@ export class PostgresBranch implements DatabaseBranch {
 
   async takeTicket(): Promise<void> {
     await this.explained(this.query(TAKE_TICKET));
+  }
+
+  async cancel(): Promise<void> {
+    if (this.client === undefined) return;
+    this.isCancelled = true;
+    await cancelInPostgres(this.client).catch(() => {});
+  }
+
+  async renew(level: string): Promise<void> {
+    // There are no rows to commit, but a rollback would undo the session's settings.
+    await this.explained(this.connection().query(`COMMIT; ${this.beginAt(level)}`));
+    this.mayHoldLocks = false;
   }
 
   async blocked(): Promise<readonly BlockedStatement[]> {
@@ -127,7 +173,16 @@ export class PostgresBranch implements DatabaseBranch {
     Object.assign(query.cursor ?? query, this.labelled(text));
     this.mayHoldLocks = true;
     this.hasCursor = true;
+    this.needsReset = true;
     client.once("drain", () => (this.hasCursor = false)).query(query);
+  }
+
+  async claim(): Promise<void> {
+    const client = this.connection();
+    // A transaction that has failed or ended cannot take the lock. It cannot commit either, and `commit` will say why.
+    if (client.getTransactionStatus() !== "T") return;
+    const { tx } = parseBranchId(this.branch)!;
+    await client.query(`SELECT pg_advisory_xact_lock_shared(${claimKey(tx)})`);
   }
 
   async prepare(): Promise<void> {
@@ -158,8 +213,7 @@ export class PostgresBranch implements DatabaseBranch {
       return "unknown";
     }
     if (this.isOnlyLocal) return "unknown";
-    this.client = undefined;
-    void giveBack(client, this.resetMs);
+    this.release(client);
     return "committed";
   }
 
@@ -177,8 +231,11 @@ export class PostgresBranch implements DatabaseBranch {
     const guarded = (name: string) =>
       `CASE current_setting('quorate.branch') WHEN '' THEN '' ELSE '${name}' END`;
     const rows = markers.map((name) => `(${guarded(name)}, '${state}')`).join(", ");
-    const insert = `INSERT INTO quorate_branches (branch, state) VALUES ${rows}`;
-    const text = [RESTORE, insert, ...(state === "decides" ? [DURABLE] : []), statement].join("; ");
+    const insert = `INSERT INTO quorate_tx.branches (branch, state) VALUES ${rows}`;
+    const restore = state === "follows" || this.needsReset ? `${RESTORE}; ` : "";
+    // If no other branch follows this commit, it is as durable as the application has configured its own commits to be.
+    const durable = state === "decides" && markers.length > 1 ? `${DURABLE}; ` : "";
+    const text = `${restore}${insert}; ${durable}${statement}`;
     const client = this.connection();
     // If the wait for a synchronous standby is cancelled, the server only sends a warning. Recognise that warning by
     // its `routine` field, because its text depends on the server's language.
@@ -189,6 +246,7 @@ export class PostgresBranch implements DatabaseBranch {
     try {
       results = await allResults(client.on("notice", onNotice), text);
     } catch (error) {
+      this.needsReset = true;
       const isEnded =
         error instanceof pg.DatabaseError && error.constraint === "quorate_in_transaction";
       throw isEnded ? this.explain(new Error(`${ENDED}, or has used RESET ALL`)) : error;
@@ -211,8 +269,14 @@ export class PostgresBranch implements DatabaseBranch {
       this.abandon();
       throw this.explain(error);
     }
+    this.release(client);
+  }
+
+  private release(client: pg.PoolClient): void {
+    if (this.isCancelled) return this.abandon();
     this.client = undefined;
-    void giveBack(client, this.resetMs);
+    if (this.needsReset) void giveBack(client, this.resetMs);
+    else client.release();
   }
 
   abandon(): void {
@@ -287,7 +351,8 @@ async function allResults<Row extends pg.QueryResultRow>(
   statements: string,
 ): Promise<readonly pg.QueryResult<Row>[]> {
   // For several statements the driver returns an array, which its types do not declare.
-  return [await client.query<Row>(statements)].flat();
+  const result = await client.query<Row>(statements);
+  return Array.isArray(result) ? result : [result];
 }
 
 /**

@@ -3,12 +3,11 @@
  * database.
  */
 
-import { AsyncResource } from "node:async_hooks";
-
 import pg from "pg";
 
 import type { Transaction } from "../client/transaction.ts";
 import type { Borrower } from "./borrower.ts";
+import { inCallerContext } from "./context.ts";
 import { type Database, Session } from "./session.ts";
 import { classify, type Statement, withoutTransaction } from "./statements.ts";
 
@@ -40,6 +39,8 @@ export class RoutedClient extends pg.Client {
   readonly session: Session;
   private readonly participant: string;
   private readonly outside: Outside;
+  /** The `query_timeout` option. The branch's connection does not have it, so it is passed with each query. */
+  private readonly timeout: { readonly query_timeout?: number };
   private readonly parsers: pg.CustomTypesConfig = {
     getTypeParser: (oid, format) => this.getTypeParser(oid, format),
   };
@@ -48,6 +49,7 @@ export class RoutedClient extends pg.Client {
     super(config);
     this.participant = database.name;
     this.outside = outside;
+    this.timeout = config.query_timeout ? { query_timeout: config.query_timeout } : {};
     this.session = new Session(database, outside.type === "nowhere" ? outside.owner : undefined);
     // A pool calls `ref` and `unref`, which would wait for a socket that this client never opens. The driver's types
     // omit both.
@@ -105,8 +107,15 @@ export class RoutedClient extends pg.Client {
         callback,
       );
     const send = () =>
-      tx.query(this.participant, "postgres", (branch) => branch.query({ ...options, text: inner }));
-    return deliver(session.run(tx, statement, send).then(resultOf), callback);
+      tx.query(this.participant, "postgres", (branch) =>
+        branch.query({ ...this.timeout, ...options, text: inner }).catch(async (error: unknown) => {
+          // The driver only stops waiting. The statement would keep the branch's one connection busy.
+          if (error instanceof Error && error.message === "Query read timeout")
+            await branch.cancel();
+          throw error;
+        }),
+      );
+    return deliver(session.run(tx, statement, send, values).then(resultOf), callback);
   }
 
   private submit(
@@ -148,7 +157,7 @@ export class RoutedClient extends pg.Client {
 /** Returns the promise, or passes its result to the callback in the context of the caller. */
 export function deliver(result: Promise<unknown>, callback: unknown): never {
   if (typeof callback !== "function") return result as never;
-  const done = AsyncResource.bind(callback as Callback);
+  const done = inCallerContext(callback as Callback);
   // Call back through `nextTick`, so that an exception in the callback is uncaught, as it is with the driver.
   result.then(
     (value) => process.nextTick(done, null, value),

@@ -3,7 +3,6 @@
  * that transaction.
  */
 
-import { AsyncResource } from "node:async_hooks";
 import { setImmediate } from "node:timers/promises";
 
 import pg from "pg";
@@ -11,9 +10,12 @@ import pg from "pg";
 import type { Transaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { ParticipantError, withPassword } from "../participants/participant.ts";
-import { Borrower, type Lender, SharedLender } from "./borrower.ts";
+import { usePgPassword } from "../participants/passwords.ts";
+import { Borrower, type Lender, SharedLenders } from "./borrower.ts";
 import { Checkouts } from "./checkouts.ts";
+import { inCallerContext } from "./context.ts";
 import { deliver, RoutedClient } from "./pg-client.ts";
+import { placeOf } from "./replicas.ts";
 import { type Database, databaseOf, missingParameter } from "./session.ts";
 
 /** The members of the `pg` module that {@link pgDriver} replaces. The returned object has all its other members too. */
@@ -38,7 +40,8 @@ const TWO_COPIES =
 /**
  * Creates a `pg.Pool` for a participant. Within `transactions.run`, its queries run in the transaction's branch, and
  * `BEGIN`, `COMMIT` and `ROLLBACK` become savepoints. Outside `run` it is an ordinary pool. Close it with `end`.
- * @param options - The options of `pg.Pool`. The address is always the participant's.
+ * @param options - The options of `pg.Pool`. Leave out the address to use the participant's. Any other address is that of
+ *   a read replica, which serves the pool's queries outside `run`.
  * @throws ParticipantError if `transactions` has no address of PostgreSQL for `name`, or only the options ask for TLS
  * @example
  * const pool = pgPool(transactions, "orders");
@@ -49,7 +52,7 @@ export function pgPool(
   name: string,
   options: pg.PoolConfig = {},
 ): pg.Pool {
-  return new RoutedPool(databaseOf(transactions, name, "postgres"), options);
+  return new RoutedPool(placeOf(databaseOf(transactions, name, "postgres"), options), options);
 }
 
 /**
@@ -67,21 +70,20 @@ export function pgDriver(
   options: pg.PoolConfig = {},
 ): PgDriver {
   const database = databaseOf(transactions, name, "postgres");
-  const shared = new SharedLender<pg.PoolClient>();
+  const shared = new SharedLenders<Lender<pg.PoolClient>>();
   class Pool extends RoutedPool {
     constructor(config: pg.PoolConfig = {}) {
-      super(database, { ...config, ...options });
+      super(placeOf(database, { ...config, ...options }), { ...config, ...options });
     }
   }
   class Client extends RoutedClient {
     constructor(given: string | pg.ClientConfig = {}) {
-      const config = typeof given === "string" ? {} : given;
-      const lender = shared.join(() => lenderOf(database, { ...config, max: 10, ...options }));
-      super(
-        database,
-        { ...config, ...options },
-        { type: "borrowed", borrower: new Borrower(lender) },
+      const config = typeof given === "string" ? { connectionString: given } : given;
+      const place = placeOf(database, { ...config, ...options });
+      const lender = shared.join(place.replica, () =>
+        lenderOf(place, { ...config, max: 10, ...options }),
       );
+      super(place, { ...config, ...options }, { type: "borrowed", borrower: new Borrower(lender) });
     }
   }
   return { ...pg, Pool, Client };
@@ -121,6 +123,7 @@ class RoutedPool extends pg.Pool {
       constructor(config: pg.ClientConfig = {}) {
         if ("checkouts" in config) throw new ParticipantError(database.name, TWO_COPIES);
         super(database, withAddress(database, config), { type: "socket" });
+        usePgPassword(this, database.newPassword);
       }
     }
     super({ ...options, Client });
@@ -137,7 +140,7 @@ class RoutedPool extends pg.Pool {
       // Bind the callback to this caller's async context. If it had to wait for a connection, the driver would call it
       // in another caller's context.
       const bound =
-        typeof callback === "function" ? AsyncResource.bind(callback as () => void) : undefined;
+        typeof callback === "function" ? inCallerContext(callback as () => void) : undefined;
       return super.connect(bound as never) as never;
     }
     const withRelease = (error: unknown, client?: { release: () => void }): void =>
@@ -168,6 +171,7 @@ function lenderOf(database: Database, options: pg.PoolConfig): Lender<pg.PoolCli
   class Client extends pg.Client {
     constructor(config: pg.ClientConfig = {}) {
       super(withAddress(database, config));
+      usePgPassword(this, database.newPassword);
       // Connection errors can be ignored, because the next query on a lost connection fails anyway.
       this.on("error", () => {});
     }
@@ -193,6 +197,10 @@ function checkTls(database: Database, { ssl }: pg.PoolConfig): void {
   }
 }
 
-function withAddress({ url, password }: Database, config: pg.ClientConfig): pg.ClientConfig {
+function withAddress(
+  { url, password, replica }: Database,
+  config: pg.ClientConfig,
+): pg.ClientConfig {
+  if (replica !== undefined) return config;
   return { ...config, connectionString: withPassword(url, password()) };
 }

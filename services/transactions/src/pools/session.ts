@@ -12,17 +12,21 @@ import type { Transaction } from "../client/transaction.ts";
 import type { Transactions } from "../client/transactions.ts";
 import { followSecret } from "../participants/open.ts";
 import { ParticipantError } from "../participants/participant.ts";
-import { Savepoint } from "./savepoints.ts";
+import type { PasswordFunction } from "../participants/passwords.ts";
+import { effectsOf } from "./effects.ts";
+import { type PooledDatabase, Savepoint } from "./savepoints.ts";
 import { Settings } from "./settings.ts";
 import type { DatabaseType, Modes, Statement } from "./statements.ts";
 
 /** The database that a pool connects to. */
-export interface Database {
+export interface Database extends PooledDatabase {
   readonly transactions: Transactions;
-  readonly name: string;
-  readonly type: DatabaseType;
   readonly url: string;
   readonly password: () => string | undefined;
+  /** The participant's `secret`, if that is a function. */
+  readonly newPassword: PasswordFunction | undefined;
+  /** The pool's own address, without its password, if that differs from the participant's; see replicas.ts. */
+  readonly replica?: string;
 }
 
 /** The command tag to return for a statement that we emulate instead of sending it to the database. */
@@ -35,14 +39,14 @@ const SCHEMES: Readonly<Record<DatabaseType, RegExp>> = {
 const LATE =
   "the transaction of this query has ended: await the query within run(), or use transactions.outside()";
 const UNSUPPORTED =
-  "within run(), a transaction must begin with BEGIN or START TRANSACTION in a query of its own";
+  "within run(), a transaction must begin with BEGIN or START TRANSACTION in a query of its own, and without WITH CONSISTENT SNAPSHOT";
 
 /**
  * Looks up a pool's database among the client's participants.
  * @throws ParticipantError unless `name` has an address of this database type
  */
 export function databaseOf(transactions: Transactions, name: string, type: DatabaseType): Database {
-  const { url = "", secret = "" } = transactions.addressOf(name) ?? {};
+  const { url = "", secret = "", newPassword } = transactions.addressOf(name) ?? {};
   if (!SCHEMES[type].test(url)) {
     const example = `${name}: "${type === "postgres" ? type : "mysql"}://…"`;
     throw new ParticipantError(
@@ -50,7 +54,7 @@ export function databaseOf(transactions: Transactions, name: string, type: Datab
       `its pool needs an address: new Transactions({ participants: { ${example} } })`,
     );
   }
-  return { transactions, name, type, url, password: followSecret(name, secret) };
+  return { transactions, name, type, url, password: followSecret(name, secret), newPassword };
 }
 
 /**
@@ -102,11 +106,13 @@ export class Session {
   /**
    * Runs a statement in a branch, and emulates transaction control with savepoints.
    * @param send - Sends the statement unchanged.
+   * @param values - The parameters of a statement for PostgreSQL.
    */
   async run<Result>(
     tx: Transaction,
     statement: Statement,
     send: () => Promise<Result>,
+    values?: readonly unknown[],
   ): Promise<Result | Command> {
     const { name, type } = this.database;
     const savepoint = this.open?.savepoint;
@@ -120,7 +126,7 @@ export class Session {
     // statements, so nobody would handle an error here.
     if (statement.type === "setting" && savepoint === undefined) return "SET";
     if (!tx.isWorking && statement.type !== "rollback") throw new ParticipantError(name, LATE);
-    const savepoints = tx.savepointsOf(name, type);
+    const savepoints = tx.savepointsOf(this.database);
     switch (statement.type) {
       case "begin":
         if (savepoint === undefined) await this.begin(tx, statement.modes);
@@ -137,8 +143,10 @@ export class Session {
         return "ROLLBACK";
       case "setting":
       case "query":
-        if (savepoint !== undefined) return savepoints.query(savepoint, statement.sql, send);
-        return savepoints.alone(this.settings, send);
+        this.refuseWriteToReplica(statement.sql);
+        if (savepoint !== undefined)
+          return savepoints.query(savepoint, statement.sql, send, values);
+        return savepoints.alone(this.settings, statement.sql, send, values);
       case "unsupported":
         throw new ParticipantError(name, UNSUPPORTED);
       default:
@@ -150,17 +158,26 @@ export class Session {
   async reset(): Promise<void> {
     const { open, database } = this;
     this.open = undefined;
-    await open?.tx.savepointsOf(database.name, database.type).rollback(open.savepoint);
+    await open?.tx.savepointsOf(database).rollback(open.savepoint);
+  }
+
+  /** The pool's address may lead to an unrelated database, so its writes must not end up in the participant. */
+  private refuseWriteToReplica(sql: string): void {
+    const { name, replica } = this.database;
+    if (replica === undefined || effectsOf(sql).written === undefined) return;
+    throw new ParticipantError(
+      name,
+      `within run(), a pool for ${replica} cannot write, because that is not the participant's address, so it counts as a read replica: give the ORM the participant's address for its primary, or none`,
+    );
   }
 
   private async begin(tx: Transaction, own: Modes): Promise<void> {
-    const { name, type } = this.database;
     const modes = { ...this.nextModes, ...own };
     this.nextModes = {};
     // Set `open` before awaiting, so that statements sent without waiting for `BEGIN` also belong to the savepoint.
-    const open = (this.open = { tx, savepoint: new Savepoint() });
+    const open = (this.open = { tx, savepoint: new Savepoint(modes, this.settings) });
     try {
-      await tx.savepointsOf(name, type).begin(open.savepoint, modes, this.settings);
+      await tx.savepointsOf(this.database).begin(open.savepoint);
     } catch (error) {
       if (this.open === open) this.open = undefined;
       throw error;
