@@ -8,7 +8,7 @@ import { type ComponentChildren, render } from "preact";
 
 import { loadStyle } from "../protocols/catalogue.ts";
 import { Sequence } from "../trace/sequence.tsx";
-import { type Conditions, conditionsOf } from "../trace/timeline.ts";
+import { type Conditions, conditionsOf, withoutInternals } from "../trace/timeline.ts";
 import { Navigation } from "./navigation.tsx";
 import { Problem } from "./problem.tsx";
 
@@ -24,6 +24,7 @@ export class TraceViewer {
   private events: readonly TraceEvent[] = [];
   private shown = PAGE;
   private isCausesOnly = false;
+  private showsInternals = false;
   private selected: TraceEvent | undefined;
 
   constructor(root: HTMLElement) {
@@ -57,8 +58,9 @@ export class TraceViewer {
   }
 
   private filter(isCausesOnly: boolean): void {
-    const { events } = this.trace!;
-    const causes = new Set(isCausesOnly ? causesOf(events) : events);
+    const trace = this.trace!;
+    const causes = new Set(isCausesOnly ? causesOf(trace.events) : trace.events);
+    const events = this.showsInternals ? trace.events : withoutInternals(trace);
     this.isCausesOnly = isCausesOnly;
     // Faults always stay, because they explain the messages that did not arrive.
     this.events = events.filter((event) => event.kind === "action" || causes.has(event));
@@ -71,6 +73,11 @@ export class TraceViewer {
     this.root
       .querySelector(".trace-rows [aria-current=true]")
       ?.scrollIntoView({ block: "nearest" });
+  }
+
+  private toggleInternals(): void {
+    this.showsInternals = !this.showsInternals;
+    this.filter(this.isCausesOnly);
   }
 
   private showEarlier(): void {
@@ -103,6 +110,16 @@ export class TraceViewer {
                 />
                 {" Only the steps that led to the last one"}
               </label>
+              {(trace.members?.length ?? 0) > 0 && (
+                <label>
+                  <input
+                    type="checkbox"
+                    checked={this.showsInternals}
+                    onChange={() => this.toggleInternals()}
+                  />
+                  {" Show the cluster's internal steps"}
+                </label>
+              )}
               <span class="hint">{`${Math.min(shown, events.length)} of ${trace.events.length} steps. Click one, or use the arrow keys.`}</span>
               {shown < events.length && (
                 <button type="button" onClick={() => this.showEarlier()}>

@@ -35,6 +35,19 @@ export function conditionsOf({ nodes, events }: TraceFile): ReadonlyMap<TraceEve
   return result;
 }
 
+/**
+ * Returns the events that concern a user's application. A cluster takes thousands of steps for its heartbeats, and its
+ * clients have many timers, so the few steps of the application would be lost among them.
+ */
+export function withoutInternals({ events, members = [] }: TraceFile): readonly TraceEvent[] {
+  if (members.length === 0) return events;
+  return events.filter(({ node = "", kind, effects }) => {
+    if (kind === "action" || kind === "start" || kind === "stop") return true;
+    if (members.includes(node)) return false;
+    return kind !== "timer" || effects.some(({ type }) => type === "note" || type === "send");
+  });
+}
+
 function statusAfter(
   { kind, text }: TraceEvent,
   before: NodeCondition["status"],

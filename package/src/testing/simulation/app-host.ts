@@ -37,6 +37,8 @@ export class AppHost<Result> implements WorldNode {
   readonly handle: Host<Result>;
   /** Whether the function has returned since the host's last start. */
   hasReturned = false;
+  /** How many steps the simulator had taken when this host was added. */
+  readonly addedAtStep: number;
   private readonly world: World;
   private readonly definition: HostDefinition<Result>;
   private process: AppProcess | undefined;
@@ -63,6 +65,7 @@ export class AppHost<Result> implements WorldNode {
     };
     world.addNode(name, this);
     world.simulation.start(name);
+    this.addedAtStep = world.simulation.steps;
   }
 
   create(): AppProcess {

@@ -23,6 +23,8 @@ const ADVICE = {
   "a file": "Read files and import modules before simulate(), and keep the run's data in memory.",
   "a child process": "Run that code on a simulated host instead.",
   "another thread": "Use the synchronous form of the call, or pass your code a fake.",
+  "the real process":
+    "That would end the test runner. Pass your code a function to call instead, such as its host's restart.",
 };
 type Route = keyof typeof ADVICE;
 
@@ -51,6 +53,9 @@ export function patchEscapes(patches: Patches): void {
   forbid(net.Server.prototype, "listen", "a socket", "listen");
   for (const name of ["bind", "send"]) forbid(dgram.Socket.prototype, name, "a socket", "UDP");
   for (const name of functionsOf(childProcess)) forbid(childProcess, name, "a child process", name);
+  // After `process.exit(0)`, the test runner would report a pass, although the remaining seeds and checks never ran.
+  for (const name of ["exit", "abort", "kill"])
+    forbid(globalThis.process, name, "the real process", `process.${name}`);
   for (const name of functionsOf(fs.promises)) forbid(fs.promises, name, "a file", name);
   for (const name of functionsOf(fs)) {
     patches.divert(fs, name, (process, _, original) => {

@@ -109,11 +109,12 @@ function indented(text: string): string {
 
 /** Writes the file for the lab. Returns `undefined` if that fails, since the test's own failure matters more. */
 function writeTrace(outcome: Outcome): string | undefined {
-  const { seed, nodes, trace, injected } = outcome;
+  const { seed, nodes, members, trace, injected } = outcome;
   const content: TraceFile = {
     format: "quorate-trace-1",
     title: `Seed ${seed}`,
     nodes,
+    members,
     events: trace,
     failure: errorText(outcome),
     faults: injected.map(({ text }) => text),

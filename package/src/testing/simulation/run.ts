@@ -22,6 +22,8 @@ export interface Outcome {
   /** The faults that had an effect, in the order of their effects. */
   readonly injected: readonly Injected[];
   readonly nodes: readonly string[];
+  /** Those of the nodes that belong to the cluster. */
+  readonly members: readonly string[];
   readonly timeline: readonly Line[];
   readonly trace: readonly TraceEvent[];
 }
@@ -38,7 +40,10 @@ export async function runOnce(
   const faults = new Faults(world);
   if (listed === undefined) faults.injectRandomly(scenario.kinds);
   else faults.injectListed(listed, timing);
-  const main = (self: Self): unknown => scenario.main(world, faults, self);
+  const main = async (self: Self): Promise<void> => {
+    await scenario.main(world, faults, self);
+    checkHostsRan(world);
+  };
   const test = new AppHost(world, { name: TEST, index: 0, isReliable: true, main });
   const { timeLimitMs } = scenario;
   await world.run(
@@ -53,9 +58,23 @@ export async function runOnce(
     endMs: world.now,
     injected: faults.injected,
     nodes: world.simulation.nodes,
+    members: world.simulation.nodes.filter((name) => !(world.node(name) instanceof AppHost)),
     timeline: world.timeline,
     trace: world.trace?.finish() ?? [],
   };
+}
+
+/**
+ * Throws if the test returns in the very step in which it has started a host. That host's code has never run, so a
+ * forgotten `await` would pass every seed.
+ */
+function checkHostsRan({ nodes, simulation }: World): void {
+  for (const [name, node] of nodes) {
+    if (!(node instanceof AppHost) || node.addedAtStep !== simulation.steps) continue;
+    throw new Error(
+      `The test returned before the host "${name}" could run. Did you forget to await hosts(…) or host(…).done?`,
+    );
+  }
 }
 
 function stuck({ nodes, simulation }: World, isIdle: boolean, timeLimitMs: number): Error {

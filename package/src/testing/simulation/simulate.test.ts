@@ -275,6 +275,7 @@ for (const [route, escape] of [
   ["another thread", () => crypto.subtle.digest("SHA-256", new Uint8Array(1))],
   ["a child process", () => spawn("true")],
   ["a child process", () => execSync("true")],
+  ["the real process", () => process.exit(1)],
 ] as const) {
   test(`${String(escape)} is reported as an escape, even if the code catches the error`, async () => {
     const { error } = await failureOf(CALM, ({ hosts }) =>
@@ -307,6 +308,23 @@ test("a run that cannot end says why", async () => {
     );
     assert.match(error.message, reason);
   }
+});
+
+test("a test that forgets to await its hosts fails, but it may leave running hosts behind", async () => {
+  const { error } = await failureOf(CALM, async ({ hosts }) => {
+    await sleep(10);
+    void hosts(1, () => {});
+  });
+  assert.match(error.message, /returned before the host "host1" could run/);
+  await simulate(CALM, ({ host }) => {
+    host("background", () => sleep(1000));
+    return sleep(10);
+  });
+});
+
+test("a date's constructor is Date, during a simulation and after it", async () => {
+  await simulate(CALM, () => assert.equal(new Date().constructor, Date));
+  assert.equal(new Date().constructor, Date);
 });
 
 test("code outside the simulation keeps real time, and finds the globals unchanged afterwards", async () => {

@@ -24,6 +24,8 @@ export function patchClocks(patches: Patches): void {
     apply: (Target) => new Target(simulatedNow() ?? Target.now()).toString(),
   };
   patches.set(globalThis, "Date", new Proxy(Date, dates));
+  // Some libraries recognize a date by `value.constructor === Date`, so both sides must be the proxy.
+  patches.set(Date.prototype, "constructor", Date);
   // The packed client ignores fake clocks, so it asks for the virtual time here (see tools/pack/host-globals.cjs).
   patches.set(mainGlobal, Symbol.for("quorate.simulatedNow"), simulatedNow);
 
