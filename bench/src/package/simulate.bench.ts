@@ -59,8 +59,11 @@ async function invoices(
 
 async function onRealNodes(): Promise<number> {
   const cluster = await Cluster.start({ nodes: 3 });
-  const running = invoices(cluster, (client) => Promise.all([client(), client(), client()]));
-  return running.finally(() => cluster.stop());
+  try {
+    return await invoices(cluster, (client) => Promise.all([client(), client(), client()]));
+  } finally {
+    await cluster.stop();
+  }
 }
 
 async function simulated(seeds: number): Promise<number> {

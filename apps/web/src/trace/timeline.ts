@@ -3,7 +3,7 @@
 import type { NodeId } from "@quorate/kernel";
 import type { TraceEvent, TraceFile } from "@quorate/lab";
 
-export interface NodeCondition {
+interface NodeCondition {
   readonly status: "up" | "paused" | "down";
   /** The node's state as text, or "" if the trace has none. */
   readonly state: string;
