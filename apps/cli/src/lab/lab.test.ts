@@ -147,7 +147,7 @@ test("the page is written as files, and the address of a moment can be replayed"
 
 test("the page opens protocols by name, and draws the trace of those without a picture", async () => {
   assert.deepEqual(await viewOf("paxos"), { address: "paxos" });
-  for (const given of ["mesh", "mesh@1,seed=1,scenario=swarm"]) {
+  for (const given of ["mesh", "mesh@2,seed=1,scenario=swarm"]) {
     const { address, trace } = await viewOf(given);
     assert.deepEqual([address, trace?.title], ["trace", "mesh, seed 1"]);
   }
