@@ -216,7 +216,7 @@ test("going back to a smaller cluster deselects a missing node", async (t) => {
 });
 
 test("an invalid address is explained", async (t) => {
-  const page = await opened(t, "#run/mesh@1,seed=1", { reducedMotion: "reduce" });
+  const page = await opened(t, "#run/mesh@2,seed=1", { reducedMotion: "reduce" });
   assert.match(await page.innerText("[role=alert]"), /no picture of mesh/);
   await visit(page, "raft@1,nodes=99", "h1:has-text('no run')");
   assert.match(await page.locator("main").innerText(), /nodes is 99, but must be a whole number/);
