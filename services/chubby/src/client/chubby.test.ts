@@ -371,6 +371,8 @@ test("an open succeeds if the repetition of another one overtakes it", async (t)
 
 test("the release of a lock waits no longer for a master than the session lasts", async (t) => {
   const { client } = await setUp(t);
+  // The impatient client would give up during the cell's first election, so an ordinary client waits for that.
+  await client().read("/x");
   const lost = client({ patienceMs: 100, settings: { ...SETTINGS, graceMs: 100 } });
   const lock = await lost.lock("/x");
   cutOff(lost);

@@ -163,9 +163,10 @@ test("a commit after the deadline is refused", async () => {
   const late = transactions.run(
     async (tx) => {
       await tx.http("alice").add(-10);
-      await pause(200);
+      await pause(1100);
     },
-    { timeoutMs: 100 },
+    // The limit leaves a busy machine time to reach the cluster. If the run never began, it would fail with another error.
+    { timeoutMs: 1000 },
   );
   await assert.rejects(late, /time limit/);
   assert.equal(alice.balance, 100);
