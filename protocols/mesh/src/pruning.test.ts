@@ -42,6 +42,23 @@ test("one of two equal sides prevails, although each sees the other one some tic
 });
 
 test("the side with clearly more weight prevails, whatever its id", () => {
-  assert.deepEqual(decisions(DAY_MS), ["rebase", "rebase"]);
-  assert.deepEqual(decisions(-DAY_MS), ["ignore", "ignore"]);
+  assert.deepEqual(decisions(2 * DAY_MS), ["rebase", "rebase"]);
+  assert.deepEqual(decisions(-2 * DAY_MS), ["ignore", "ignore"]);
+});
+
+test("only one side gives way, also if the weights differ by about the head start", () => {
+  const sides = [without("1-a"), without("2-b")];
+  for (let eighths = -16; eighths <= 16; eighths++) {
+    const prunings = [new Pruning(CONFIG), new Pruning(CONFIG)];
+    prunings[0]!.weight = (eighths * DAY_MS) / 8;
+    let found: string[] = [];
+    for (let round = 0; round < 20 && !found.includes("rebase"); round++) {
+      // Each side overestimates the other's lead, because it hears of its own members' weight late.
+      const weights = prunings.map(({ weight }) => weight + 5000);
+      found = prunings.map((pruning, at) =>
+        pruning.decide(sides[at]!, sides[1 - at]!.snapshot(), weights[1 - at]!),
+      );
+    }
+    assert.deepEqual(found.toSorted(), ["ignore", "rebase"], `a lead of ${eighths}/8 periods`);
+  }
 });

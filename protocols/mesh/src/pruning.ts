@@ -31,6 +31,9 @@ interface Members {
   keys(): Iterable<Actor>;
 }
 
+/** A side that has narrowly won a conflict gains a period of weight in this many steps. See {@link Pruning.decide}. */
+const STEPS = 8;
+
 export class Pruning implements Progress {
   proposal: Generation = FIRST;
   ageMs = 0;
@@ -95,7 +98,8 @@ export class Pruning implements Progress {
    * - `ignore`: keep ours.
    * - `rebase`: replace ours, because the two sides have pruned conflicting sets of actors and the other side wins.
    *
-   * `weight` is the total running time of the other side's members, which decides such conflicts.
+   * `weight` is the total running time of the other side's members, which decides such conflicts. If our side wins
+   * narrowly, this method raises our weight, until the other side sees that it has lost.
    */
   decide(replica: Replica, theirs: StateHeader, weight: number): "join" | "rebase" | "ignore" {
     const { generation: mine } = replica;
@@ -109,7 +113,13 @@ export class Pruning implements Progress {
     // the other's, or else the one with the higher id.
     const favour = Number(isLater) - Number(isEarlier) || Math.sign(generation.id - mine.id);
     const lead = weight - this.weight + (favour * this.periodMs) / 2;
-    return (lead || favour) > 0 ? "rebase" : "ignore";
+    // Members see the weights a few ticks late. If both sides gave way at the same threshold, then near that threshold
+    // members of both would switch at once. So the side with the head start holds out for another period of weight,
+    // and the winning side covers that distance in small steps.
+    if (favour < 0) return lead > this.periodMs ? "rebase" : "ignore";
+    if (lead >= 0) return "rebase";
+    if (lead >= -2 * this.periodMs) this.weight += Math.ceil(this.periodMs / STEPS);
+    return "ignore";
   }
 
   /**
