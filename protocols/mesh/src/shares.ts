@@ -19,16 +19,15 @@ export function sumOf({ value }: Entry): number {
 }
 
 /** Adds to one actor's share. This runs for every increment on every member, so it does not parse the other shares. */
-export function addTo(entry: Entry, actor: Actor, amount: number): Entry {
-  const { dot, value } = entry;
-  const label = actor === dot.actor ? "" : `,${actor}:`;
+export function addTo(value: string, creator: Actor, actor: Actor, amount: number): string {
+  const label = actor === creator ? "" : `,${actor}:`;
   const at = value.indexOf(label);
-  if (at < 0) return { ...entry, value: `${value}${label}${amount}` };
+  if (at < 0) return `${value}${label}${amount}`;
   const start = at + label.length;
   const comma = value.indexOf(",", start);
   const end = comma < 0 ? value.length : comma;
   const share = Number(value.slice(start, end)) + amount;
-  return { ...entry, value: `${value.slice(0, start)}${share}${value.slice(end)}` };
+  return `${value.slice(0, start)}${share}${value.slice(end)}`;
 }
 
 /** Merges two replicas' copies of one entry. Each share comes from the replica that has more of its actor's changes. */

@@ -20,7 +20,16 @@ import {
   typeOf,
 } from "./change.ts";
 import { addTo, foldShares, mergeShares, sumOf } from "./shares.ts";
-import { earliestOf, pack, type Packed, ROW, type Rows, Table, unpack } from "./table.ts";
+import {
+  earliestOf,
+  pack,
+  type Packed,
+  ROW,
+  type Rows,
+  Table,
+  unpack,
+  withValue,
+} from "./table.ts";
 
 /** What a join needs to know about the versions of the two replicas. */
 interface Versions {
@@ -127,16 +136,21 @@ export class Store {
   }
 
   apply({ dot, collection, key, value, expiresMs, removes, target }: Change): void {
-    const entries = unpack(this.table.get(collection, key)).filter(
-      (entry) => !removes.some((removed) => sameDot(removed, entry.dot)),
-    );
-    if (target !== undefined) {
+    const packed = this.table.get(collection, key);
+    if (target === undefined) {
+      const entries = unpack(packed).filter(
+        (entry) => !removes.some((removed) => sameDot(removed, entry.dot)),
+      );
+      if (value !== undefined) entries.push({ dot, value, expiresMs });
+      this.put(collection, key, entries);
+    } else {
+      const increased = withValue(packed ?? "", target, (shares) =>
+        addTo(shares, target.actor, dot.actor, Number(value)),
+      );
       // If the entry is gone, the counter was deleted or has expired, and the increment goes with it (mesh-R9).
-      const at = entries.findIndex((entry) => sameDot(entry.dot, target));
-      if (at < 0) return;
-      entries[at] = addTo(entries[at]!, dot.actor, Number(value));
-    } else if (value !== undefined) entries.push({ dot, value, expiresMs });
-    this.put(collection, key, entries);
+      if (increased === undefined) return;
+      this.table.set(collection, key, increased);
+    }
     this.touch(collection, key);
   }
 

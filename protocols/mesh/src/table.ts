@@ -6,6 +6,7 @@
  * to disk without being parsed.
  */
 
+import type { Dot } from "@quorate/clocks";
 import { demand } from "@quorate/kernel";
 
 import { type Collection, type Entry, isOfType, NEVER } from "./change.ts";
@@ -96,6 +97,24 @@ export function unpack(packed: Packed | undefined): Entry[] {
     start = end + 1;
   }
   return entries;
+}
+
+/**
+ * Replaces the value of the entry with this dot, or returns `undefined` if there is no such entry. Every member does
+ * this for every increment, so it neither parses nor sorts the other entries. It is only for counters, whose values
+ * have no spaces and so cannot be mistaken for a dot.
+ */
+export function withValue(
+  packed: Packed,
+  { actor, counter }: Dot,
+  update: (value: string) => string,
+): Packed | undefined {
+  const label = ` ${actor} ${counter} `;
+  const at = packed.indexOf(label);
+  if (at < 0) return undefined;
+  const start = at + label.length;
+  const end = (packed.indexOf("\n", start) + 1 || packed.length + 1) - 1;
+  return [packed.slice(0, start), update(packed.slice(start, end)), packed.slice(end)].join("");
 }
 
 /** The time at which the first of these entries expires, or `Infinity`. */
