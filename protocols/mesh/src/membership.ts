@@ -108,6 +108,9 @@ export class Membership implements Embedding<MeshVocabulary, SwimVocabulary> {
         gossipIntervalMs: Math.ceil(intervalMs / 5),
         leavePropagationMs: intervalMs >> 2,
         pushPullMs: 30 * intervalMs,
+        // During a rolling update much gossip goes to members that are already gone. With SWIM's default of 4, some
+        // member then often misses a departure, and needs up to a minute to detect it by itself.
+        retransmitMult: 6,
         // Disable SWIM's fallback pings over streams, because all of the mesh's messages use streams already.
         streamPings: false,
       }),
